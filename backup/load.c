@@ -18,7 +18,8 @@ static enum errc check_level(const char *name, const Redoubt__Backup *backup, st
                        "region had",
                        name, level, command_levels.newest);
     }
-    if (backup->has_level && level < command_levels.oldest) {
+    /* Level 0 is the empty state before the region's first command. The log has the rest. */
+    if (level != 0 && level < command_levels.oldest) {
         return err_set(err, ERR_LEVEL,
                        "backup %s is of a region at level %u, and this release takes levels from "
                        "%u on: restore it with release %s, run `redoubt node raise-level` there, "

@@ -115,8 +115,30 @@ static void any_moment_comes_back(void **state) {
     }
 }
 
+/* The first leader of a region may take a backup before it has applied the region's first command.
+ */
+static void a_backup_of_the_empty_state_comes_back(void **state) {
+    static struct past past;
+    struct world world;
+    bool is_all;
+
+    past_open(&past, &world, 1);
+    send_log(&past);
+    machine_begin(&past.m, EAST);
+    follow(&past);
+    for (int i = 0; i < 20; i++) {
+        change(&past);
+    }
+    send_log(&past);
+    assert_int_equal(past.n_backups, 1);
+    assert_int_equal(past.backed_up[0], 0);
+    assert_int_equal(expect_moment(&past, REBUILD_LATEST, &is_all), past.m.index);
+    past_fini(&past);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(any_moment_comes_back)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(any_moment_comes_back),
+                                       cmocka_unit_test(a_backup_of_the_empty_state_comes_back)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

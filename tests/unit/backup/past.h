@@ -186,7 +186,8 @@ static inline void random_bytes(void *ctx, void *out, size_t len) {
     }
 }
 
-static inline void past_init(struct past *past, struct world *world, uint64_t seed) {
+/* The region has not applied its first command yet. */
+static inline void past_open(struct past *past, struct world *world, uint64_t seed) {
     static const uint8_t root[KEYRING_KEY] = {7};
     char target[SCRATCH_PATH + 16];
     struct repository_options options = {
@@ -206,9 +207,13 @@ static inline void past_init(struct past *past, struct world *world, uint64_t se
     buf_init(&past->tape, LIMIT_COMMAND);
     machine_open(&past->m);
     past->m.tape = &past->tape;
+    past->archive = archive_new(past->repository, past->engine);
+}
+
+static inline void past_init(struct past *past, struct world *world, uint64_t seed) {
+    past_open(past, world, seed);
     machine_begin(&past->m, EAST);
     follow(past);
-    past->archive = archive_new(past->repository, past->engine);
     send_log(past);
 }
 
