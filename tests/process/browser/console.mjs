@@ -89,7 +89,7 @@ async function job() {
   await dialog.getByRole("button", { name: "Start from the current value" }).click();
   await dialog.getByLabel("Value of password").fill("second");
   await dialog.getByRole("button", { name: "Save" }).click();
-  await card(page, "Replicas").getByText("InProgress").waitFor();
+  await card(page, "Replicas").getByRole("row", { name: "eu-west-1" }).getByText("InProgress").waitFor();
   await card(page, "Versions").getByText("AWSPREVIOUS").waitFor();
   await go(page, "World");
   await page.getByRole("cell", { name: "unreachable" }).first().waitFor();
@@ -133,6 +133,7 @@ async function looks() {
   await signIn(page);
   await createSecret(page, "app/looks", '{"username": "app"}', ["eu-west-1"]);
   const secret = new URL(page.url()).hash.slice(1);
+  const fits = () => page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth);
   for (const [width, colorScheme] of [[375, "light"], [1600, "dark"]]) {
     await page.setViewportSize({ width, height: 900 });
     await page.emulateMedia({ colorScheme });
@@ -142,10 +143,13 @@ async function looks() {
       await page.locator(".loading").first().waitFor({ state: "detached" });
       const file = `${name.startsWith("secrets/") ? "secret" : name}-${width}.png`;
       await page.screenshot({ path: join(PICTURES, file), fullPage: true });
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `${name} is wider than ${width}`);
+      assert.ok(await fits(), `${name} is wider than ${width}`);
       await page.evaluate(AXE);
       const found = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
       assert.deepEqual(found.violations.map((one) => `${one.id}: ${one.nodes[0].html}`), [], `${name} at ${width}`);
+      // A table with long texts scrolls in its own box and does not widen the page.
+      await page.evaluate(() => document.querySelectorAll(".scroll table").forEach((table) => { table.style.minWidth = "200vw"; }));
+      assert.ok(await fits(), `a wide table makes ${name} wider than ${width}`);
     }
   }
 }
