@@ -1,4 +1,4 @@
-# Redoubt. Presets: release, dev (ASan and UBSan), tsan; see CMakePresets.json. `ctest` runs what tests/ holds.
+# Redoubt. Presets: release, dev (ASan and UBSan), tsan; see CMakePresets.json. `tests/run` runs the tests.
 cmake_minimum_required(VERSION 3.25)
 project(redoubt VERSION 0.2.0 LANGUAGES C)
 
@@ -33,7 +33,7 @@ pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core libevent_extra libevent_openssl libevent_pthreads)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1)
+pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1 raft<0.22.2) # docs/reference/libraft.md says why there is an upper bound
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET libprotobuf-c>=1.4.1)
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
 find_library(TCMALLOC_LIBRARY tcmalloc_minimal REQUIRED)

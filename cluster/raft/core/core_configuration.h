@@ -15,6 +15,8 @@
 #if RAFT_VERSION_NUMBER < 2201
 #error                                                                                             \
     "libraft 0.22.1 or later is needed: earlier ones have no raft_step, or lose acknowledged entries"
+#elif RAFT_VERSION_NUMBER > 2201
+#error "The driver assigns to the state of libraft 0.22.1; see docs/reference/libraft.md"
 #endif
 
 /* The bytes follow the format, name 1 to LIMIT_PEERS servers with distinct ids and addresses, and
