@@ -1,17 +1,18 @@
 """The data folder that a release leaves to those after it: two regions of three nodes with one of everything, killed at a busy moment.
 
-`python3 tests/process/golden.py LEVEL` makes tests/golden/level_LEVEL/dev.tar.xz with the present binary, once a release; the file is never
-made anew. Every later release opens it (test_golden.py). The nodes know each other by address, so they get one that nobody else has.
+`python3 tests/process/golden.py LEVEL` makes tests/golden/level_LEVEL/dev.tar.xz with the program that REDOUBT_BINARY names, once a release;
+the file is never made anew. Every later release opens it (test_golden.py). The nodes know each other by address, so they get one that nobody
+else has.
 """
-import fcntl
 import json
 import pathlib
+import socket
 import sys
 import tarfile
-import tempfile
 import time
 
 import golden_access
+import golden_level_7
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -23,6 +24,7 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal"
                                                   "Action": "secretsmanager:GetSecretValue", "Resource": "*"}]}
 TAGS = [{"Key": "team", "Value": "golden"}, {"Key": "empty", "Value": ""}]
 WINDOW_DAYS = 30
+TURN_SECONDS = 600
 LEFT_OUT = ("LOG", "OPTIONS", "LOCK")  # of RocksDB: they name the machine, or are made anew
 
 
@@ -31,10 +33,17 @@ class Folder(Cluster):
 
     def __init__(self, archive=None, nodes=3, functions="http://127.0.0.1:9"):
         self.archive = archive
-        # One at a time on a machine: the addresses are the folder's own.
-        self.turn = open(pathlib.Path(tempfile.gettempdir()) / f"redoubt-golden-{PORT}.lock", "w")
-        fcntl.flock(self.turn, fcntl.LOCK_EX)
+        self.turn = socket.socket(socket.AF_UNIX)
+        eventually(self.take_turn, TURN_SECONDS, every=0.1, what="the end of another test of a golden folder")
         super().__init__(regions=(EAST, WEST), nodes=nodes, options=("--bind", HOST, "--lambda-endpoint", functions))
+
+    def take_turn(self):
+        """The folder's addresses are fixed, so a machine runs one folder at a time. An abstract socket is a lock that every user can take."""
+        try:
+            self.turn.bind(f"\0redoubt-golden-{PORT}")
+        except OSError:
+            return False
+        return True
 
     def prepare(self, *options):
         self.port = PORT
@@ -100,6 +109,7 @@ def make(level):
         folder.start()
         fill(folder)
         kept = golden_access.fill(folder)
+        golden_level_7.fill(folder, kept)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.

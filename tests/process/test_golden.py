@@ -13,6 +13,7 @@ import pytest
 
 import golden_access
 import golden_backup
+import golden_level_7
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -77,7 +78,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6])
+@pytest.mark.parametrize("level", [6, 7])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -116,18 +117,22 @@ def test_two_regions_of_a_former_release(level):
             client.meta.events.register("before-call.secretsmanager",
                                         lambda params, **_: params["headers"].update({"x-redoubt-consistency": "stale"}))
             look_at_east(client)
-        for region in (EAST, WEST):
-            folder.node_command(folder.node(region), "raise-level")
+        if level < LEVEL:
+            for region in (EAST, WEST):
+                folder.node_command(folder.node(region), "raise-level")
         assert "token" in folder.node_command(first, "token") and status(folder, first)["level"] == LEVEL
         look_at_access(folder, is_young)
+        if level >= 7:
+            golden_level_7.look(folder, json.loads((folder.data / "kept").read_text()))
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-def test_sessions_of_a_former_release(tmp_path):
+@pytest.mark.parametrize("level", [6, 7])
+def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
-    archive = GOLDEN / "level_6/dev.tar.xz"
+    archive = GOLDEN / f"level_{level}" / "dev.tar.xz"
     with tarfile.open(archive) as file:
         made = int(file.extractfile("data/made").read())
     clock = Clock(tmp_path)
