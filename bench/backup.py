@@ -21,7 +21,7 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
-from typing import Iterator, NamedTuple
+from typing import Any, Iterator, NamedTuple
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "process"))
@@ -85,7 +85,7 @@ class Cost(NamedTuple):
     peak: float  # MiB
 
 
-def run(command: "list[object]", **options: object) -> Cost:
+def run(command: "list[object]", **options: Any) -> Cost:
     began, peak = time.monotonic(), 0.0
     with subprocess.Popen(list(map(str, command)), stdout=subprocess.DEVNULL, **options) as process:
         while process.returncode is None:
@@ -190,7 +190,7 @@ def latencies(region: Region, target: "pathlib.Path | None") -> "list[float]":
         shutil.rmtree(target)  # not before: a disk may have as much work with it
         subprocess.run(["sync"], check=True)
     found = [re.findall(re.escape(name) + r" +(\d+) us", out) for name in QUANTILES]
-    return [*(int(quantile[kind]) / 1000 for kind in (0, 1) for quantile in found), int(re.search(r"failures (\d+)", out)[1])]
+    return [*(int(quantile[kind]) / 1000 for kind in (0, 1) for quantile in found), int(re.findall(r"failures (\d+)", out)[0])]
 
 
 def compare(region: Region, turns: int) -> None:
@@ -268,7 +268,7 @@ class Etcd:
     def __init__(self, folder: pathlib.Path) -> None:
         self.program, self.client = (find_program(name, "etcd") for name in ("etcd", "etcdctl"))
         self.folder, self.port = folder, free_base_port(1, 3)
-        self.processes = []
+        self.processes: list[subprocess.Popen[bytes]] = []
 
     def address(self, node: int, offset: int = 0) -> str:
         return f"http://127.0.0.1:{self.port + node + offset}"

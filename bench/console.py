@@ -2,7 +2,7 @@
 """The console in Chromium: how soon it shows secrets when there are many, beside a region with few; and what an open World page costs the server,
 beside a server that nobody looks at.
 
-    bench/console.py [SECRETS, default 100000]     after scripts/build redoubt load, and scripts/deps test
+    bench/console.py [SECRETS, default 100000]     after scripts/build redoubt load, and scripts/deps build chromium python3-boto3 python3-pytest
 
 Everything lies in a temporary folder and is removed."""
 import json
@@ -16,7 +16,7 @@ from typing import Any
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "tests" / "process"))
 from cluster import BINARY, Cluster  # noqa: E402
-from test_js import installed_client  # noqa: E402
+from npm import installed_client  # noqa: E402
 
 REGION = "us-east-1"
 FEW, WATCHED_SECONDS = 100, 30

@@ -13,7 +13,7 @@ import subprocess
 import boto3
 import botocore.config
 import botocore.exceptions
-from test_js import installed_client
+from npm import installed_client
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -25,8 +25,6 @@ class DriverError(Exception):
 
 
 class Boto3:
-    newer = False  # knows operations and members that came after botocore 1.29.27
-
     def __init__(self, target):
         config = botocore.config.Config(retries={"max_attempts": 0 if target.own else 8}, connect_timeout=5, read_timeout=40)
         self.clients = {region: boto3.client(
@@ -114,9 +112,7 @@ class AwsCli:
 
 
 class JavaScript:
-    """The newest SDK for JavaScript, in one process that takes calls as lines."""
-
-    newer = True
+    """The SDK for JavaScript, in one process that takes calls as lines."""
 
     def __init__(self, target):
         self.target = target

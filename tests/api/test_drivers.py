@@ -1,4 +1,4 @@
-"""The core of the API through unmodified clients: boto3, the AWS CLI, and the newest SDK for JavaScript.
+"""The core of the API through unmodified clients: boto3, the AWS CLI, and the SDK for JavaScript.
 
 What a client makes of an answer is compared with the answer as it is on the wire.
 """
@@ -13,8 +13,10 @@ from raw import blob
 from target import eventually
 from texts import (MARKED, MISSING, NO_FUNCTION, ON_REPLICA, POLICY_SYNTAX, STAGE_ELSEWHERE, WINDOW, name_taken, no_stage, token_used)
 
+JAVASCRIPT = pytest.param("javascript", marks=pytest.mark.tier_full)  # npm installs the SDK
 
-@pytest.fixture(scope="module", params=sorted(DRIVERS))
+
+@pytest.fixture(scope="module", params=["awscli", "boto3", JAVASCRIPT])
 def driver(request, target):
     made = DRIVERS[request.param](target)
     yield made
@@ -115,9 +117,9 @@ def test_replicas(target, driver, api, secrets, replicas):
 
 
 @rule("2.6.1", "3.13.2", "9.5", "9.8", "9.12")
+@pytest.mark.parametrize("driver", [JAVASCRIPT], indirect=True)
 def test_what_is_newer(target, driver, api, secrets):
-    if not driver.newer:
-        pytest.skip("this client's model is older than these members: raw requests have them in the other files")
+    """The models of the other clients are older than these members. The other files send them as raw requests."""
     made, missing = secrets.make("v"), secrets.name()
     wire = api.call("BatchGetSecretValue", SecretIdList=[made["Name"], missing])
     assert driver.call("BatchGetSecretValue", SecretIdList=[made["Name"], missing]) == wire

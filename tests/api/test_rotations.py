@@ -282,14 +282,12 @@ CLEARED = [case("label", rules="3.14.1.16"), case("move", rules="3.14.1.16"), ca
            case("update", rules=("3.14.1.16", "3.4.put.8"))]
 
 
-@pytest.mark.parametrize("filled", [False, True])
-@pytest.mark.parametrize("how", CLEARED)
+# What AWS does when AWSCURRENT moves to a version without a value is not recorded.
+@pytest.mark.parametrize("how, filled", [(how, filled) for how in CLEARED for filled in (False, True) if filled or how != "move"])
 def test_what_clears_an_unfinished_rotation(target, api, begun, how, filled):
     made, token = begun
     if filled:
         template.play(api, made["ARN"], token, ["createSecret"])
-    elif how == "move":
-        pytest.skip("AWSCURRENT on a version without a value: not recorded")
     if how == "label":
         api.call("UpdateSecretVersionStage", SecretId=made["Name"], VersionStage="AWSPENDING", RemoveFromVersionId=token)
     elif how == "move":

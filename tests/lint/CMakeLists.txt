@@ -1,26 +1,28 @@
-# Rules that scripts check. They have nothing to do with how we were built: once is enough.
-foreach(rule includes purity banned timing sizes format references secrets)
-  add_test(NAME lint/${rule} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${rule})
-  set_tests_properties(lint/${rule} PROPERTIES LABELS "lint;only-release" TIMEOUT 120)
+# Rules that scripts check. They do not depend on the build, so they run in the release build alone.
+foreach(rule includes purity banned timing sizes references secrets libraft test_rules)
+  suite_test(lint/${rule} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${rule} RELEASE quick COST ${SUITE_FIRST})
 endforeach()
-
+suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py format RELEASE quick COST ${SUITE_FIRST} PACKAGES clang-format-14)
 foreach(what status_messages manual)
-  add_test(NAME lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py)
-  set_tests_properties(lint/${what} PROPERTIES LABELS "lint;only-release" TIMEOUT 60)
+  suite_test(lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py RELEASE quick COST ${SUITE_FIRST})
 endforeach()
 
-# The usual linters over files that are newer than the rule that they are run; and clang's warnings over what no build compiles with clang.
-foreach(linter clang clang_tidy flake8 console)
-  add_test(NAME lint/${linter} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/linters.py ${linter} ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint/${linter} PROPERTIES LABELS "lint;only-release" TIMEOUT 300)
+# These compare the program with botocore's model of the service, with the pages that it generates, and with the metrics that it counts.
+foreach(what operations_vs_botocore generated_pages metrics_page)
+  suite_test(lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py $<TARGET_FILE:redoubt> RELEASE quick COST ${SUITE_FIRST}
+             PROGRAMS redoubt PACKAGES python3-boto3)
 endforeach()
-set_tests_properties(lint/format PROPERTIES COST 31)
-set_tests_properties(lint/clang lint/clang_tidy lint/console PROPERTIES COST 60)
 
-# The table of operations against the service's published model, as the installed botocore carries it; the pages that the program prints; metrics that nothing counts.
-if(TARGET redoubt)
-  foreach(what operations_vs_botocore generated_pages metrics_page)
-    add_test(NAME lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py $<TARGET_FILE:redoubt>)
-    set_tests_properties(lint/${what} PROPERTIES LABELS "lint;only-release" TIMEOUT 60)
-  endforeach()
-endif()
+set(LINTERS ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/linters.py --build ${CMAKE_BINARY_DIR})
+foreach(linter flake8 mypy shellcheck)
+  suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full COST ${SUITE_FIRST} PACKAGES ${linter})
+endforeach()
+suite_test(lint/console COMMAND ${LINTERS} console RELEASE full COST ${SUITE_FIRST} PROGRAMS redoubt)
+
+# The C linters need the generated headers, which are built with the program. Their time grows with the number of files, so their timeout is long.
+foreach(linter clang clang_tidy)
+  string(REPLACE "_" "-" package ${linter}-14)
+  set(shared TIMEOUT 3600 PROGRAMS redoubt PACKAGES ${package})
+  suite_test(lint/${linter} COMMAND ${LINTERS} ${linter} RELEASE full COST ${SUITE_FIRST} ${shared})
+  suite_test(lint/${linter}.all COMMAND ${LINTERS} ${linter} --unchanged RELEASE all COST 300 ${shared})
+endforeach()

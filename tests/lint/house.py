@@ -72,6 +72,13 @@ BANNED = {
 PROOF = re.compile(r"(digest|mac|signature|secret|password|passphrase|session_token|security_token)$")
 PURE = ["model", "cluster/state/commands"]
 IMPURE = re.compile(r'"base/world\.h"|<time\.h>|\b(getenv|clock_gettime|gettimeofday|getrandom|time)\s*\(')
+# Patterns that hide a skip, or let chance or the load of the machine decide a test.
+TEST_RULES = {
+    r"^\s+skip\(\);": "use skip_because() of tests/unit/support/skip.h",
+    r"assert .*time\.monotonic\(\) - \w+ <": "use within() of tests/process/timing.py",
+    r"assert_in_range\((world_mono_ms\(world_system\(\)\) - \w+,|now_ms\(\) - \w+, [1-9])": "use assert_duration() of tests/unit/support/timing.h",
+    r"(?i)seed = .*(random\.randrange|time\(NULL\)|_ms\()|world_random\(world_system\(\), &(seed|fresh|draws?),": "use seed.py or seed.h",
+}
 FUNCTION_LINES, FILE_LINES = 100, 800
 
 
@@ -226,6 +233,30 @@ def check_references():
             for number in re.findall(r"\d+(?:\.\d+)*", match.group(2)):
                 if not re.search(rf"^(#+ )?{re.escape(number)}\.? ", pages.get(match.group(1), ""), re.M):
                     yield f"{path}: {match.group(1)} has no {number}"
+
+
+def check_libraft():
+    """The reference lists every assignment to libraft's own state, by function and member."""
+    assigned = set()
+    for path in sources():
+        if path.startswith("cluster/"):
+            function = None
+            for line in strip(read(path)).split("\n"):
+                if match := re.match(r"\w[^(]*?(\w+)\(", line):
+                    function = match[1]
+                assigned |= {(function, member) for member in re.findall(r"\bcore->raft\.([\w.]+) ?(?:[-+|&]?=(?!=)|\+\+|--)", line)}
+    page = "docs/reference/libraft.md"
+    listed = {(function, member) for function, members in re.findall(r"(?m)^\| `(\w+)` \| (.*?) \|", read(page))
+              for member in re.findall(r"`(.*?)`", members)}
+    yield from (f"{page} does not say that {function} assigns to {member}" for function, member in sorted(assigned - listed))
+    yield from (f"{page}: {function} does not assign to {member}" for function, member in sorted(listed - assigned))
+
+
+def check_test_rules():
+    for path in tracked(".c", ".h", ".py"):
+        if path.startswith("tests/") and not path.startswith("tests/lint/"):
+            for number, line in enumerate(read(path).split("\n"), 1):
+                yield from (f"{path}:{number}: {advice}" for pattern, advice in TEST_RULES.items() if re.search(pattern, line))
 
 
 def check_secrets():

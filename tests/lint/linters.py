@@ -1,12 +1,10 @@
 #!/usr/bin/python3
-"""The usual linters over the files that came after BEGAN: clang-tidy for C, flake8 for Python. A file that was only moved is not new.
-And clang over all programs, tests and benchmarks, as gcc compiles them: the fuzz targets alone are built with it, and the libraries.
+"""Runs the usual linters. They read the files that were added after BEGAN; a file that was only moved is not new.
 
-    linters.py clang BUILD        BUILD: a build folder, whose compile_commands.json says how each file is compiled
-    linters.py clang_tidy BUILD
-    linters.py flake8
-    linters.py console BUILD      types and style of the console and of what drives a browser; tests/process/test_js.py installs the tools in BUILD
+clang reads old files too, because it compiles them with the warnings that gcc has. clang and clang-tidy are slow, so they read only the files
+that changed since the previous release, unless --unchanged is given.
 """
+import argparse
 import concurrent.futures
 import json
 import os
@@ -16,54 +14,81 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests" / "process"))
+
+from npm import installed_client  # noqa: E402
+from releases import PREVIOUS, RELEASES  # noqa: E402
+
 BEGAN = "2492df2"
+GCC_ONLY = "-Wno-unknown-warning-option"  # the commands are gcc's, and turn off warnings that clang does not have
 
 
-def new_files(suffix: str) -> list[str]:
-    """Raises where the history does not reach back to BEGAN: then nobody can say what is new."""
-    listing = subprocess.run(["git", "diff", "--name-only", "--diff-filter=A", "-M", BEGAN, "--", f"*{suffix}"],
-                             cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    return [path for path in listing.splitlines() if (ROOT / path).exists()]
+def git(*arguments: str) -> list[str]:
+    """Raises where the history does not reach back to a release: then nobody can say what is new."""
+    return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
 
 
-def read_with_clang(entry: dict[str, str]) -> str:
-    _, arguments = entry["command"].split(" ", maxsplit=1)
-    done = subprocess.run(f"clang-14 {arguments} -fsyntax-only", shell=True, cwd=entry["directory"], capture_output=True, text=True)
-    return done.stderr
+def files_since(commit: str, kinds: str) -> set[str]:
+    """`kinds` are the letters of git's --diff-filter. Files that git does not track yet count as added."""
+    paths = git("diff", "--name-only", f"--diff-filter={kinds}", "-M", commit) + git("ls-files", "--others", "--exclude-standard")
+    return {path for path in paths if (ROOT / path).is_file()}
 
 
-def clang(build: str) -> int:
-    """The objects of a library are in CMakeFiles/FOLDER.dir/FOLDER/. What is generated is another's code."""
-    entries = [entry for entry in json.loads(pathlib.Path(build, "compile_commands.json").read_text())
-               if not re.search(r" -o CMakeFiles/(\w+)\.dir/\1/", entry["command"]) and not entry["file"].startswith(build)]
+def new_scripts(suffix: str, interpreter: bytes) -> list[str]:
+    """A script is known by its suffix, or by the interpreter in its first line."""
+    def is_script(path: str) -> bool:
+        with open(ROOT / path, "rb") as file:
+            return path.endswith(suffix) or re.match(rb"#!.*\b(%s)\b" % interpreter, file.readline(200)) is not None
+    return sorted(path for path in files_since(BEGAN, "A") if not path.startswith("tests/fuzz/corpus/") and is_script(path))
+
+
+def report(commands: list[list[str]], folder: pathlib.Path) -> int:
+    def findings(command: list[str]) -> str:
+        done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        return f"{done.stdout}{command[-1]}: exit status {done.returncode}\n" if done.returncode else ""
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = [text for text in pool.map(read_with_clang, entries) if text]
-    print("".join(found) + f"{len(entries)} sources, {len(found)} with findings")
-    return 1 if found or not entries else 0
-
-
-def tidy(build: str, path: str) -> str:
-    done = subprocess.run(["clang-tidy-14", "--quiet", "-p", build, path], cwd=ROOT, capture_output=True, text=True)
-    return done.stdout if done.returncode else ""
-
-
-def clang_tidy(build: str) -> int:
-    paths = new_files(".c")
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        found = [text for text in pool.map(lambda path: tidy(build, path), paths) if text]
-    print("".join(found) + f"{len(paths)} new files, {len(found)} with findings")
+        found = [text for text in pool.map(findings, commands) if text]
+    print("".join(found) + f"{len(commands)} sources, {len(found)} with findings")
     return 1 if found else 0
 
 
-def flake8() -> int:
-    paths = new_files(".py")
-    return subprocess.run(["flake8", *paths], cwd=ROOT).returncode if paths else 0
+def c_sources(options: argparse.Namespace) -> set[str]:
+    paths = git("ls-files", "--cached", "--others", "--exclude-standard") if options.unchanged else files_since(RELEASES[PREVIOUS], "AMR")
+    return {path for path in paths if path.endswith(".c")}
 
 
-def console(build: str) -> int:
-    os.environ["REDOUBT_BUILD"] = build
-    sys.path.insert(0, str(ROOT / "tests" / "process"))
-    from test_js import installed_client  # pylint: disable=import-outside-toplevel
+def clang(options: argparse.Namespace) -> int:
+    sources = {str(ROOT / path) for path in c_sources(options)}
+    entries = json.loads((options.build / "compile_commands.json").read_text())
+    return report([["sh", "-c", f"clang-14 -fsyntax-only {GCC_ONLY} {entry['command'].split(' ', 1)[1]}", entry["file"]]
+                   for entry in entries if entry["file"] in sources], options.build)
+
+
+def clang_tidy(options: argparse.Namespace) -> int:
+    paths = sorted(c_sources(options) & files_since(BEGAN, "A"))
+    return report([["clang-tidy-14", "--quiet", f"--extra-arg={GCC_ONLY}", "-p", str(options.build), path] for path in paths], ROOT)
+
+
+def flake8(options: argparse.Namespace) -> int:
+    return subprocess.run([sys.executable, "-m", "flake8", *new_scripts(".py", b"python3?")], cwd=ROOT).returncode
+
+
+def mypy(options: argparse.Namespace) -> int:
+    """Tests need no types, so findings in the modules of tests/process that benchmarks import are not reported."""
+    paths = [path for path in new_scripts(".py", b"python3?")
+             if not path.startswith("tests/") or re.match(r"tests/runner/(?!test_)", path)]
+    return subprocess.run([sys.executable, "-m", "mypy", "--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent",
+                           "--scripts-are-modules", "--cache-dir", options.build / "mypy", *paths],
+                          cwd=ROOT, env={**os.environ, "MYPYPATH": "tests/process"}).returncode
+
+
+def shellcheck(options: argparse.Namespace) -> int:
+    return subprocess.run(["shellcheck", *new_scripts(".sh", b"(ba)?sh")], cwd=ROOT).returncode
+
+
+def console(options: argparse.Namespace) -> int:
+    """Checks the types and the style of the console, and the style of the script that drives the browser."""
+    os.environ["REDOUBT_BUILD"] = str(options.build)
     folder, _ = installed_client("browser")
     tools = folder / "node_modules"
     types = subprocess.run(["node", str(tools / "typescript" / "bin" / "tsc"), "-p", "console"], cwd=ROOT)
@@ -72,5 +97,15 @@ def console(build: str) -> int:
     return types.returncode or style.returncode
 
 
+def main() -> int:
+    linters = {linter.__name__: linter for linter in (clang, clang_tidy, flake8, mypy, shellcheck, console)}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("linter", choices=linters)
+    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build", help="a build folder with compile_commands.json")
+    parser.add_argument("--unchanged", action="store_true", help="also read the C files that have not changed since the previous release")
+    options = parser.parse_args()
+    return linters[options.linter](options)
+
+
 if __name__ == "__main__":
-    sys.exit({"clang": clang, "clang_tidy": clang_tidy, "flake8": lambda *_: flake8(), "console": console}[sys.argv[1]](*sys.argv[2:]))
+    sys.exit(main())

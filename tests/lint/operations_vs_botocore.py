@@ -8,16 +8,14 @@ and replies, what is required, bounds, patterns, enumerations, which members are
 operation of secretsmanager must be in the table. A member of a request is served, or its operation refuses it (SHAPE_REFUSED):
 none is dropped unseen.
 
-The model is the newest that a Python on the PATH has, at least Debian 12's. It may be older than the service; what we know
+The model is that of the Python which runs this script: Debian 12's, or the newest in test_tools_models.py. What we know
 better, or do not do yet, stands below, one line each with its reason. A line there that speaks of something our table does not
 have is an error too, so that the list cannot rot. tests/process/test_model.py holds the table, and these lists, against the
-newest SDK.
+SDK for JavaScript.
 """
-import functools
 import gzip
 import json
 import os
-import shutil
 import subprocess
 import sys
 
@@ -106,6 +104,7 @@ NEWER_RULES = {
     ("Policy", "max"): (2048, None),  # of AssumeRole; the room in the token decides
     ("GetLoginProfile UserName", "required"): (True, False),  # of IAM; 2025
     ("DeleteLoginProfile UserName", "required"): (True, False),
+    ("CreateOpenIDConnectProvider ThumbprintList", "required"): (True, False),
     ("UpdateAccessKey Status", "enum"): (("Active", "Expired", "Inactive"), ("Active", "Inactive")),  # of IAM; nobody sets the third
     ("Credentials.SecretAccessKey", "sensitive"): (False, True),
     ("WebIdentityToken", "sensitive"): (False, True),
@@ -294,21 +293,9 @@ def missing_operations(service, table):
     return [f"{name}: is missing" for name in sorted(set(service) - set(table))]
 
 
-@functools.lru_cache(maxsize=None)
-def newest_botocore():
-    """(version, folder) of the newest one that any Python of this machine has."""
-    found = [(botocore.__version__, os.path.dirname(botocore.__file__))]
-    for python in {shutil.which("python3", path=folder) for folder in os.get_exec_path()} - {None}:
-        done = subprocess.run([python, "-c", "import botocore, os; print(botocore.__version__, os.path.dirname(botocore.__file__))"],
-                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, timeout=30)
-        if done.returncode == 0:
-            found.append(tuple(done.stdout.strip().split(" ", 1)))
-    return max(found, key=lambda one: [int(part) for part in one[0].split(".")[:3]])
-
-
 def model_load(service):
     """The model inside the installed package; no copy of it lies here."""
-    folder = os.path.join(newest_botocore()[1], "data", service, VERSIONS[service])
+    folder = os.path.join(os.path.dirname(botocore.__file__), "data", service, VERSIONS[service])
     plain = os.path.join(folder, "service-2.json")
     if os.path.exists(plain):
         with open(plain, encoding="utf-8") as file:
@@ -337,7 +324,7 @@ def main():
     problems = [f"{service}: {text}" for service, one in comparisons.items() for text in one.problems]
     for text in problems:
         print(text, file=sys.stderr)
-    print(f"{len(operations)} operations, {len(problems)} differences from botocore {newest_botocore()[0]}")
+    print(f"{len(operations)} operations, {len(problems)} differences from botocore {botocore.__version__}")
     return 1 if problems else 0
 
 

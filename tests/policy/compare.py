@@ -10,8 +10,8 @@ Case I of seed N is the first of seed N + I, so `--seed` with `--count 1` replay
 import argparse
 import collections
 import json
+import pathlib
 import queue
-import random
 import shlex
 import subprocess
 import sys
@@ -20,6 +20,10 @@ import threading
 import cases
 import properties
 import reference
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "process"))
+
+from seed import SEED  # noqa: E402
 
 
 def against_reference(seed):
@@ -94,7 +98,7 @@ def run(options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--judge", required=True, metavar="PROGRAM", help="with its arguments, if it has any")
-    parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=SEED)
     parser.add_argument("--count", type=int, default=10_000)
     parser.add_argument("--properties", action="store_true", help="check what must be so whatever the rules' details")
     options = parser.parse_args()

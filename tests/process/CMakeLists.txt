@@ -1,8 +1,5 @@
 # Tests of real processes with real clients, driven by pytest. Each file is one ctest and makes its own regions on free ports. Nothing here
 # knows which build it drives.
-if(NOT TARGET redoubt)
-  return()
-endif()
 # Preloaded into a server, by test_sick_disk.py; without the sanitizers of the build, which are the server's.
 add_library(failing_disk MODULE failing_disk.c)
 set_target_properties(failing_disk PROPERTIES COMPILE_OPTIONS "-Wall;-Wextra" LINK_OPTIONS "")
@@ -33,42 +30,90 @@ if(REDOUBT_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
   target_link_libraries(redoubt_failing_memory PRIVATE server)
   target_link_options(redoubt_failing_memory PRIVATE -rdynamic)
 endif()
-# Each runs in one build when tests/run runs everything: these as it ships, where time is at stake or what sanitizers do not let be as it is
-# (locked memory, limits); all others under sanitizers.
-set(ONLY_RELEASE back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults dev_moves
-    dev_nodes directory faults_page history_kept history_machines history_members history_regions identities_regions import_vault install js link_faults listing
-    lost_regions partitions quotas readme replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip
-    runbooks runbooks_machines runbooks_quorum sandbox throttle tls_clients upgrade)
-list(APPEND ONLY_RELEASE helm help manual_nodes manual_pages manual_regions manual_tools monitoring packages tools_ansible tools_models tools_sdks tools_tofu tools_vault)
-# Seconds that they take beside others on two processors. The longest begin first, so that none is left alone at the end.
-set(COST_OF_MOST 40)
-set(COSTS packages=400 helm=130 monitoring=75 help=25 reload=13 config_check=5 manual_nodes=30 manual_pages=8 manual_regions=25 manual_tools=25
-    backup=62 backup_moments=31 backup_page=15 root_key=70 root_key_away=77 rotation_cli=8 rotation_databases=100 rotation_faults=67
-    rotation_runs=21 roundtrip=23 runbooks=48 runbooks_machines=68 runbooks_quorum=70 sandbox=71 sick_disk=20 stops=8 sts=9 tags_and_policies=29
-    throttle=22 tls_clients=33 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 upgrade=20 versions=5 wire=6)
+
+# A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
+set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
+set(ALL backup_drill cut_off helm history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
+    tools_sdks tools_tofu tools_vault)
+
+# A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
+# the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
+set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults
+    dev_moves dev_nodes directory faults_page helm help history_kept history_machines history_members history_regions identities_regions import_vault
+    install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
+    replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
+    sandbox throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
+# These files also run under ThreadSanitizer: a region of three nodes with writes, and settings that change during requests.
+set(WITH_THREADS any_node reload)
+
+# The Debian packages that a file needs besides the common ones.
+set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
+function(needs packages)
+  foreach(what ${ARGN})
+    set(PACKAGES_${what} ${PACKAGES_${what}} ${packages} PARENT_SCOPE)
+  endforeach()
+endfunction()
+needs(chromium console)
+needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases rotation_databases rotation_page sandbox)
+needs("systemd;libseccomp2" sandbox)
+needs("softhsm2;opensc" root_key)
+needs(valgrind budget)
+needs(libinih-dev groups upgrade) # to build release 0.1.0
+needs("zsh;fish;mandoc;man-db" help)
+needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
+needs(mount audit backup_targets monitoring runbooks_machines)
+needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_vault)
+needs(g++ tools_sdks)
+needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
+
+# The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
+set(COST_OF_MOST 20)
+set(COSTS packages=400 upgrade=150 groups=60 crashpoints=280 databases=130 helm=130 history_members=105 console=100
+    history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
+    backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
+    budget=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
+    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 health=3 versions=3 wire=3)
+
+set(PROGRAMS redoubt redoubt_crash redoubt_ahead_1 redoubt_ahead_2 failing_disk slow_disk load target_program moments_program)
+if(TARGET redoubt_failing_memory)
+  list(APPEND PROGRAMS redoubt_failing_memory)
+endif()
+set(ENVIRONMENT REDOUBT_BINARY=$<TARGET_FILE:redoubt> REDOUBT_CRASH_BINARY=$<TARGET_FILE:redoubt_crash>
+    REDOUBT_FAILING_DISK_LIBRARY=$<TARGET_FILE:failing_disk> REDOUBT_SLOW_DISK_LIBRARY=$<TARGET_FILE:slow_disk> REDOUBT_LOAD=$<TARGET_FILE:load>
+    REDOUBT_TARGET_PROGRAM=$<TARGET_FILE:target_program> REDOUBT_BUILD=${CMAKE_BINARY_DIR})
+
 file(GLOB PROCESS_SOURCES CONFIGURE_DEPENDS test_*.py)
 foreach(source ${PROCESS_SOURCES})
   get_filename_component(name ${source} NAME_WE)
   string(REPLACE "test_" "" what ${name})
-  add_test(NAME process/${what} COMMAND ${PYTHON} -m pytest -q -p no:cacheprovider ${source})
-  set(labels process)
-  if(what MATCHES "^(any_node|reload)$") # a region of three nodes, and writes; settings that change under requests
-    list(APPEND labels threads)
-    add_dependencies(threads redoubt)
+  if(what STREQUAL "failing_memory" AND NOT TARGET redoubt_failing_memory)
+    continue()
   endif()
-  if(what IN_LIST ONLY_RELEASE)
-    list(APPEND labels only-release)
-  else()
-    list(APPEND labels only-sanitized)
+
+  set(tier full)
+  if(what IN_LIST ALL)
+    set(tier all)
   endif()
+  set(more "")
+  if(what IN_LIST QUICK)
+    list(APPEND more RELEASE quick)
+  elseif(what IN_LIST WITHOUT_SANITIZERS)
+    list(APPEND more RELEASE ${tier})
+  endif()
+  if(NOT what IN_LIST WITHOUT_SANITIZERS)
+    list(APPEND more DEV ${tier})
+  endif()
+  if(what IN_LIST WITH_THREADS)
+    list(APPEND more TSAN ${tier})
+  endif()
+
   set(cost ${COST_OF_MOST})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  set(seconds 900)
-  if(what STREQUAL packages) # with a build of its own, and downloads
-    set(seconds 2400)
+  if(what STREQUAL "packages") # it has a build of its own, and downloads
+    list(APPEND more TIMEOUT 2400)
   endif()
-  set_tests_properties(process/${what} PROPERTIES LABELS "${labels}" TIMEOUT ${seconds} COST ${cost} SKIP_RETURN_CODE 77
-    ENVIRONMENT "REDOUBT_BINARY=$<TARGET_FILE:redoubt>;REDOUBT_CRASH_BINARY=$<TARGET_FILE:redoubt_crash>;REDOUBT_FAILING_DISK_LIBRARY=$<TARGET_FILE:failing_disk>;REDOUBT_SLOW_DISK_LIBRARY=$<TARGET_FILE:slow_disk>;REDOUBT_LOAD=$<TARGET_FILE:load>;REDOUBT_TARGET_PROGRAM=$<TARGET_FILE:target_program>;REDOUBT_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1;${REDOUBT_TEST_ENVIRONMENT}")
+  suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
+               PACKAGES ${COMMON_PACKAGES} ${PACKAGES_${what}} ENVIRONMENT ${ENVIRONMENT})
 endforeach()

@@ -9,7 +9,7 @@ import subprocess
 import urllib.parse
 
 from cluster import REGIONS
-from test_js import installed_client
+from npm import installed_client
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVICES = ("iam", "kms", "secretsmanager", "sts")

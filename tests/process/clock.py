@@ -19,7 +19,7 @@ with contextlib.suppress(ImportError):  # where awscrt is installed, it signs
 def library():
     """For this machine's architecture. The variant with thread-safe bookkeeping: the server has many threads."""
     found = glob.glob(f"/usr/lib/{platform.machine()}-linux-gnu*/faketime/libfaketimeMT.so.1")
-    assert found, "libfaketime is not installed: scripts/deps test"
+    assert found, "libfaketime is not installed; tests/run installs it"
     return found[0]
 
 

@@ -9,8 +9,8 @@ what goes wrong.
     @everywhere
     def test_something(place):               # with each of them, and a region of its own beside it: place.there, place.here
 
-moto is `moto_server` of the PATH, or comes from conda-forge by micromamba, once a machine. Where neither is to be had the tests go without it, and
-their file is no success but "Skipped".
+moto is `moto_server` of the PATH, or comes from conda-forge by micromamba, once a machine. Where neither is to be had the cases with moto
+are skipped.
 """
 import collections
 import concurrent.futures
@@ -37,7 +37,7 @@ import botocore.config
 
 from cluster import ACCOUNT, MAKING_CLIENTS, Cluster, eventually
 from databases import free_port
-from machine import SKIPPED
+from machine import lacks
 from programs import find_program
 from test_canary import forms
 
@@ -305,14 +305,15 @@ class Place:
 
 
 @contextlib.contextmanager
-def open_places(prepare=None):
-    """One with a deployment, one with moto. `prepare(home)` comes before the start of the region."""
+def open_places(has_moto, prepare=None):
+    """One with a deployment, and with `has_moto` one with moto. `prepare(home)` comes before the start of the region."""
     with contextlib.ExitStack() as stack:
         services, places = [], []
-        try:
-            services.append(Moto())  # it takes some seconds to start
-        except LookupError as error:
-            SKIPPED.append(f"moto: {error}")
+        if has_moto:
+            try:
+                services.append(Moto())  # it takes some seconds to start
+            except LookupError as error:
+                lacks(f"moto: {error}")
         for service in [Deployment(), *services]:
             home = stack.enter_context(Cluster([HERE]))
             if prepare:

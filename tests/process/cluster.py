@@ -23,6 +23,8 @@ import urllib.request
 import boto3
 import botocore.config
 
+from timing import late
+
 BINARY = os.environ.get("REDOUBT_BINARY") or str(pathlib.Path(__file__).resolve().parents[2] / "build" / "redoubt")
 # Of commands that this release knows.
 LEVEL = int(re.search(r"NEWEST = (\d+)", (pathlib.Path(__file__).parents[2] / "cluster" / "state" / "commands" / "command.c").read_text()).group(1))
@@ -31,6 +33,7 @@ ACCOUNT = "123456789012"
 DOOR_OFFSETS = (0, 1000, 2000, 3000)  # API, peers, Raft, metrics: server/dev/dev.h
 PORT_STEP = 10
 MAKING_CLIENTS = threading.Lock()
+WAIT_SECONDS = 30.0
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.
 BLOCKS = [start + 100 * i for start in range(10000, 30000, 4000) for i in range(10)]
@@ -67,15 +70,20 @@ def release_ports(base):
         taken.pop(base).close()
 
 
-def eventually(check, seconds=30.0, every=0.02, what="condition"):
-    """Calls check() until it returns something true; returns that. Fails after `seconds` with the last value."""
+def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
+    """Calls check() until it returns something true; returns that. Fails after `seconds` with the last value. A wait that is shorter than the
+    default is a time limit (timing.py)."""
     deadline = time.monotonic() + seconds
     while True:
         value = check()
         if value:
             return value
         if time.monotonic() > deadline:
-            raise AssertionError(f"{what} did not come true within {seconds} s (last: {value!r})")
+            message = f"{what} did not come true within {seconds} s (last: {value!r})"
+            if seconds >= WAIT_SECONDS:
+                raise AssertionError(message)
+            late(message)
+            deadline, seconds = deadline + WAIT_SECONDS - seconds, WAIT_SECONDS
         time.sleep(every)
 
 
@@ -359,6 +367,6 @@ def statuses(client, name):
     return {row["Region"]: (row["Status"], row.get("StatusMessage")) for row in answer.get("ReplicationStatus", [])}
 
 
-def wait_in_sync(client, name, regions, seconds=30.0):
+def wait_in_sync(client, name, regions, seconds=WAIT_SECONDS):
     eventually(lambda: {r: s for r, (s, _) in statuses(client, name).items()} == {r: "InSync" for r in regions},
                seconds, what=f"{name} InSync in {regions}")

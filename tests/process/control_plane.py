@@ -14,7 +14,7 @@ import urllib.error
 import urllib.request
 
 from cluster import eventually
-from machine import lacks, skip
+from machine import lacks
 from netns import Network, ip
 from programs import find_installed
 from tools import leave_the_network
@@ -30,12 +30,12 @@ ADMISSION = {"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfi
     "defaults": {"enforce": "restricted", "warn": "restricted"}}}]}
 
 
-def installed(name, package=None):
+def installed(name):
     """Never a program of the PATH: a kubectl there may be a cloud's wrapper."""
     try:
-        return str(find_installed(f"bin/{name}", package or PACKAGES[name]))
+        return str(find_installed(f"bin/{name}", PACKAGES[name]))
     except LookupError as error:
-        skip(f"{name}: {error}")
+        lacks(f"{name}: {error}")
 
 
 class ControlPlane:

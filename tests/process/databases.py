@@ -122,7 +122,7 @@ class Postgres(Server):
         super().__init__(**options)
         installed = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: int(path.parent.name))
         if not installed:
-            raise AssertionError("no PostgreSQL here: scripts/deps test")
+            raise AssertionError("PostgreSQL is not installed; tests/run installs it")
         self.programs = installed[-1]
 
     def create(self):
@@ -153,7 +153,7 @@ class MariaDb(Server):
 
     def create(self):
         if not pathlib.Path(self.program).exists():
-            raise AssertionError("no MariaDB here: scripts/deps test")
+            raise AssertionError("MariaDB is not installed; tests/run installs it")
         quiet("mariadb-install-db", "--no-defaults", f"--datadir={self.data}", "--auth-root-authentication-method=normal", "--skip-test-db",
               cwd=self.folder, **self.as_user)
 

@@ -13,7 +13,7 @@ import tempfile
 
 import programs
 from cluster import eventually
-from machine import lacks, skip
+from machine import lacks
 from netns import Network
 from page import MARK, Shell
 
@@ -70,7 +70,7 @@ def minimal_installation():
     try:
         return programs.cached(f"debian-{codename}", "usr", install).parent
     except LookupError as error:
-        return skip(f"a minimal Debian: {error}")
+        return lacks(f"a minimal Debian: {error}")
 
 
 def own_control_group():
@@ -178,7 +178,7 @@ class Machines(dict):
         try:
             self.network = Network(len(names))
         except OSError as error:
-            lacks(str(error))
+            lacks(f"network namespaces: {error}")
         hosts = "127.0.0.1 localhost\n" + "".join(f"{self.network.address(i)} {name}\n" for i, name in enumerate(names))
         for i, name in enumerate(names):
             self[name] = Machine(name, self.network.address(i), self.folder / name, own_control_group() / self.network.namespace(i))

@@ -16,9 +16,9 @@ import pytest
 
 from cluster import BINARY, eventually
 from history import OK, REFUSED, UNKNOWN, NO_SECRET, Operation, Violation, check_register
+from seed import SEED
 from worker import Worker
 
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 REGION = "us-east-1"
 CLIENTS, FIXED = 7, 3  # so many of them stay each at one node, whatever happens to it, the others go anywhere
 HOT_SECRETS = 3  # in use at a time, so that clients meet

@@ -8,6 +8,10 @@ import subprocess
 from collections.abc import Callable
 
 INSTALL_SECONDS = 600
+# The versions of conda-forge's packages. AWS's CLI and SDKs, and the languages that run them, are deliberately the newest.
+VERSIONS = {"ansible": "13.4.0", "bubblewrap": "0.11.1", "etcd": "3.4.16", "kubernetes-client": "1.34.3", "kubernetes-helm": "3.19.0",
+            "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
+            "vault": "2.0.1"}
 
 
 def find_program(name: str, package: str, *others: str) -> pathlib.Path:
@@ -19,11 +23,13 @@ def find_program(name: str, package: str, *others: str) -> pathlib.Path:
 
 def find_installed(file: str, *packages: str) -> pathlib.Path:
     """The path of a file of conda-forge's packages, which are installed together. LookupError as above."""
+    packages = tuple(f"{package}={VERSIONS[package]}" if package in VERSIONS else package for package in packages)
+
     def install(folder: pathlib.Path) -> None:
         if not shutil.which("micromamba"):
             raise LookupError(f"there is neither `{file.removeprefix('bin/')}` nor micromamba to install it")
         run("micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge", *packages)
-    return cached("+".join(packages), file, install)
+    return cached("+".join(packages).replace("=", "-"), file, install)
 
 
 def find_sources(file: str, *packages: str) -> pathlib.Path:

@@ -10,7 +10,7 @@ import urllib.parse
 import urllib.request
 
 from cluster import START_SECONDS, eventually, free_base_port, release_ports
-from machine import skip
+from machine import lacks
 from programs import find_sources
 
 SHIPPED = pathlib.Path(__file__).resolve().parents[2] / "packaging" / "monitoring"
@@ -23,7 +23,7 @@ def find_prometheus(name):
     try:
         return find_sources(f"usr/bin/{name}", "prometheus")
     except LookupError as error:
-        return skip(f"Prometheus: {error}")
+        return lacks(f"Prometheus: {error}")
 
 
 def shorten(text):

@@ -1,7 +1,6 @@
 """What the tests of the runbooks share: a region of three nodes, the operator's commands, and clients that count what was acknowledged."""
 import itertools
 import json
-import os
 import random
 import subprocess
 import threading
@@ -11,9 +10,9 @@ import uuid
 import botocore.exceptions
 
 from cluster import DOOR_OFFSETS, PORT_STEP, Cluster, eventually
+from seed import SEED
 
 REGION = "us-east-1"
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 PATIENCE = 60
 VERSIONS = 300  # of a secret, before a writer goes to the next one
 NO_ANSWER = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectionClosedError, botocore.exceptions.HTTPClientError)

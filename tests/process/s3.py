@@ -25,7 +25,7 @@ import botocore.config
 import botocore.exceptions
 
 from databases import free_port, make_certificates
-from machine import skip
+from machine import lacks
 from programs import find_program
 
 REGION = "us-east-1"
@@ -38,7 +38,7 @@ def program():
     try:
         return find_program("weed", "seaweedfs")
     except LookupError as error:
-        return skip(f"SeaweedFS: {error}")
+        return lacks(f"SeaweedFS: {error}")
 
 
 class S3:

@@ -1,4 +1,4 @@
-"""A secret's copy in another account of its region (docs/reference/aws.md 4.7), by the newest SDK: both owners' steps, the keys and policies that
+"""A secret's copy in another account of its region (docs/reference/aws.md 4.7), by the JavaScript SDK: both owners' steps, the keys and policies that
 they need, every state, and both ends of it."""
 import json
 import re

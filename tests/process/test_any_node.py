@@ -1,6 +1,5 @@
 """A region of three real nodes, asked at any of them: writes reach the leader, reads are linearizable everywhere, stale reads say so, and
 a leader that was paused or cut off from a majority tells nothing old. REDOUBT_SEED replays a run's choices (not its timing)."""
-import os
 import random
 import re
 import threading
@@ -11,9 +10,10 @@ import botocore.exceptions
 import pytest
 
 from cluster import Cluster, eventually, wait_in_sync
+from seed import SEED
+from timing import within
 
 REGION, OTHER = "us-east-1", "eu-west-1"
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 WAIT_SECONDS = 5  # LIMIT_ELECTION_WAIT_MS
 
 
@@ -155,9 +155,8 @@ def test_a_paused_leader_tells_nothing_old(cluster):
     asking = [threading.Thread(target=ask, args=(what, call)) for what, call in (
         ("read", lambda: cluster.client(REGION, via=leader).get_secret_value(SecretId="paused")["SecretString"]),
         ("create", lambda: cluster.client(REGION, via=leader).create_secret(Name="gone", SecretString="again")))]
-    began = time.monotonic()
-    put(clients[followers[0]], "paused", "new")
-    assert time.monotonic() - began < 10  # less than the call to the leader may take
+    with within(10, "the write"):  # less than the call to the leader may take
+        put(clients[followers[0]], "paused", "new")
     assert clients[followers[1]].get_secret_value(SecretId="paused")["SecretString"] == "new"
     for thread in asking:
         thread.start()
@@ -182,12 +181,11 @@ def test_without_a_majority(cluster):
     client.create_secret(Name="alone", SecretString="x")
     for node in cluster.followers(REGION):
         cluster.pause(node)
-    began = time.monotonic()
-    with pytest.raises(botocore.exceptions.ClientError) as failure:
-        client.get_secret_value(SecretId="alone")
-    assert failure.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
-    assert "x-redoubt-consistency: stale" in failure.value.response["Error"]["Message"]
-    assert time.monotonic() - began < WAIT_SECONDS + 3
+    with within(WAIT_SECONDS + 3, "the refusal"):
+        with pytest.raises(botocore.exceptions.ClientError) as failure:
+            client.get_secret_value(SecretId="alone")
+        assert failure.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
+        assert "x-redoubt-consistency: stale" in failure.value.response["Error"]["Message"]
     with pytest.raises(botocore.exceptions.ClientError) as failure:
         client.create_secret(Name="alone", SecretString="y")  # a refusal would be an answer
     assert failure.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503

@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import threading
-import time
 
 import botocore.exceptions
 import pytest
@@ -15,6 +14,7 @@ import pytest
 from clock import preloaded
 from cluster import BINARY, Cluster, eventually
 from machine import lacks
+from timing import within
 from wire import call
 
 REGION = "us-east-1"
@@ -223,10 +223,10 @@ def test_hung_disk(one):
     for client in clients:  # each has a connection, some at each worker
         client.get_secret_value(SecretId="s")
     disk.write_text(f"0 {hang_seconds * 1000}")
-    began = time.monotonic()
-    with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-        answers = list(pool.map(lambda client: refused(client.get_secret_value, SecretId="s"), clients))
-    assert answers == [("ServiceUnavailable", 503)] * len(clients) and time.monotonic() - began < hang_seconds - 1
+    with within(hang_seconds - 1, "the refusals"):
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            answers = list(pool.map(lambda client: refused(client.get_secret_value, SecretId="s"), clients))
+    assert answers == [("ServiceUnavailable", 503)] * len(clients)
     disk.unlink()
     eventually(lambda: call(one, "GetSecretValue", {"SecretId": "s"}).status == 200, every=0.2, what="service")
     assert [client.get_secret_value(SecretId="s")["SecretString"] for client in clients] == [CANARY] * len(clients)

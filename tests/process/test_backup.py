@@ -11,6 +11,7 @@ import pytest
 from backups import backup, configure, wait_safe
 from cluster import Cluster, eventually
 from s3 import S3
+from timing import assert_duration, within
 
 REGION = "us-east-1"
 
@@ -68,7 +69,7 @@ def test_a_region_keeps_itself_backed_up(cluster):
     assert not (cluster.node_data(leader) / "backup-proof").exists()
     assert cluster.metric(leader, "redoubt_backup_last_proof_timestamp_seconds") == pytest.approx(proven["proven_ms"] / 1000)
     assert cluster.metric(leader, "redoubt_backup_last_success_timestamp_seconds") > time.time() - 600
-    assert cluster.metric(leader, "redoubt_backup_log_lag_seconds") < 5
+    assert_duration(cluster.metric(leader, "redoubt_backup_log_lag_seconds"), 5, "sending the log")
     with urllib.request.urlopen(cluster.metrics_endpoint(leader) + "/status", timeout=5) as answer:
         assert json.load(answer)["backup"]["proven_ms"] == proven["proven_ms"]
     said = subprocess.run([cluster.binary(leader), "region", "status", "--config", str(cluster.config(leader))], check=True, timeout=60,
@@ -174,6 +175,7 @@ def test_a_damaged_backup_is_found_and_replaced(prepared):
     eventually(lambda: "proof_error" not in status(prepared), what="a proof of it")
 
 
+@pytest.mark.tier_all
 def test_a_silent_bucket_is_in_nobodys_way(prepared):
     """A server that takes connections and says nothing: clients do not notice, a stop is quick, and what was written arrives later."""
     with S3() as server:
@@ -185,13 +187,11 @@ def test_a_silent_bucket_is_in_nobodys_way(prepared):
         wait_safe(prepared, REGION)
         server.pause()
         write(client, 50)
-        began = time.monotonic()
-        write(client, 20, 100)
-        assert time.monotonic() - began < 5
+        with within(5, "20 writes"):
+            write(client, 20, 100)
         assert status(prepared)["log_entries"] > 0
-        began = time.monotonic()
-        prepared.stop(prepared.leader(REGION))
-        assert time.monotonic() - began < 5
+        with within(5, "the stop"):
+            prepared.stop(prepared.leader(REGION))
         server.resume()
         wait_safe(prepared, REGION)
         assert len({name.split("/")[2] for name in server.names("backups", f"{REGION}/log/")}) == 1

@@ -23,6 +23,7 @@ from cluster import Cluster
 from databases import free_port
 from machine import lacks
 from s3 import KEYS, S3
+from timing import within
 
 PROGRAM = os.environ.get("REDOUBT_TARGET_PROGRAM") or pathlib.Path(os.environ["REDOUBT_BUILD"]) / "tests" / "process" / "target_program"
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden" / "backup_1" / "target.tar.xz"
@@ -82,7 +83,7 @@ def server():
         yield started
 
 
-@pytest.fixture(params=["folder", "bucket", "prefix"])
+@pytest.fixture(params=["folder", *(pytest.param(kind, marks=pytest.mark.tier_all) for kind in ("bucket", "prefix"))])
 def target(request, tmp_path):
     """One of each kind, new."""
     if request.param == "folder":
@@ -130,6 +131,7 @@ def test_objects(target, tmp_path):
     assert target.do("list", "eu-west-1/") in (["backups/"], ["backups/", "log/"])
 
 
+@pytest.mark.tier_all
 def test_a_bucket_with_other_things_in_it(server, tmp_path):
     bucket, path = server.make_bucket("shared"), tmp_path / "object"
     path.write_bytes(b"x")
@@ -144,6 +146,7 @@ def test_a_bucket_with_other_things_in_it(server, tmp_path):
     assert sorted(server.names(bucket)) == sorted(others)
 
 
+@pytest.mark.tier_all
 def test_many_objects(server, tmp_path):
     """More than a page of a list has, and all in order."""
     bucket, names = server.make_bucket("many"), [f"{number:08x}-0" for number in range(2500)]
@@ -155,6 +158,7 @@ def test_many_objects(server, tmp_path):
         assert target.do("list", "eu-west-1/") == ["log/"]
 
 
+@pytest.mark.tier_all
 def test_what_the_server_refuses(server, tmp_path):
     bucket, path = server.make_bucket("refusing"), tmp_path / "object"
     path.write_bytes(bytes(5_000_000))
@@ -180,6 +184,7 @@ def test_what_the_server_refuses(server, tmp_path):
             target.do("list")
 
 
+@pytest.mark.tier_all
 def test_keys(server, tmp_path):
     """Read anew for each call; from nowhere else than the file, or the environment."""
     place = server.place(server.make_bucket("keys"))
@@ -208,15 +213,15 @@ def test_keys(server, tmp_path):
             Target(place, file)
 
 
+@pytest.mark.tier_all
 def test_tls(server, tmp_path):
     bucket = server.make_bucket("sealed")
     with Target(server.place(bucket, endpoint=server.tls_endpoint, ca=server.ca), server.credentials) as target:
         assert target.do("list") == []
     with Target(server.place(bucket, endpoint=server.tls_endpoint), server.credentials) as target:
-        began = time.monotonic()
-        with refused(UNAVAILABLE, "certificate", "ca=FILE"):
-            target.do("list")
-        assert time.monotonic() - began < 2
+        with within(2, "the refusal of the certificate"):
+            with refused(UNAVAILABLE, "certificate", "ca=FILE"):
+                target.do("list")
     (tmp_path / "none.pem").write_text("no certificate")
     with Target(server.place(bucket, endpoint=server.tls_endpoint, ca=tmp_path / "none.pem"), server.credentials) as target:
         with refused(UNAVAILABLE, "certificate"):
@@ -234,6 +239,7 @@ def test_tls(server, tmp_path):
     ("ftp://bucket", "a target is"), ("file:///mnt/backups", "by its path alone"), ("", "no target"),
     ("~/backups", "~"), ("/etc/redoubt/~/backups", "~"), ("/etc/redoubt/nas:/backups", "of this machine"), ("s3:/bucket/prefix", "s3://BUCKET"),
     ("file:/mnt/backups", "of this machine")])
+@pytest.mark.tier_all
 def test_bad_places(server, place, words):
     with refused(INVALID, words) as caught:
         Target(place, server.credentials)
@@ -448,6 +454,7 @@ def between(server):
         yield started
 
 
+@pytest.mark.tier_all
 def test_what_passes_is_tried_again(server, between, tmp_path):
     bucket, path, back = server.make_bucket("passing"), tmp_path / "object", tmp_path / "back"
     path.write_bytes(os.urandom(3_000_000))
@@ -462,12 +469,13 @@ def test_what_passes_is_tried_again(server, between, tmp_path):
         assert not between.faults
         between.faults += [refusal(503, "SlowDown")] * 6
         between.calls.clear()
-        began = time.monotonic()
-        with refused(UNAVAILABLE, "cannot read s3://passing/eu-west-1/1", "SlowDown", 'It says "no".'):
-            target.do("get", "eu-west-1/1", back, 3_000_000)
-        assert len(between.calls) == 6 and 5 < time.monotonic() - began < 20
+        with within(20, "six attempts", at_least=5):
+            with refused(UNAVAILABLE, "cannot read s3://passing/eu-west-1/1", "SlowDown", 'It says "no".'):
+                target.do("get", "eu-west-1/1", back, 3_000_000)
+        assert len(between.calls) == 6
 
 
+@pytest.mark.tier_all
 def test_what_does_not_pass_is_told_at_once(server, between, tmp_path):
     bucket = server.make_bucket("lasting")
     cases = [(refusal(301, "PermanentRedirect"), IO, "another region"), (lambda handler: Between.say(handler, 307), IO, "another region"),
@@ -484,6 +492,7 @@ def test_what_does_not_pass_is_told_at_once(server, between, tmp_path):
             assert len(between.calls) == 1
 
 
+@pytest.mark.tier_all
 def test_lists_that_are_none(server, between):
     """A list that lacks something would let a new history begin, or leave out what a restore needs."""
     page = "<ListBucketResult><Contents><Key>eu-west-1/{}</Key></Contents><IsTruncated>true</IsTruncated>{}</ListBucketResult>"
@@ -501,6 +510,7 @@ def test_lists_that_are_none(server, between):
         assert "continuation-token=a%2Bb%2Fc%3D%26&" in between.calls[1][1]
 
 
+@pytest.mark.tier_all
 def test_a_call_that_stands_still_is_over(server, between, tmp_path):
     """After 20 seconds, and the next attempt is on another connection; until then there was the one."""
     path = tmp_path / "object"
@@ -511,11 +521,12 @@ def test_a_call_that_stands_still_is_over(server, between, tmp_path):
             target.do("put", f"eu-west-1/{name}", path)
         assert len(between.callers) == 1
         between.faults.append(stall)
-        began = time.monotonic()
-        assert target.do("list", "eu-west-1/") == ["1", "2", "3"]
-        assert 19 < time.monotonic() - began < 28 and len(between.callers) == 2
+        with within(28, "the stalled call", at_least=19):
+            assert target.do("list", "eu-west-1/") == ["1", "2", "3"]
+        assert len(between.callers) == 2
 
 
+@pytest.mark.tier_all
 def test_waiting_ends_when_it_is_cancelled(server, between, tmp_path):
     bucket = server.make_bucket("waiting")
     for faults in ([stall], [refusal(503, "SlowDown")] * 9):
@@ -523,14 +534,14 @@ def test_waiting_ends_when_it_is_cancelled(server, between, tmp_path):
             between.faults[:] = faults
             target.ask("list")
             time.sleep(1)
-            began = time.monotonic()
-            target.cancel()
-            with refused(UNAVAILABLE):
-                target.answer()
-            assert time.monotonic() - began < 1
+            with within(1, "the cancellation"):
+                target.cancel()
+                with refused(UNAVAILABLE):
+                    target.answer()
     between.faults.clear()
 
 
+@pytest.mark.tier_all
 def test_a_server_that_is_away(server, tmp_path):
     """And comes back while it is tried again."""
     path = tmp_path / "object"
@@ -546,12 +557,12 @@ def test_a_server_that_is_away(server, tmp_path):
         target.answer()
         assert target.do("list", "eu-west-1/") == ["1", "2"]
     with Target(f"s3://away?endpoint=http://127.0.0.1:{free_port()}", server.credentials) as target:
-        began = time.monotonic()
-        with refused(UNAVAILABLE, "cannot list s3://away/", "127.0.0.1"):
-            target.do("list")
-        assert time.monotonic() - began < 20
+        with within(20, "giving up"):
+            with refused(UNAVAILABLE, "cannot list s3://away/", "127.0.0.1"):
+                target.do("list")
 
 
+@pytest.mark.tier_all
 def test_an_interrupted_put_leaves_what_was_there(server, tmp_path):
     path, back = tmp_path / "object", tmp_path / "back"
     path.write_bytes(b"before")

@@ -1,6 +1,5 @@
 """Whatever arrives, the answer is AWS's error or a closed connection: never a crash, a hang, growth, or a leak."""
 import json
-import os
 import pathlib
 import random
 import socket
@@ -13,9 +12,9 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from cluster import Cluster, eventually
+from seed import SEED
 from wire import FORM_TYPE, Signer, send
 
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 TOKEN = "11111111-2222-3333-4444-555555555555"
 
 

@@ -15,7 +15,7 @@ import time
 import pytest
 
 from cluster import Cluster, eventually
-from machine import skip
+from machine import lacks
 
 REGION = "us-east-1"
 SECRETS = {"new": 300, "old": 100}
@@ -74,7 +74,7 @@ def instructions_by_library(profile):
 @pytest.fixture(scope="module")
 def server():
     if platform.machine() != "x86_64":
-        skip("the budgets are those of x86-64")
+        lacks("an x86-64 processor, for which the budgets were measured")
     with Counted([REGION]) as cluster:
         cluster.start()
         for folder in SECRETS:

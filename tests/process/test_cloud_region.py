@@ -67,9 +67,9 @@ def change_everything(client, name, word):
     client.update_secret(SecretId=name, Description=f"changed: {word}")
 
 
-@pytest.fixture(scope="module")
-def places():
-    with open_places() as opened:
+@pytest.fixture(scope="module", params=["alone", pytest.param("with_moto", marks=pytest.mark.tier_all)])
+def places(request):
+    with open_places(request.param == "with_moto") as opened:
         for place in opened:
             region_command(place.home, "add", REGION, "--address", place.service.address(name="app/*"))
         yield opened

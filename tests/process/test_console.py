@@ -12,7 +12,7 @@ import functions
 from administrator import make_user
 from cluster import ACCOUNT, BINARY
 from dev import Dev
-from test_js import installed_client
+from npm import installed_client
 from test_sessions import Provider
 
 EAST, WEST = "us-east-1", "eu-west-1"

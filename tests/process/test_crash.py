@@ -11,9 +11,9 @@ import uuid
 import botocore.exceptions
 
 from cluster import REGIONS, Cluster, eventually, statuses
+from seed import SEED
 
 ROUNDS = int(os.environ.get("REDOUBT_KILL_ROUNDS", "15"))
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 WRITES_PER_SECRET = 150
 EXPECTED_WHILE_DOWN = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectionClosedError,
                        botocore.exceptions.HTTPClientError)

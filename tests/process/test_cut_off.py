@@ -10,6 +10,7 @@ import pytest
 from cluster import eventually
 from machine import lacks
 from netns import Network, NetworkCluster
+from timing import assert_duration
 from worker import Worker
 
 REGION = "us-east-1"
@@ -24,7 +25,7 @@ def cluster():
     try:
         network = Network(3)
     except OSError as error:
-        lacks(str(error))
+        lacks(f"network namespaces: {error}")
     try:
         with NetworkCluster([REGION], network) as cluster:
             yield cluster.start()
@@ -91,7 +92,7 @@ def test_leader_cut_off(cluster):
     print(f"longest wait for an answer: {longest:.2f} s")
     assert not [odd for writer in writers for odd in writer.odd]
     assert all(writer.done_at[-1] > cut_at + ANSWER_SECONDS for writer in writers)
-    assert longest < ANSWER_SECONDS, longest
+    assert_duration(longest, ANSWER_SECONDS, "the slowest answer")
     wait_whole(cluster)
 
 
@@ -122,7 +123,7 @@ def test_healed_node_is_soon_back(cluster, role):
     writer.end()
     print(f"{role} back after {took:.2f} s")
     assert not writer.odd
-    assert took < BACK_SECONDS
+    assert_duration(took, BACK_SECONDS, f"the return of the {role}")
 
 
 def test_unknown_outcome_does_not_change_later(cluster):

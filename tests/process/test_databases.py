@@ -14,6 +14,7 @@ import pytest
 
 from cluster import BINARY, eventually
 from databases import ADMIN, ADMIN_PASSWORD, free_port, kinds
+from timing import within
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OUTCOMES = re.findall(r"^X\((\w+),", (ROOT / "rotation" / "database" / "database_outcome.def").read_text(), re.M)
@@ -26,6 +27,12 @@ OLD, NEW, NEWER = "old-" + "o" * 28, "new-'\\\"%s" + "n" * 23, "newer" + "r" * 2
 @pytest.fixture(scope="module", params=kinds().values(), ids=kinds().keys())
 def server(request):
     with request.param() as running:
+        yield running
+
+
+@pytest.fixture(scope="module", params=[engine for engine in kinds() if engine != "postgres"])
+def mysql_server(request):
+    with kinds()[request.param]() as running:
         yield running
 
 
@@ -104,9 +111,8 @@ def test_the_previous_password_helps(server):
 
 
 @pytest.mark.parametrize("user", NAMES)
-def test_two_passwords(server, user):
-    if server.engine == "postgres":
-        pytest.skip("a role has one password")
+def test_two_passwords(mysql_server, user):
+    server = mysql_server  # a role of PostgreSQL has one password
     right = "APPLICATION_PASSWORD_ADMIN" if server.engine == "mysql" else "CREATE USER"
     make(server, user, grants=f"GRANT {right} ON *.* TO {name_of(server, user)}")
     old, new, newer = (server.secret(user, password) for password in (OLD, NEW, NEWER))
@@ -150,10 +156,9 @@ def test_what_a_master_does_not_do(server):
     assert not working(server, "app_clone")
 
 
-def test_rights_of_every_kind(server):
+def test_rights_of_every_kind(mysql_server):
     """MySQL's and MariaDB's own: roles, grant options, limits, the TLS that is asked for; and an account that was begun and has none yet."""
-    if server.engine == "postgres":
-        pytest.skip("there, rights are a membership")
+    server = mysql_server  # in PostgreSQL, these rights are a membership
     make(server, "app", grants="CREATE ROLE IF NOT EXISTS keeper; GRANT INSERT ON shop.shelf TO keeper; GRANT keeper TO app@'%';"
          "GRANT UPDATE (n) ON shop.shelf TO app@'%' WITH GRANT OPTION;" +
          ("SET DEFAULT ROLE keeper FOR app@'%';" if server.engine == "mariadb" else "SET DEFAULT ROLE keeper TO app@'%';") +
@@ -236,9 +241,8 @@ def test_no_server_and_a_slow_one(server):
     assert ask(server, "change", next=server.secret("app", NEW) | {"port": free_port()}, current=secret) == "unreachable"
     server.pause()
     try:
-        began = time.monotonic()
-        assert ask(server, "change", next=server.secret("app", NEW), current=secret) == "unreachable"
-        assert time.monotonic() - began < 20, "who does not answer is not asked again"
+        with within(20, "one attempt at a server that does not answer"):
+            assert ask(server, "change", next=server.secret("app", NEW), current=secret) == "unreachable"
     finally:
         server.resume()
     assert working(server, "app") == [OLD]

@@ -9,6 +9,7 @@ import pytest
 
 from cluster import BINARY, DOOR_OFFSETS, PORT_STEP, START_SECONDS, eventually, free_base_port, wait_in_sync
 from dev import Dev
+from machine import lacks
 from netns import Network
 
 REGION, OTHER = "us-east-1", "us-west-2"
@@ -28,7 +29,7 @@ def address_beside_loopback():
     try:
         network = Network(0)
     except OSError as error:
-        pytest.skip(str(error))
+        lacks(f"a network bridge: {error}")
     try:
         yield f"{network.subnet}.254"
     finally:
@@ -51,6 +52,7 @@ def test_dev_on_another_address_of_loopback(bind, host):
     check_that_it_serves_at(bind, host)
 
 
+@pytest.mark.tier_all
 def test_dev_on_an_address_that_others_reach():
     with address_beside_loopback() as address:
         check_that_it_serves_at(address, address)

@@ -15,10 +15,10 @@ import pytest
 
 from cluster import REGIONS, START_SECONDS, eventually
 from dev import Dev
+from seed import SEED
 from worker import Worker
 
 NODES = int(os.environ.get("REDOUBT_NODES", "3"))
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 KILL_SECONDS = float(os.environ.get("REDOUBT_KILL_SECONDS", "15"))
 PATIENCE = 60  # of a client, in seconds, until it takes a region for dead
 WRITES_PER_SECRET = 100

@@ -13,6 +13,7 @@ import pytest
 
 from cluster import ACCOUNT, DOOR_OFFSETS, MAKING_CLIENTS, START_SECONDS, Cluster, eventually
 from dev import Dev
+from timing import within
 
 EAST, WEST, EU = "us-east-1", "us-west-2", "eu-west-1"
 
@@ -234,11 +235,10 @@ def test_the_home_is_cut_off():
 
         dev.fault("partition", EAST, WEST)
         assert users(dev, WEST) == {"alice"} and knows(dev, WEST, key)
-        begin = time.monotonic()
-        with pytest.raises(botocore.exceptions.ClientError, match="Identities change in the region us-east-1, which ") as refused:
-            iam(dev, WEST).create_user(UserName="bob")
-        assert refused.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
-        assert time.monotonic() - begin < 30
+        with within(30, "the refusal"):
+            with pytest.raises(botocore.exceptions.ClientError, match="Identities change in the region us-east-1, which ") as refused:
+                iam(dev, WEST).create_user(UserName="bob")
+            assert refused.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
         assert users(dev, WEST) == {"alice"} and not dev.is_home(WEST)
 
         dev.set_home(WEST, WEST)

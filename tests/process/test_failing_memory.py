@@ -23,10 +23,10 @@ import pytest
 import cluster as harness
 from cluster import ACCOUNT, Cluster, eventually
 from functions import Functions, idle
+from seed import SEED
 from wire import FORM_TYPE, JSON_TYPE, Signer, address, form
 
 BINARY = os.environ.get("REDOUBT_FAILING_MEMORY_BINARY") or os.path.join(os.path.dirname(harness.BINARY), "tests/process/redoubt_failing_memory")
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 SECONDS = float(os.environ.get("REDOUBT_SECONDS") or 20)
 REGION = "us-east-1"
 HEAD, CALLERS, PLACES = struct.Struct("16sIII"), 2036, 8192  # struct control

@@ -2,12 +2,12 @@
 members do."""
 import concurrent.futures
 import json
-import os
 
 import pytest
 from botocore.exceptions import ClientError
 
 from cluster import ACCOUNT, Cluster, eventually
+from releases import release_binary
 from test_iam import ARN, READ, TRUST, hold_against_model, refused
 
 EAST, WEST = "us-east-1", "eu-west-1"
@@ -222,9 +222,9 @@ def test_in_another_region_a_moment_later():
         assert ACCOUNT in home.get_group(GroupName="readers")["Group"]["Arn"]
 
 
-@pytest.mark.skipif("REDOUBT_FORMER_BINARY" not in os.environ, reason="no program of a former release was given")
 def test_beside_a_region_of_a_former_release():
     """It copies all that it knows, and what it did not know once it runs this release. While the home knows of it, no more of that is made."""
+    former = release_binary("0.1.0")  # the last release without groups
     with Cluster([EAST, WEST]) as cluster:
         cluster.start(EAST)
         home = cluster.client(EAST, service="iam")
@@ -235,7 +235,7 @@ def test_beside_a_region_of_a_former_release():
         home.add_role_to_instance_profile(InstanceProfileName="web", RoleName="web")
         home.create_user(UserName="carol")
         home.add_user_to_group(GroupName="readers", UserName="carol")
-        cluster.binaries[WEST] = os.environ["REDOUBT_FORMER_BINARY"]
+        cluster.binaries[WEST] = former
         cluster.start(WEST)
         copy = cluster.client(WEST, via=WEST, service="iam")
 

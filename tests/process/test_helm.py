@@ -20,7 +20,7 @@ import page
 from cluster import BINARY, eventually
 from control_plane import SECONDS, ControlPlane, installed
 from kubelet import Kubelet
-from test_js import installed_client
+from npm import installed_client
 
 HERE = pathlib.Path(__file__).resolve().parent
 CHART = HERE.parents[1] / "packaging" / "helm" / "redoubt"
@@ -134,7 +134,7 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site():
-    tools = (installed("helm", "kubernetes-helm=3"), *installed_client("helm"))
+    tools = (installed("helm"), *installed_client("helm"))
     with ControlPlane({"here": "default", "ap": "far"}) as plane, Kubelet(plane, BINARY) as kubelet:
         made = Site(plane, kubelet, tools)
         plane.call("POST", "/api/v1/namespaces", {"metadata": {"name": "far"}})

@@ -203,11 +203,12 @@ def network():
     try:
         made = Network(3)
     except OSError as error:
-        lacks(str(error))
+        lacks(f"network namespaces: {error}")
     yield made
     made.close()
 
 
+@pytest.mark.tier_all
 def test_partitions(network):
     """A leader that is cut off answers no read from old state: its clients reach it all the time, and the judge sees what it said."""
     with NetworkCluster([REGION], network) as cluster:

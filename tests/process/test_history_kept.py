@@ -1,12 +1,15 @@
-"""Histories that once failed, each with the seed that it printed. One of them is run again each time, whichever, and short: a seed replays
+"""Histories that once failed, each with the seed that it printed. The seed of the run chooses one of them, which runs again, briefly: a seed replays
 the choices of a run and not its timing, so that many runs say more than one. REDOUBT_HISTORY_KEPT=all runs them all."""
 import os
 import pathlib
-import random
+import re
 import subprocess
 import sys
 
 import pytest
+
+from seed import SEED
+from timing import late
 
 SECONDS = 6
 FOLDER = pathlib.Path(__file__).parent
@@ -20,7 +23,7 @@ KEPT = [
 ]
 
 
-@pytest.mark.parametrize("test, seed", KEPT if os.environ.get("REDOUBT_HISTORY_KEPT") == "all" else [random.choice(KEPT)])
+@pytest.mark.parametrize("test, seed", KEPT if os.environ.get("REDOUBT_HISTORY_KEPT") == "all" else [KEPT[SEED % len(KEPT)]])
 def test_kept(test, seed):
     """As somebody would repeat it by hand: the seed is a process's."""
     print(f"REDOUBT_SEED={seed} REDOUBT_HISTORY_SECONDS={SECONDS} pytest {test}")
@@ -28,3 +31,5 @@ def test_kept(test, seed):
                           stderr=subprocess.STDOUT, text=True,
                           env={**os.environ, "REDOUBT_SEED": str(seed), "REDOUBT_HISTORY_SECONDS": str(SECONDS)})
     assert done.returncode == 0, done.stdout
+    for message in re.findall(r"LATE: (.*)", done.stdout):
+        late(message)

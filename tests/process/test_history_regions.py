@@ -144,7 +144,7 @@ def network():
     try:
         made = Network(9)
     except OSError as error:
-        lacks(str(error))
+        lacks(f"network namespaces: {error}")
     yield made
     made.close()
 

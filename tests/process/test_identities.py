@@ -11,6 +11,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from cluster import ACCOUNT, Cluster
+from seed import SEED
 
 OTHER = "111122223333"
 GONE = "777788889999"
@@ -244,9 +245,8 @@ def test_a_part_that_is_wrong_stops_all(redoubt):
 
 def test_all_or_nothing_when_servers_are_killed():
     """Any node takes it; whenever its leader is killed, there is all of a document or nothing, and the next try brings the rest."""
-    seed = random.randrange(1 << 32)
-    print("seed", seed)
-    chance = random.Random(seed)
+    print(f"REDOUBT_SEED={SEED}")
+    chance = random.Random(SEED)
     with Cluster(["us-east-1"], nodes=3) as cluster:
         cluster.start()
         cluster.wait_leader("us-east-1")

@@ -20,12 +20,12 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Deny", "Principal":
 MANY = 20  # values of 16 are read, then sent
 
 
-@pytest.fixture(scope="module")
-def places():
+@pytest.fixture(scope="module", params=["alone", pytest.param("with_moto", marks=pytest.mark.tier_all)])
+def places(request):
     def add_person(home):
         with open(home.data / "credentials", "a", encoding="ascii") as file:
             print(*OTHER_PERSON, OTHER_ACCOUNT, file=file)
-    with open_places(add_person) as opened:
+    with open_places(request.param == "with_moto", add_person) as opened:
         yield opened
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from cluster import BINARY, START_SECONDS, eventually, statuses, wait_in_sync
 from dev import Dev
+from timing import assert_duration, within
 
 EAST, EU = REGIONS = ("us-east-1", "eu-west-1")
 BOTH = f"{EAST} <-> {EU}"
@@ -56,13 +57,12 @@ def test_a_partition_and_its_end(dev):
     never(lambda: value(eu, "cut") != "1")
     assert statuses(east, "cut")[EU][0] == "InProgress"  # unreachable is not failed
     # What is signed for the other region and asked here does not get there; each region itself serves.
-    begin = time.monotonic()
-    for via, region in ((EAST, EU), (EU, EAST)):
-        with pytest.raises(botocore.exceptions.ClientError) as caught:
-            dev.client(region, via=via).get_secret_value(SecretId="cut")
-        assert caught.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
-        assert "region of this request cannot be reached" in str(caught.value)
-    assert time.monotonic() - begin < 50
+    with within(50, "the refusals"):
+        for via, region in ((EAST, EU), (EU, EAST)):
+            with pytest.raises(botocore.exceptions.ClientError) as caught:
+                dev.client(region, via=via).get_secret_value(SecretId="cut")
+            assert caught.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
+            assert "region of this request cannot be reached" in str(caught.value)
     assert (value(east, "cut"), value(eu, "cut")) == ("2", "1")
     assert dev.fault("heal", EU, EAST) == f"{EU} <-> {EAST}: healthy"
     assert dev.links() == {}
@@ -96,9 +96,8 @@ def test_a_delay_is_seen(dev):
     through = dev.client(EU, via=EAST)
     assert value(through, "slow") == "1"
     assert dev.fault("delay", EAST, EU, "300ms") == f"{BOTH}: delay 300 ms"
-    begin = time.monotonic()
-    assert value(through, "slow") == "1"
-    assert 0.6 <= time.monotonic() - begin < 5  # there and back
+    with within(5, "the delayed read", at_least=0.6):  # there and back
+        assert value(through, "slow") == "1"
     assert dev.fault("delay", EU, EAST, "1s", "--one-way") == f"{EU} -> {EAST}: delay 1000 ms; {EAST} -> {EU}: delay 300 ms"
     assert dev.links() == {f"{EAST} -> {EU}": "delay 300 ms", f"{EU} -> {EAST}": "delay 1000 ms"}
     begin = time.monotonic()
@@ -156,12 +155,11 @@ def test_a_server_that_opens_its_house_again_keeps_the_fault(dev):
 def test_a_paused_node_holds_nobody_up(dev):
     east, eu = replicated(dev, EAST, "paused")
     dev.fault("pause", EAST)
-    begin = time.monotonic()
-    for _ in range(3):
+    with within(15, "changing the links"):  # it would be 3 seconds each
+        for _ in range(3):
+            dev.fault("partition", EAST, EU)
+            dev.fault("heal")
         dev.fault("partition", EAST, EU)
-        dev.fault("heal")
-    dev.fault("partition", EAST, EU)
-    assert time.monotonic() - begin < 15  # it would be 3 seconds each
     dev.fault("resume", EAST)
     time.sleep(0.3)  # it learns of it as soon as it goes on
     east.put_secret_value(SecretId="paused", SecretString="2")
@@ -219,7 +217,8 @@ def test_a_timetable(dev, tmp_path):
         f"+1s     {EU} resumed",
         "+1s     all links are healthy",
         f"+1s     {BOTH}: drop 1%"]
-    assert process.returncode == 0 and 1 <= time.monotonic() - begin < 10
+    assert process.returncode == 0
+    assert_duration(time.monotonic() - begin, 10, "the timetable", at_least=1)
     assert dev.links() == {BOTH: "drop 1%"}  # what is not healed stays
 
 

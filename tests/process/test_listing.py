@@ -6,7 +6,6 @@ import collections
 import http.client
 import itertools
 import json
-import os
 import random
 import threading
 import time
@@ -18,8 +17,8 @@ from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
 from cluster import Cluster, eventually, wait_in_sync
+from seed import SEED
 
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 HOME, AWAY = "us-east-1", "eu-west-1"
 ORDERS = list(itertools.product(("created-date", "last-changed-date", "last-accessed-date", "name"), ("asc", "desc")))
 STABLE, MOVING, WRITERS = 60, 20, 4

@@ -1,4 +1,4 @@
-"""The table of operations against the newest published model: the SDK for JavaScript from npm (its schemas and types).
+"""The table of operations against a recent published model: the schemas and types of the pinned SDK for JavaScript.
 
 The older model of the installed botocore knows bounds and patterns, which no SDK for JavaScript has: tests/lint/operations_vs_botocore.py.
 What is known and deliberate stands there, in NOT_YET, and here, in OURS and NOT_YET_OPERATIONS; a line that speaks of nothing is an error.
@@ -16,7 +16,7 @@ import warnings
 import pytest
 
 from cluster import BINARY
-from test_js import installed_client
+from npm import installed_client
 
 LINT = pathlib.Path(__file__).resolve().parents[1] / "lint" / "operations_vs_botocore.py"
 ALL = json.loads(subprocess.run([BINARY, "operations", "--json"], check=True, stdout=subprocess.PIPE).stdout)["operations"]
@@ -36,8 +36,8 @@ def load_lint():
     return module
 
 
-def schemas(service):
-    folder, node = installed_client()
+def schemas(service, is_newest=False):
+    folder, node = installed_client(is_newest=is_newest)
     done = subprocess.run([node, "model.mjs", service], cwd=folder, check=True, capture_output=True, text=True, timeout=120)
     return json.loads(done.stdout)
 

@@ -10,6 +10,7 @@ from cloud_service import REGION as THERE
 from cloud_service import Deployment
 from cluster import eventually, statuses
 from federation import Federation
+from seed import SEED
 
 HERE = "us-east-1"
 NAMES = [f"app/{i}" for i in range(20)]
@@ -84,12 +85,11 @@ def regions():
 def test_there_and_back(regions):  # pylint: disable=redefined-outer-name
     service, home = regions
     there, here = service.client(), home.client(HERE)
-    seed = random.randrange(1 << 32)
-    print("seed", seed)
+    print(f"REDOUBT_SEED={SEED}")
     for name in NAMES:
         there.create_secret(Name=name, SecretString="0")
-    readers = [Reader(there, seed + i) for i in range(N_READERS)]
-    writer = Writer(there, seed - 1)
+    readers = [Reader(there, SEED + i) for i in range(N_READERS)]
+    writer = Writer(there, SEED - 1)
 
     def go_on():
         """A while in which everybody does something."""
@@ -102,7 +102,7 @@ def test_there_and_back(regions):  # pylint: disable=redefined-outer-name
 
     home.region_command(HERE, "add", THERE, "--address", service.address(name="app/*"))
     eventually(lambda: len(here.list_secrets()["SecretList"]) == len(NAMES), what="the replicas")
-    readers.append(Reader(here, seed + N_READERS))  # somebody who tries it
+    readers.append(Reader(here, SEED + N_READERS))  # somebody who tries it
     workers = [*readers, writer]
     go_on()
 

@@ -20,6 +20,7 @@ import page
 from cluster import REGIONS, Cluster, eventually, wait_in_sync
 from debian import USER, Machines, run
 from manual import sections
+from timing import assert_duration
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FORMER = ROOT / "tests" / "golden" / "packaging_0.1.0"
@@ -180,7 +181,8 @@ def deployment(machines):
 def test_the_page_of_the_package(machines, deployment):
     reader, commands, seconds = deployment
     print(f"{commands} commands in {seconds:.0f} s")
-    assert commands <= 12 and seconds < 300
+    assert commands <= 12
+    assert_duration(seconds, 300, "the installation")
     text = sections("install.md")["What you have now"]
     assert reader.follow(text) == 1
     eventually(lambda: machines["east1"].attempt("sudo redoubt status").returncode == 0, 60, 0.2, "a status without problems")

@@ -14,7 +14,7 @@ import uuid
 import pytest
 
 from cluster import ACCOUNT, Cluster
-from test_js import installed_client
+from npm import installed_client
 from wire import FORM_TYPE, JSON_TYPE, NO_FORM, Signer, send
 
 SESSION = "FwoGZXIvYXdzEXAMPLE/token+with=signs=="

@@ -179,7 +179,7 @@ PIN = "83-41-07"
 def token(tmp_path, monkeypatch):
     """A token of softhsm2; call it for one more key that cannot be read."""
     if not SOFTHSM.exists() or not shutil.which("pkcs11-tool"):
-        lacks("softhsm2 and pkcs11-tool (scripts/deps test)")
+        lacks("softhsm2 and pkcs11-tool")
     (tmp_path / "tokens").mkdir()
     (tmp_path / "softhsm2.conf").write_text(f"directories.tokendir = {tmp_path}/tokens\nlog.level = ERROR\n")
     monkeypatch.setenv("SOFTHSM2_CONF", str(tmp_path / "softhsm2.conf"))

@@ -5,6 +5,7 @@ import pytest
 
 from cluster import eventually
 from rotations import EAST, STEPS, Region
+from timing import assert_duration, within
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +36,7 @@ def test_a_rotation(region):
         waited += time.monotonic() - began
         region.wait_rotated(arn, token)
         eventually(lambda token=token: region.functions.steps(token) == STEPS, what="all steps")
-    assert waited < 2
+    assert_duration(waited, 2, "the start of five rotations")
     eventually(lambda: region.told(arn) == ["RotationStarted", "RotationSucceeded"], what="the webhook's events")
     eventually(lambda: len(region.recorded(arn)) == 2, what="the trail's events")
     assert {event["requestID"] for event in region.recorded(arn)} == {f"Rotation-{arn}-{token}"}
@@ -66,9 +67,8 @@ def test_it_stops_while_a_function_hangs(region):
     arn, token = region.begin("hangs")
     assert region.client.rotate_secret(SecretId=arn, ClientRequestToken=token)["VersionId"] == token
     eventually(lambda: region.functions.steps(token), what="the first step")
-    began = time.monotonic()
-    region.cluster.stop(EAST)
-    assert time.monotonic() - began < 10
+    with within(10, "the stop"):
+        region.cluster.stop(EAST)
     region.functions.trouble = None
     region.cluster.start()
     region.wait_rotated(arn, token)

@@ -8,6 +8,7 @@ import pytest
 
 from cluster import eventually
 from runbook import REGION, SEED, Load, assert_same_on, join, members, new_token, peer_port, put_some, region, status, wait_voter
+from timing import assert_duration
 
 TRANSFERS = 5
 GAP_MAX = 2.0  # seconds; this is no benchmark, and a second is what an election would cost
@@ -143,5 +144,5 @@ def test_transfer_under_load(three):
             gaps.append(load.longest_gap(began - 0.5, time.monotonic()))
     print(f"{len(load.times)} writes, {load.reads} reads, {TRANSFERS} transfers; longest time without a write, ms: "
           f"{[round(gap * 1000) for gap in gaps]}")
-    assert max(gaps) < GAP_MAX, gaps
+    assert_duration(max(gaps), GAP_MAX, "the longest pause between writes")
     load.assert_kept(three.client(REGION))

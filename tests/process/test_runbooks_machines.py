@@ -15,6 +15,7 @@ import pytest
 from cluster import BINARY, eventually
 from machine import lacks
 from runbook import REGION, SEED, Load, assert_same_on, members, region, stale_client, status, wait_voter
+from timing import within
 
 DISK_MIB = 160
 RESERVE_MIB = 64
@@ -95,9 +96,8 @@ def delete(cluster, node, name):
 
 def assert_refused(clients):
     for client in clients:
-        asked = time.monotonic()
-        assert write_status(client, "refused") == 503
-        assert time.monotonic() - asked < 2, "refused at once, not when the patience ends"
+        with within(2, "the refusal, which must not wait for a timeout,"):
+            assert write_status(client, "refused") == 503
 
 
 def test_full_disk_of_one(three):

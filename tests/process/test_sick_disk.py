@@ -6,7 +6,6 @@ import random
 import re
 import signal
 import threading
-import time
 
 import botocore.exceptions
 import pytest
@@ -14,6 +13,7 @@ import pytest
 import cluster as harness
 from cluster import Cluster, eventually
 from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, wait_voter
+from timing import within
 
 LIBRARY = os.environ.get("REDOUBT_FAILING_DISK_LIBRARY") or str(pathlib.Path(harness.BINARY).parent / "tests/process/libfailing_disk.so")
 AT_ONCE = 5.0  # seconds; a busy machine, not a measure
@@ -42,12 +42,11 @@ def without_audit(cluster):
 def stops(cluster, node, reason):
     """It ends by itself, soon, with a line that says why; never with an orderly exit."""
     process = cluster.processes[node]
-    began = time.monotonic()
-    code = process.wait(timeout=60)
+    with within(AT_ONCE, "the abort"):
+        code = process.wait(timeout=60)
     del cluster.processes[node]
     said = cluster.tail(node)
     assert code == -signal.SIGABRT and re.search(f"level=error .*{reason}", said), f"{code}\n{said}"
-    assert time.monotonic() - began < AT_ONCE
     assert "Sanitizer" not in said, said
     print(next(line for line in said.splitlines() if re.search(reason, line)))
 

@@ -1,7 +1,6 @@
 """A node that is too far behind for the log: it is sent files, by a group that goes on, and serves from them. Real processes; the log is
 kept so short that a minute of writes is beyond it. REDOUBT_SEED replays a run's choices (not its timing)."""
 import concurrent.futures
-import os
 import random
 import re
 import shutil
@@ -11,9 +10,9 @@ import botocore.exceptions
 import pytest
 
 from cluster import Cluster, eventually
+from seed import SEED
 
 REGION = "us-east-1"
-SEED = int(os.environ.get("REDOUBT_SEED") or random.randrange(2**32))
 BEYOND = 1500  # writes of 60 KB: beyond the 16 MiB, and the 512 entries (a few share one), that stay behind a snapshot
 KEPT = 16
 

@@ -5,12 +5,12 @@ import json
 import re
 import socket
 import threading
-import time
 
 import botocore.exceptions
 
 from cluster import ACCOUNT, Cluster, eventually
 from functions import Functions, idle
+from timing import within
 
 EAST, WEST = "us-east-1", "us-west-2"
 FUNCTION = f"arn:aws:lambda:{EAST}:{ACCOUNT}:function:"
@@ -83,7 +83,6 @@ def test_everybody_is_silent():
         for name, silent in hosts.items():
             eventually(lambda silent=silent: silent.heard, what=f"a call for {name}")
         eventually(lambda: "idle" in dict(functions.calls), what="the invocation")
-        began = time.monotonic()
-        cluster.stop(EAST)
-        assert time.monotonic() - began < SECONDS
+        with within(SECONDS, "the stop"):
+            cluster.stop(EAST)
         cluster.resume(WEST)

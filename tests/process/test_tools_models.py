@@ -1,17 +1,15 @@
 """Every operation of the four services in the newest models, those of AWS's SDK for JavaScript and of botocore, is served or stands in
 tools/unserved.tsv with a reason; and every member of those that are served is served, refused or listed (tests/lint/operations_vs_botocore.py).
 
-What AWS added since then ends a test as skipped, which tells what it is: no change of ours is at fault.
+These tests fail when AWS adds something, through no change of ours. That is why only `tests/run all` runs them.
 """
 import fnmatch
 import json
-import os
 import subprocess
 
 import pytest
 
 from cluster import BINARY
-from machine import skip
 from test_model import ALL, LINT, schemas
 from tools import HERE, find_tool
 
@@ -36,10 +34,9 @@ def judge(service, operations):
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_operations_of_the_javascript_sdk(service):
-    new, idle = judge(service, set(schemas(service.replace("tsm", "ts-m"))["operations"]))
+    new, idle = judge(service, set(schemas(service.replace("tsm", "ts-m"), is_newest=True)["operations"]))
     assert not idle, "lines that speak of nothing"
-    if new:
-        skip(f"{service} has new operations: {sorted(new)}")
+    assert not new, f"{service} has new operations"
 
 
 def test_operations_of_botocore(python):
@@ -48,14 +45,9 @@ def test_operations_of_botocore(python):
               f"print(json.dumps({{x: s.get_service_model(x).operation_names for x in {list(UNSERVED)}}}))"
     done = subprocess.run([python, "-c", program], check=True, capture_output=True, text=True, timeout=120)
     new = {service: sorted(found) for service, names in json.loads(done.stdout).items() if (found := judge(service, set(names))[0])}
-    if new:
-        skip(f"new operations: {new}")
+    assert not new, "the services have new operations"
 
 
 def test_members_of_botocore(python):
-    done = subprocess.run([python, LINT, BINARY], env={**os.environ, "PATH": f"{python.parent}:{os.environ['PATH']}"}, capture_output=True, text=True,
-                          timeout=120)
-    problems = done.stderr.splitlines()
-    assert "differences from botocore" in done.stdout and [line for line in problems if not line.endswith(" is missing")] == [], done.stderr
-    if problems:
-        skip("new members:\n" + "\n".join(problems))
+    done = subprocess.run([python, LINT, BINARY], capture_output=True, text=True, timeout=120)
+    assert "differences from botocore" in done.stdout and done.stderr == "", done.stderr

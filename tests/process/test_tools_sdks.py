@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
-from machine import skip
+from machine import lacks
+from npm import installed_client
 from programs import find_installed, find_program, find_sources
-from test_js import installed_client
 from tools import HERE, Place
 
 SOURCES = HERE / "sdks"
@@ -17,7 +17,7 @@ GEMS = "usr/share/rubygems-integration/all/gems"
 
 def javascript():
     """Beside the packages that it imports."""
-    folder, node = installed_client()
+    folder, node = installed_client(is_newest=True)
     shutil.copy(SOURCES / "main.mjs", folder)
     return lambda place: place.run(node, folder / "main.mjs")
 
@@ -79,5 +79,5 @@ def place(ready):
 @pytest.mark.parametrize("language", ["javascript", "python", "go", "cpp", "ruby", "cli"])
 def test_sdk(ready, place, language):
     if isinstance(ready[language], LookupError):
-        skip(f"the SDK for {language}: {ready[language]}")
+        lacks(f"the SDK for {language}: {ready[language]}")
     assert ready[language](place).splitlines()[-1].startswith("ok ")

@@ -1,7 +1,6 @@
 """The steps of docs/upgrade.md with binaries of different releases: this one, the next, which knows one level more, and the one
 after that, which takes no region of this one's level (tests/process/CMakeLists.txt makes both). Nodes are changed one by one while clients
 work, back and forth until the level is raised, never back afterwards; what does not fit is refused with the reason, and changes nothing."""
-import os
 import pathlib
 import random
 import re
@@ -10,6 +9,7 @@ import shutil
 import pytest
 
 from cluster import BINARY, LEVEL, eventually
+from releases import RELEASES, release_binary
 from runbook import REGION, SEED, Load, assert_same_on, members, region, status, wait_voter
 
 NEXT, AFTER_NEXT = (str(pathlib.Path(BINARY).parent / "tests" / "process" / f"redoubt_ahead_{n}") for n in (1, 2))
@@ -64,10 +64,10 @@ def start_by_itself(cluster, load, node, data):
     cluster.stop(node)
 
 
-@pytest.mark.skipif("REDOUBT_FORMER_BINARY" not in os.environ, reason="no program of a former release was given")
-def test_from_a_former_release():
+@pytest.mark.parametrize("release", RELEASES)
+def test_from_a_former_release(release):
     """What was built from a former commit, and this release: one by one, back, and forth again, under load."""
-    former = os.environ["REDOUBT_FORMER_BINARY"]
+    former = release_binary(release)
     with region() as three:
         nodes = three.nodes_of(REGION)
         three.binaries.update({node: former for node in nodes})

@@ -12,7 +12,7 @@ import subprocess
 
 from cluster import REGIONS
 from dev import Dev
-from machine import skip
+from machine import lacks
 from programs import find_program
 
 HERE = pathlib.Path(__file__).resolve().parent / "tools"
@@ -33,7 +33,7 @@ def find_tool(what, name, *packages):
     try:
         return find_program(name, *packages)
     except LookupError as error:
-        skip(f"{what}: {error}")
+        lacks(f"{what}: {error}")
 
 
 class Place(Dev):

@@ -23,7 +23,7 @@ import threading
 import time
 
 from databases import free_port, make_certificates
-from machine import skip
+from machine import lacks
 from programs import find_program
 
 START_SECONDS = 60
@@ -35,7 +35,7 @@ class Vault:
         try:
             self.program = find_program("vault", "vault")
         except LookupError as error:
-            skip(f"HashiCorp Vault: {error}")
+            lacks(f"HashiCorp Vault: {error}")
         self.port, self.tls_port = free_port(), free_port()
         self.address, self.tls_address = f"http://127.0.0.1:{self.port}", f"https://localhost:{self.tls_port}"
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-vault-"))

@@ -2,16 +2,16 @@
  * changes of the membership, one group a seed, and checks what must always hold and that the group
  * recovers.
  *
- *   raft_sim                          the fixed list of seeds and one fresh one, which it prints
- *   raft_sim --seed N [--steps MS]    one seed, of so many virtual milliseconds
- *   raft_sim --from N --to N [--steps MS]
+ *   raft_sim                          the fixed list of seeds and the one of fresh_seed(), which it
+ * prints raft_sim --seed N [--steps MS]    one seed, of so many virtual milliseconds raft_sim
+ * --from N --to N [--steps MS]
  *
  * A failure names the seed; the same seed and `--steps` fail again the same way. */
 #include "sim_group.h"
 
 #include "base/check.h"
-#include "base/world.h"
 #include "tests/sim_kit/seeds.h"
+#include "tests/unit/support/seed.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -508,8 +508,7 @@ static void run_list(void) {
             run_seed(seed, fixed_list[i].ms);
         }
     }
-    uint32_t fresh = 0;
-    world_random(world_system(), &fresh, sizeof fresh);
+    const uint32_t fresh = (uint32_t)fresh_seed();
     printf("fresh seed: raft_sim --seed %" PRIu32 " --steps %d\n", fresh, FRESH_MS);
     (void)fflush(stdout);
     run_seed(fresh, FRESH_MS);

@@ -1,4 +1,4 @@
-# The simulation of a whole region. Label `sim`. Without arguments a fixed list of seeds runs, and fresh ones that are printed first.
+# The simulation of a whole region. Label `sim`. Without arguments a fixed list of seeds runs, and a few that begin at fresh_seed().
 file(GLOB SIM_REGION_SOURCES CONFIGURE_DEPENDS *.c)
 add_executable(sim_region ${SIM_REGION_SOURCES})
 target_compile_options(sim_region PRIVATE ${REDOUBT_WARNINGS})
@@ -8,10 +8,8 @@ target_link_libraries(sim_region PRIVATE sim_kit)
 # With sanitizers on it takes seven times as long, and runs a few seeds against libraft's own source with assertions and sanitizers
 # (the fixture is in tests/sim).
 if(REDOUBT_SANITIZE MATCHES "address")
-  add_test(NAME sim/region_checked
-           COMMAND ${CMAKE_SOURCE_DIR}/scripts/libraft-checked ${CMAKE_BINARY_DIR}/libraft-checked $<TARGET_FILE:sim_region> --from 1 --to 5)
-  set_tests_properties(sim/region_checked PROPERTIES LABELS sim TIMEOUT 600 FIXTURES_REQUIRED libraft_checked)
+  suite_test(sim/region_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_region> --from 1 --to 5 DEV full COST 30 PROGRAMS sim_region)
+  set_tests_properties(sim/region_checked PROPERTIES FIXTURES_REQUIRED libraft_checked)
 else()
-  add_test(NAME sim/region COMMAND sim_region)
-  set_tests_properties(sim/region PROPERTIES LABELS sim TIMEOUT 600 COST 40)
+  suite_test(sim/region COMMAND sim_region RELEASE quick COST 40)
 endif()

@@ -1,15 +1,15 @@
 /* Simulates a region: real nodes but for the network, the disk below RocksDB and the clocks, under
  * everything that can go wrong, and an auditor that predicts every answer.
  *
- *   sim_region                       the fixed list of seeds, and fresh ones, which it prints first
+ *   sim_region                       the fixed list of seeds, and a few that begin at fresh_seed()
  *   sim_region --seed N [--steps M]  one seed, of M virtual milliseconds
  *   sim_region --from A --to B       many
  *
  * A failure names the seed and prints what happened last; the same seed fails again the same way. A
  * seed that failed joins `kept` below in the commit that mends it. */
-#include "base/world.h"
 #include "region.h"
 #include "tests/sim_kit/seeds.h"
+#include "tests/unit/support/seed.h"
 
 #include <inttypes.h>
 #include <malloc.h>
@@ -202,7 +202,7 @@ static void run_list(void) {
             seeds++;
         }
     }
-    world_random(world_system(), &fresh, sizeof(fresh));
+    fresh = (uint32_t)fresh_seed();
     printf("fresh seeds: sim_region --from %" PRIu32 " --to %" PRIu64 "\n", fresh,
            (uint64_t)fresh + FRESH - 1);
     (void)fflush(stdout);

@@ -1,5 +1,5 @@
-# The simulation of the world: regions that replicate to each other. Label `sim`. Without arguments a fixed list of seeds runs, and fresh
-# ones that are printed first.
+# The simulation of the world: regions that replicate to each other. Label `sim`. Without arguments a fixed list of seeds runs, and a few
+# that begin at fresh_seed().
 file(GLOB SIM_WORLD_SOURCES CONFIGURE_DEPENDS *.c)
 add_library(sim_world_objects OBJECT ${SIM_WORLD_SOURCES})
 target_compile_options(sim_world_objects PRIVATE ${REDOUBT_WARNINGS})
@@ -16,14 +16,12 @@ target_link_libraries(sim_world PRIVATE sim_world_objects)
 
 # With sanitizers on it takes many times as long, and runs a few seeds, against libraft's own source with assertions and sanitizers.
 if(REDOUBT_SANITIZE MATCHES "address")
-  add_test(NAME sim/world_checked
-           COMMAND ${CMAKE_SOURCE_DIR}/scripts/libraft-checked ${CMAKE_BINARY_DIR}/libraft-checked $<TARGET_FILE:sim_world> --from 1 --to 5)
-  set_tests_properties(sim/world_checked PROPERTIES LABELS sim TIMEOUT 600 FIXTURES_REQUIRED libraft_checked)
+  suite_test(sim/world_checked COMMAND ${LIBRAFT_CHECKED} $<TARGET_FILE:sim_world> --from 1 --to 5 DEV full COST 30 PROGRAMS sim_world)
+  set_tests_properties(sim/world_checked PROPERTIES FIXTURES_REQUIRED libraft_checked)
   return()
 endif()
-add_test(NAME sim/world COMMAND sim_world)
-add_test(NAME sim/world_past COMMAND sim_world --past)
-set_tests_properties(sim/world sim/world_past PROPERTIES LABELS sim TIMEOUT 600 COST 60)
+suite_test(sim/world COMMAND sim_world RELEASE quick COST 60)
+suite_test(sim/world_past COMMAND sim_world --past RELEASE quick COST 20)
 
 # Bugs on purpose, each a program with one source changed: what defines the same as a member of a library takes its place.
 set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py)
@@ -38,6 +36,6 @@ foreach(line ${names})
                      DEPENDS ${mutants} ${CMAKE_SOURCE_DIR}/${source} VERBATIM)
   add_executable(sim_world_${name} ${changed})
   target_link_libraries(sim_world_${name} PRIVATE sim_world_objects)
-  add_test(NAME sim/world_finds_${name} COMMAND ${PYTHON} ${mutants} catch ${name} $<TARGET_FILE:sim_world_${name}>)
-  set_tests_properties(sim/world_finds_${name} PROPERTIES LABELS sim TIMEOUT 600 COST 20)
+  suite_test(sim/world_finds_${name} COMMAND ${PYTHON} ${mutants} catch ${name} $<TARGET_FILE:sim_world_${name}> RELEASE all COST 10
+             PROGRAMS sim_world_${name})
 endforeach()

@@ -2,7 +2,7 @@
  * nodes but for the network, the disk below RocksDB and the clocks, under everything that can go
  * wrong.
  *
- *   sim_world                       the fixed list of seeds, and fresh ones, which it prints first
+ *   sim_world                       the fixed list of seeds, and a few that begin at fresh_seed()
  *   sim_world --seed N [--steps M]  one seed, of M virtual milliseconds of trouble
  *   sim_world --from A --to B       many
  *   --past ...                      regions go back in time, too (past.h)
@@ -12,6 +12,7 @@
  * seed that failed joins `kept` below in the commit that mends it. */
 #include "base/log.h"
 #include "tests/sim_kit/seeds.h"
+#include "tests/unit/support/seed.h"
 #include "verdict.h"
 #include "world.h"
 
@@ -225,7 +226,7 @@ static void run_list(void) {
     for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
         run_seeds(kept[i].from, kept[i].to, kept[i].ms);
     }
-    world_random(world_system(), &fresh, sizeof(fresh));
+    fresh = (uint32_t)fresh_seed();
     printf("fresh seeds: sim_world --from %" PRIu32 " --to %" PRIu64 "\n", fresh,
            (uint64_t)fresh + FRESH - 1);
     (void)fflush(stdout);

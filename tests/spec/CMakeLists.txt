@@ -1,7 +1,7 @@
-# The specification of the replication, in every state it has (check.py says more). It has nothing to do with how we were built: once is enough.
+# The specification of the replication, in every state it has (check.py says more). It does not depend on the build, so it runs in one.
 set(CHECK ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/check.py)
-add_test(NAME spec/names COMMAND ${CHECK} names)
-foreach(what names_again writes both taken planted)
-  add_test(NAME spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER})
+suite_test(spec/names COMMAND ${CHECK} names RELEASE quick COST ${SUITE_FIRST})
+foreach(what names_again writes both taken)
+  suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
 endforeach()
-set_tests_properties(spec/names spec/names_again spec/writes spec/both spec/taken spec/planted PROPERTIES LABELS "spec;only-release" TIMEOUT 900 COST 30)
+suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)

@@ -10,6 +10,7 @@
 #include "audit/files.h"
 #include "audit/recent.h"
 #include "tests/unit/storage/scratch.h"
+#include "tests/unit/support/seed.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,11 +64,10 @@ static void write_files(unsigned seed) {
 }
 
 static void test_back_to_the_first(void **state) {
-    const unsigned seed = (unsigned)time(NULL);
+    const unsigned seed = (unsigned)fresh_seed();
     struct audit_recent *recent;
     struct audit_line line;
 
-    print_message("seed %u\n", seed);
     write_files(seed);
     recent = audit_recent_new(path, FILES);
     for (unsigned i = LINES; i-- > 0;) {

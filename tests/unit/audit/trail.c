@@ -14,6 +14,7 @@
 #include "audit/verify.h"
 #include "base/limits.h"
 #include "tests/unit/storage/scratch.h"
+#include "tests/unit/support/timing.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -457,7 +458,7 @@ static void test_a_silent_machine_holds_up_no_end(void **state) {
     start();
     assert_true(record("One"));
     stop();
-    assert_in_range(world_mono_ms(world_system()) - begun_ms, LIMIT_AUDIT_WAIT_MS - PATIENCE,
+    assert_duration(world_mono_ms(world_system()) - begun_ms, LIMIT_AUDIT_WAIT_MS - PATIENCE,
                     LIMIT_AUDIT_WAIT_MS + PATIENCE);
     for (size_t i = 0; i < ARRAY_LEN(waiting); i++) {
         (void)close(waiting[i]);

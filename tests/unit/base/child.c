@@ -1,6 +1,8 @@
 /* Programs that are run for one piece of work: what they get, what they leave, how they end. */
 #include "base/child.h"
 #include "base/limits.h"
+#include "tests/unit/support/skip.h"
+#include "tests/unit/support/timing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -141,7 +143,7 @@ static void test_another_user(void **state) {
     if (child_check("/bin/sh", &nobody, &err) != OK) {
         assert_int_not_equal(me, 0);
         assert_non_null(strstr(err.message, "CAP_SETUID"));
-        skip();
+        skip_because("needs root, to run a program as another user");
     }
     assert_int_equal(shell("id -un; id -G | wc -w", run), OK);
     assert_string_equal(printed, "nobody\n1\n");
@@ -167,7 +169,7 @@ static void test_time(void **state) {
     assert_int_equal(shell("trap '' TERM INT HUP; while :; do sleep 1; done", run),
                      ERR_UNAVAILABLE);
     assert_int_equal(shell("exec >&-; sleep 1000", run), ERR_UNAVAILABLE);
-    assert_in_range(now_ms() - before, 900, 10 * 1000);
+    assert_duration(now_ms() - before, 900, 10 * 1000);
 }
 
 /* Killed ones may stay for who reaps them. */
@@ -228,7 +230,7 @@ static void test_cancelled(void **state) {
     assert_int_equal(pthread_create(&thread, NULL, cancel_soon, &is_cancelled), 0);
     assert_int_equal(shell("sleep 1000", run), ERR_UNAVAILABLE);
     assert_string_equal(err.message, "cancelled");
-    assert_in_range(now_ms() - before, 50, 10 * 1000);
+    assert_duration(now_ms() - before, 50, 10 * 1000);
     assert_int_equal(pthread_join(thread, NULL), 0);
 }
 

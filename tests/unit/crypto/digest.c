@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/wipe.h"
 #include "base/world.h"
+#include "tests/unit/support/seed.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -192,9 +193,7 @@ static uint64_t draw(void) {
 }
 
 static void seed_draws(void) {
-    world_random(world_system(), &draws, sizeof(draws));
-    draws |= 1;
-    print_message("seed %" PRIu64 "\n", draws);
+    draws = fresh_seed() | 1;
 }
 
 static void test_base64_round_trip(void **state) {

@@ -1,6 +1,8 @@
 /* Files of keys: who may read them besides us, and who not. */
 #include "crypto/key_file.h"
 
+#include "tests/unit/support/skip.h"
+
 #include <endian.h>
 #include <errno.h>
 #include <linux/posix_acl_xattr.h>
@@ -91,7 +93,7 @@ static void test_access_lists(void **state) {
     struct stat st;
 
     if (!give_list(geteuid(), 0, 0)) {
-        skip();
+        skip_because("this file system has no access control lists");
     }
     assert_int_equal(stat(path, &st), 0);
     assert_int_equal(st.st_mode & 0777, 0440);

@@ -1,6 +1,7 @@
 /* The directory and its copies: what the home has, others have soon, whatever happens to the pages
  * on their way. */
 #include "tests/unit/replication/directories.h"
+#include "tests/unit/support/seed.h"
 
 #include "cluster/state/commands/envelope.h"
 
@@ -507,13 +508,9 @@ static void keep(struct buf *kept, const struct proposal *proposal) {
 
 static void test_random_ways(void **state) {
     struct pair *pair = *state;
-    const char *given = getenv("REDOUBT_SEED");
-    unsigned seed = 0;
+    unsigned seed = (unsigned)fresh_seed();
     struct buf kept[KEPT];
 
-    world_random(world_system(), &seed, sizeof(seed));
-    seed = given != NULL ? (unsigned)strtoul(given, NULL, 10) : seed;
-    print_message("REDOUBT_SEED=%u\n", seed);
     for (int i = 0; i < KEPT; i++) {
         buf_init(&kept[i], LIMIT_COMMAND);
     }

@@ -11,6 +11,7 @@
 #include "storage/vault.h"
 #include "storage/view.h"
 #include "tests/unit/support/peer_server.h"
+#include "tests/unit/support/timing.h"
 
 #include <ftw.h>
 #include <signal.h>
@@ -402,7 +403,7 @@ static void test_a_write_is_shipped_at_once(void **state) {
         least_ms = took_ms < least_ms ? took_ms : least_ms;
     }
     print_message("commit to InSync, best of 20: %llu ms\n", (unsigned long long)least_ms);
-    assert_true(least_ms < 1000); /* by a wake-up, not by the sweep */
+    assert_duration(least_ms, 0, 999); /* by a wake-up, not by the sweep */
     assert_int_equal(outbox_size(h, "us-west-2"), 0);
 }
 

@@ -12,6 +12,7 @@
 #include "base/world.h"
 #include "rotation/event_hook.h"
 #include "tests/unit/support/metric_value.h"
+#include "tests/unit/support/timing.h"
 
 #include <poll.h>
 #include <string.h>
@@ -110,7 +111,7 @@ static void test_one_that_hangs(void **state) {
     assert_int_equal(metric_value(DROPPED), LIMIT_EVENT_HOOK_WAITING + 11);
     assert_int_equal(fake.asked, 1);
     assert_int_equal(fake.n_taken, 0);
-    assert_in_range(world_mono_ms(world_system()) - began_ms, 0, LIMIT_EVENT_HOOK_MS / 2);
+    assert_duration(world_mono_ms(world_system()) - began_ms, 0, LIMIT_EVENT_HOOK_MS / 2);
 }
 
 /* What was refused is waited for no longer than that. */

@@ -1,5 +1,7 @@
 /* Rotation functions: which one a name stands for, what each way sends, and what its ends mean. */
 #include "tests/unit/support/plain_server.h"
+#include "tests/unit/support/skip.h"
+#include "tests/unit/support/timing.h"
 
 #include "base/bytes.h"
 #include "crypto/digest.h"
@@ -354,7 +356,7 @@ static void test_a_program(void **state) {
     FILE *file;
 
     if (user == NULL) {
-        skip();
+        skip_because("USER is not set");
     }
     (void)snprintf(out, sizeof(out), "%s/out", folder);
     write_file(out, "", 0666);
@@ -407,7 +409,7 @@ static void test_time_and_cancelling(void **state) {
     assert_string_equal(err.message, "cancelled");
     assert_int_equal(pthread_join(thread, NULL), 0);
     assert_int_equal(call("quick"), ERR_UNAVAILABLE);
-    assert_in_range(time(NULL) - before, 1, 20);
+    assert_duration((time(NULL) - before) * 1000, 1000, 20 * 1000);
 }
 
 /* --- questions of threads that must not wait --- */
@@ -519,7 +521,7 @@ static void test_probes_at_the_end(void **state) {
     functions = NULL;
     expect_all(probes, &done, ERR_BUSY);
     assert_int_not_equal(sem_trywait(&done), 0);
-    assert_in_range(time(NULL) - before, 0, 4);
+    assert_duration((time(NULL) - before) * 1000, 0, 4000);
     (void)sem_destroy(&done);
 }
 

@@ -2,10 +2,24 @@
 #include "tests/unit/rotation/play.h"
 
 #include "tests/unit/support/metric_value.h"
+#include "tests/unit/support/seed.h"
+#include "tests/unit/support/timing.h"
 
 #include <sys/resource.h>
 
 enum { MANY = 1000 };
+
+/* The runner keeps its list for a multiple of the time that reading the list took, so no fixed wait
+ * is long enough on a busy machine. The linker routes the clock of that measurement through here.
+ */
+static _Atomic uint64_t clock_ahead_us;
+
+uint64_t __real_metric_clock_us(void);
+uint64_t __wrap_metric_clock_us(void);
+
+uint64_t __wrap_metric_clock_us(void) {
+    return __real_metric_clock_us() + clock_ahead_us;
+}
 
 /* ---- Many ---- */
 
@@ -132,7 +146,7 @@ static void test_two_do_not_hide_a_third(void **state) {
     fake.is_slow = true;
     wait_places(PARALLEL);
     wait_at_work(PARALLEL);
-    (void)poll(NULL, 0, 500); /* what was read of the list is old */
+    clock_ahead_us += UINT64_C(3600) * 1000 * 1000; /* the runner's list of due rotations is old */
     lock();
     is_called_off("s0", "t1");
     is_stripped("s0", "t1");
@@ -271,7 +285,7 @@ static void test_a_wake_is_heard(void **state) {
             (void)poll(NULL, 0, 1);
         }
     }
-    assert_in_range(world_mono_ms(world_system()) - began_ms, 0, TIMES * 500);
+    assert_duration(world_mono_ms(world_system()) - began_ms, 0, TIMES * 500);
 }
 
 static atomic_int niceness;
@@ -397,11 +411,8 @@ static uint64_t number_from(const char *name, uint64_t usual) {
 
 /* REDOUBT_SEED=n begins there, REDOUBT_SEEDS=n plays so many. */
 static void test_chaos(void **state) {
-    uint32_t random;
-    uint64_t first, count = number_from("REDOUBT_SEEDS", 5);
+    const uint64_t first = fresh_seed(), count = number_from("REDOUBT_SEEDS", 5);
 
-    world_random(world_system(), &random, sizeof(random));
-    first = number_from("REDOUBT_SEED", random);
     for (uint64_t seed = first; seed < first + count; seed++) {
         print_message("REDOUBT_SEED=%llu\n", (unsigned long long)seed);
         (void)teardown(state);

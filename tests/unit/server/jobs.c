@@ -3,6 +3,7 @@
 #define KIT_TWINS 1
 #include "tests/unit/cluster/state/commands/commands.h"
 #include "tests/unit/support/proposals_fake.h"
+#include "tests/unit/support/timing.h"
 
 #include "server/jobs.h"
 #include "storage/directory.h"
@@ -466,7 +467,7 @@ static void test_the_thread_rests(void **state) {
     jobs_stop(jobs);
     jobs_free(jobs);
     took_ms = real_mono_ms(NULL) - began_ms;
-    assert_in_range(took_ms, 2 * INTERVAL_MS, WAIT_MS);
+    assert_duration(took_ms, 2 * INTERVAL_MS, WAIT_MS);
     assert_in_range(fake.looks, 3, took_ms / INTERVAL_MS + 2);
     assert_int_equal(fake.proposed, 0);
 }

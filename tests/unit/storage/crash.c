@@ -14,6 +14,7 @@
 #include "storage/engine/log_store.h"
 #include "storage/txn.h"
 #include "tests/unit/storage/scratch.h"
+#include "tests/unit/support/seed.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -210,15 +211,9 @@ static void assert_state(const struct view *view, uint64_t last, uint64_t *ret_a
 static void test_kill(void **state) {
     char folder[SCRATCH_PATH];
     char path[SCRATCH_PATH + 16];
-    const char *given = getenv("REDOUBT_TEST_SEED");
-    uint64_t seed = given ? strtoull(given, NULL, 10) : 0;
+    uint64_t seed = fresh_seed() | 1;
     uint64_t promised = 0;
 
-    if (seed == 0) {
-        world_random(world_system(), &seed, sizeof(seed));
-        seed = seed >> 16 | 1;
-    }
-    print_message("REDOUBT_TEST_SEED=%" PRIu64 "\n", seed);
     scratch_make(folder);
     (void)snprintf(path, sizeof(path), "%s/db", folder);
     for (int round = 0; round < ROUNDS; round++) {

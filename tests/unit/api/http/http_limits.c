@@ -1,5 +1,7 @@
 /* The HTTP listener against clients that are slow, many, greedy or senseless. */
 #include "tests/unit/support/http_rig.h"
+#include "tests/unit/support/seed.h"
+#include "tests/unit/support/timing.h"
 
 #include <sys/resource.h>
 
@@ -71,11 +73,11 @@ static void check_trickle(unsigned port, const char *start, int status) {
 
     send_text(fd, start);
     while (recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0) {
-        assert_true(now_ms() - begin < 3000);
+        assert_true(now_ms() - begin < 30 * 1000);
         (void)send(fd, "a", 1, MSG_NOSIGNAL);
         sleep_ms(10);
     }
-    assert_true(now_ms() - begin >= 250);
+    assert_duration(now_ms() - begin, 250, 3000);
     expect_answer(fd, status, NULL);
     expect_end(fd, true);
 }
@@ -95,14 +97,14 @@ static void test_deadlines(void **state) {
     /* Idle: before the first request, and after one. Nothing is said. */
     begin = now_ms();
     expect_end(dial(port), false);
-    assert_in_range(now_ms() - begin, 250, 3000);
+    assert_duration(now_ms() - begin, 250, 3000);
     fd = dial(port);
     sleep_ms(150);
     send_get(fd, "/");
     expect_answer(fd, 200, "hello");
     begin = now_ms();
     expect_end(fd, false);
-    assert_in_range(now_ms() - begin, 250, 3000);
+    assert_duration(now_ms() - begin, 250, 3000);
 
     /* A handler takes its time: no deadline of ours. */
     fd = dial(port);
@@ -339,12 +341,11 @@ static void test_no_descriptors(void **state) {
 }
 
 static void test_garbage(void **state) {
-    unsigned seed = (unsigned)now_ms();
+    unsigned seed = (unsigned)fresh_seed();
     unsigned port = 0;
     struct http_server *server = serve(2, NULL, 0, &port);
     int fd;
 
-    print_message("seed %u\n", seed);
     for (int i = 0; i < 300; i++) {
         char junk[2000];
         size_t len = (size_t)rand_r(&seed) % sizeof(junk);

@@ -1,5 +1,6 @@
 /* The HTTP listener over real sockets and threads: the life of connections and exchanges. */
 #include "tests/unit/support/http_rig.h"
+#include "tests/unit/support/skip.h"
 
 #include "base/local_socket.h"
 
@@ -291,8 +292,7 @@ static void test_ipv6(void **state) {
 
     if (fd < 0 || bind(fd, (const struct sockaddr *)&probe, sizeof(probe)) != 0) {
         (void)close(fd);
-        print_message("this machine has no IPv6\n");
-        skip();
+        skip_because("this machine has no IPv6");
     }
     (void)close(fd);
     assert_int_equal(http_server_new(1, &server, &err), OK);

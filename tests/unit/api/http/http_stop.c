@@ -1,6 +1,7 @@
 /* How the HTTP listener stops: what is idle goes, what is under way is answered until the grace is
  * over. */
 #include "tests/unit/support/http_rig.h"
+#include "tests/unit/support/timing.h"
 
 #include <stdatomic.h>
 
@@ -60,7 +61,7 @@ static void test_stop_while_busy(void **state) {
     free(answer.body);
     expect_end(busy, false);
     assert_int_equal(pthread_join(thread, NULL), 0);
-    assert_true(stopping.took_ms < 4000);
+    assert_duration(stopping.took_ms, 0, 4000);
 }
 
 static void test_stop_grace_over(void **state) {
@@ -74,7 +75,7 @@ static void test_stop_grace_over(void **state) {
     (void)take_held(1);
     sleep_ms(50);
     (void)stop_thread(&stopping);
-    assert_in_range(stopping.took_ms, 150, 3000);
+    assert_duration(stopping.took_ms, 150, 3000);
     expect_end(busy, true);
     expect_end(sending, true);
 }

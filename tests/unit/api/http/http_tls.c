@@ -4,6 +4,7 @@
 
 #include "crypto/tls/tls.h"
 #include "tests/unit/support/metric_value.h"
+#include "tests/unit/support/timing.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -331,7 +332,7 @@ static void test_few_anonymous(void **state) {
         client_close(&clients[i]);
     }
     assert_in_range(answered, 0, 2 * LIMIT_HTTP_ANONYMOUS); /* "too slow" is an answer */
-    assert_in_range(now_ms() - begin, 0, 5000);
+    assert_duration(now_ms() - begin, 0, 5000);
     http_server_stop(server, 1000);
 }
 
@@ -345,11 +346,11 @@ static void test_not_tls(void **state) {
     send_get(fd, "/region"); /* plain HTTP: an alert perhaps, then the end */
     while (recv(fd, &byte, 1, 0) > 0) {
     }
-    assert_true(now_ms() - begin < 3000);
+    assert_duration(now_ms() - begin, 0, 3000);
     (void)close(fd);
     begin = now_ms();
     expect_end(dial(port), true); /* silence: the deadline of the handshake */
-    assert_in_range(now_ms() - begin, 400, 3000);
+    assert_duration(now_ms() - begin, 400, 3000);
     http_server_stop(server, 1000);
 }
 

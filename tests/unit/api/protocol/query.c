@@ -16,6 +16,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "base/world.h"
+#include "tests/unit/support/seed.h"
 
 #define TAG(X)                                                                                     \
     X(STR, key, "Key", F_NONE, 0, SHAPE_NO_MAX, NULL)                                              \
@@ -363,16 +364,8 @@ static void test_random_texts(void **state) {
                                         "%ff",
                                         "a",
                                         "-"};
-    const char *given = getenv("REDOUBT_SEED");
-    uint64_t draw = 0;
+    uint64_t draw = fresh_seed() | 1;
 
-    if (given != NULL) {
-        draw = strtoull(given, NULL, 10);
-    } else {
-        world_random(world_system(), &draw, sizeof(draw));
-    }
-    draw |= 1;
-    print_message("seed %" PRIu64 "\n", draw);
     for (int round = 0; round < 20000; round++) {
         char text[512] = "";
         size_t len = 0;

@@ -1,5 +1,6 @@
 /* Calls to strangers: what is sent, what is taken, whom they may reach, how they end. */
 #include "tests/unit/support/plain_server.h"
+#include "tests/unit/support/timing.h"
 
 #include "base/check.h"
 #include "cluster/calls/http_call.h"
@@ -141,7 +142,7 @@ static void test_no_answer(void **state) {
     assert_string_equal(err.message, "cancelled");
     assert_int_equal(pthread_join(thread, NULL), 0);
     (void)clock_gettime(CLOCK_MONOTONIC, &after);
-    assert_in_range(after.tv_sec - before.tv_sec, 0, 10);
+    assert_duration((after.tv_sec - before.tv_sec) * 1000, 0, 10 * 1000);
     assert_int_equal(post((struct http_call){.url = "http://127.0.0.1:1/"}, 0), ERR_UNAVAILABLE);
 }
 

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/world.h"
 #include "tests/unit/support/peer_server.h"
+#include "tests/unit/support/timing.h"
 
 #include <signal.h>
 #include <time.h>
@@ -307,7 +308,7 @@ static void test_what_goes_wrong(void **state) {
     before_ms = world_mono_ms(world_system());
     call = call_once(client, "/slow", "x", 100);
     assert_int_equal(call->code, ERR_REGION_UNREACHABLE);
-    assert_true(world_mono_ms(world_system()) - before_ms < 2000);
+    assert_duration(world_mono_ms(world_system()) - before_ms, 0, 1999);
     peer_call_free(call);
 
     /* It goes on. */
@@ -568,7 +569,7 @@ static void test_waiting_calls_end_in_time(void **state) {
     }
     wait_for(before + N);
     /* If their time began with a connection, the last third would end after three times of it. */
-    assert_in_range(world_mono_ms(world_system()) - begin_ms, 0, 3 * TIMEOUT_MS - 500);
+    assert_duration(world_mono_ms(world_system()) - begin_ms, 0, 3 * TIMEOUT_MS - 500);
     peer_client_stop(client);
     for (unsigned i = 0; i < N; i++) {
         assert_int_equal(times[i], 1);

@@ -5,6 +5,7 @@
 #include "cluster/calls/link_faults.h"
 #include "cluster/calls/peer_client.h"
 #include "tests/unit/support/peer_server.h"
+#include "tests/unit/support/timing.h"
 
 #include <signal.h>
 
@@ -144,7 +145,7 @@ static void test_a_cut_link_takes_no_connection(void **state) {
     set(&rig, cut, cut);
     assert_true(ask(&rig, SHORT_MS, ERR_REGION_UNREACHABLE, true) >= SHORT_MS);
     took_ms = ask(&rig, LONG_MS, ERR_REGION_UNREACHABLE, true);
-    assert_true(took_ms >= LIMIT_PEER_CONNECT_MS && took_ms < LONG_MS / 2);
+    assert_duration(took_ms, LIMIT_PEER_CONNECT_MS, LONG_MS / 2);
     assert_int_equal(atomic_load(&rig.server->n_connections), 0);
     set(&rig, healthy, healthy);
     (void)ask(&rig, LONG_MS, OK, false);
@@ -227,7 +228,7 @@ static void test_losses(void **state) {
 
     set(&rig, all, healthy);
     took_ms = ask(&rig, LONG_MS, ERR_REGION_UNREACHABLE, false);
-    assert_true(took_ms >= LINK_LOSS_NOTICED_MS && took_ms < LONG_MS / 2);
+    assert_duration(took_ms, LINK_LOSS_NOTICED_MS, LONG_MS / 2);
     assert_int_equal(delivered(&rig), 0);
     set(&rig, healthy, all);
     (void)ask(&rig, SHORT_MS, ERR_REGION_UNREACHABLE, false);

@@ -8,6 +8,7 @@
 #include "storage/open.h"
 #include "storage/txn.h"
 #include "tests/unit/support/peer_server.h"
+#include "tests/unit/support/timing.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -235,9 +236,9 @@ static void test_silent_address(void **state) {
     outcome = call_once(client, "/echo", 0, 300);
     assert_int_equal(outcome.code, ERR_REGION_UNREACHABLE);
     assert_true(outcome.is_unsent);
-    assert_in_range(world_mono_ms(world_system()) - before_ms, 290, 1900);
+    assert_duration(world_mono_ms(world_system()) - before_ms, 290, 1900);
     assert_answered(client, 0); /* with time enough */
-    assert_in_range(world_mono_ms(world_system()) - before_ms, LIMIT_PEER_CONNECT_MS, 20000);
+    assert_duration(world_mono_ms(world_system()) - before_ms, LIMIT_PEER_CONNECT_MS, 20000);
     peer_client_stop(client);
     (void)close(fd);
     server_stop(good);

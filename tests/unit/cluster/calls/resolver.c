@@ -3,6 +3,8 @@
 #include "cluster/calls/resolver.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include "tests/unit/support/name_server.h"
+#include "tests/unit/support/skip.h"
+#include "tests/unit/support/timing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -22,8 +24,7 @@ static int set_up(void **state) {
 
 static void need_names(void) {
     if (!has_names) {
-        print_message("needs root, for a network of its own\n");
-        skip();
+        skip_because("needs root, for a network of its own");
     }
 }
 
@@ -38,7 +39,9 @@ static const char *wait_for(const char *host) {
     const enum errc code =
         resolver_wait(host, is_silent ? PATIENCE_MS : ANSWER_MS, NULL, &found, &err);
 
-    assert_true(!is_silent || now_ms() - begun_ms < SOON_MS);
+    if (is_silent) {
+        assert_duration(now_ms() - begun_ms, 0, SOON_MS);
+    }
     if (code != OK) {
         assert_int_equal(code, ERR_UNAVAILABLE);
         return err.message;
@@ -160,7 +163,7 @@ static void test_a_name_in_doubt_is_looked_up_at_once(void **state) {
     name = entry_of("here.i.test");
     name->addresses.addresses[0].v4.sin_addr.s_addr = htonl(0xC0000201);
     while (strcmp(wait_for("here.i.test"), "127.0.0.1") != 0) {
-        assert_true(now_ms() - begun_ms < LIMIT_RESOLVER_FRESH_MS / 2);
+        assert_duration(now_ms() - begun_ms, 0, LIMIT_RESOLVER_FRESH_MS / 2);
         resolver_doubt("here.i.test");
         (void)nanosleep(&pause, NULL);
     }
@@ -176,7 +179,7 @@ static void test_waiting_can_be_cancelled(void **state) {
     need_names();
     assert_int_equal(resolver_wait("silent.d.test", 60000, &is_cancelled, &found, &err),
                      ERR_UNAVAILABLE);
-    assert_true(now_ms() - begun_ms < SOON_MS);
+    assert_duration(now_ms() - begun_ms, 0, SOON_MS);
 }
 
 static void test_nobody_waits_while_the_process_stops(void **state) {
@@ -191,7 +194,7 @@ static void test_nobody_waits_while_the_process_stops(void **state) {
     assert_int_equal(resolver_wait("silent.g.test", 60000, NULL, &found, &err), ERR_UNAVAILABLE);
     assert_string_equal(wait_for("here.g.test"), "127.0.0.1");
     resolver_set_stopping(false);
-    assert_true(now_ms() - begun_ms < SOON_MS);
+    assert_duration(now_ms() - begun_ms, 0, SOON_MS);
 }
 
 /* --- to listen on --- */

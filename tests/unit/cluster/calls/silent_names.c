@@ -3,6 +3,8 @@
 #include "tests/unit/support/name_server.h"
 #include "tests/unit/support/peer_server.h"
 #include "tests/unit/support/plain_server.h"
+#include "tests/unit/support/skip.h"
+#include "tests/unit/support/timing.h"
 
 #include "base/world.h"
 #include "cluster/calls/http_call.h"
@@ -25,8 +27,7 @@ static int set_up(void **state) {
 
 static int begin(void **state) {
     if (!has_names) {
-        print_message("needs root, for a network of its own\n");
-        skip();
+        skip_because("needs root, for a network of its own");
     }
     return 0;
 }
@@ -119,7 +120,7 @@ static void test_a_silent_region(void **state) {
     peer_client_stop(client);
     wait_for(&silent_ended);
     peer_call_free(last);
-    assert_true(now_ms() - begun_ms < SOON_MS);
+    assert_duration(now_ms() - begun_ms, 0, SOON_MS);
     server_stop(server);
 }
 
@@ -139,7 +140,8 @@ static void test_a_region_of_two_names(void **state) {
         struct peer_call *call = call_region(client, "us-west-2", &ended, 0);
         wait_for(&ended);
         assert_int_equal(call->code, OK);
-        assert_true(now_ms() - begun_ms < (i == 0 ? LIMIT_PEER_CONNECT_MS + SOON_MS : SOON_MS / 2));
+        assert_duration(now_ms() - begun_ms, 0,
+                        i == 0 ? LIMIT_PEER_CONNECT_MS + SOON_MS : SOON_MS / 2);
         peer_call_free(call);
     }
     peer_client_stop(client);
@@ -176,7 +178,7 @@ static void test_calls_that_wait(void **state) {
 
     assert_int_equal(outbound_resolve("", "silent.f.test", &is_cancelled, address, &err),
                      ERR_UNAVAILABLE);
-    assert_true(now_ms() - begun_ms < SOON_MS);
+    assert_duration(now_ms() - begun_ms, 0, SOON_MS);
 }
 
 /* The name that a call found is what it connects to, and what its request names. */

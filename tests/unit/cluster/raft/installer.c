@@ -4,6 +4,7 @@
 #include "tests/unit/support/peer_server.h"
 
 #include "tests/unit/storage/checkpoint/checkpoint_rig.h"
+#include "tests/unit/support/timing.h"
 
 #include <signal.h>
 
@@ -425,7 +426,7 @@ static void test_stops_at_once(void **state) {
     (void)usleep(300 * 1000);
     before_ms = world_mono_ms(world_system());
     installer_free(installer);
-    assert_in_range(world_mono_ms(world_system()) - before_ms, 0, 1000);
+    assert_duration(world_mono_ms(world_system()) - before_ms, 0, 1000);
     (void)close(fd);
     install_open();
     server_stop(server);

@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "tests/unit/support/saved_text.h"
+#include "tests/unit/support/timing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -257,8 +258,8 @@ static void test_a_program_that_hangs(void **state) {
     assert_int_equal(run("sleep 1000 & echo " HEX64 "; sleep 1000", &keys), ERR_IO);
     (void)clock_gettime(CLOCK_MONOTONIC, &after);
     assert_non_null(strstr(err.message, "too long"));
-    assert_in_range(after.tv_sec - before.tv_sec, LIMIT_ROOT_PROGRAM_MS / 1000 - 1,
-                    LIMIT_ROOT_PROGRAM_MS / 1000 + 20);
+    assert_duration((after.tv_sec - before.tv_sec) * 1000, LIMIT_ROOT_PROGRAM_MS - 1000,
+                    LIMIT_ROOT_PROGRAM_MS + 20 * 1000);
 }
 
 static void test_a_typed_root_key(void **state) {

@@ -11,6 +11,7 @@
 #include "crypto/sigv4/sigv4_canonical.h"
 #include "crypto/sigv4/sigv4_query.h"
 #include "crypto/sigv4/sigv4_time.h"
+#include "tests/unit/support/seed.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -65,9 +66,7 @@ static inline uint64_t draw(void) {
 }
 
 static inline void seed_draws(void) {
-    world_random(world_system(), &draws, sizeof(draws));
-    draws |= 1;
-    print_message("seed %" PRIu64 "\n", draws);
+    draws = fresh_seed() | 1;
 }
 
 static inline int64_t now_ms(void) {

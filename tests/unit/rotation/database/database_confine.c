@@ -8,6 +8,8 @@
 
 #include "rotation/database/database_confine.h"
 
+#include "tests/unit/support/skip.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/landlock.h>
@@ -59,8 +61,7 @@ static void test_files_and_signals(void **state) {
     pid_t child;
 
     if (version < 1) {
-        print_message("this kernel has no Landlock\n");
-        skip();
+        skip_because("this kernel has no Landlock");
     }
     assert_true(files[0] >= 0 && files[1] >= 0);
     child = fork();

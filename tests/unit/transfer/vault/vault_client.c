@@ -1,5 +1,6 @@
 /* What is tried again, what is told, and in which words. */
 #include "tests/unit/support/plain_server.h"
+#include "tests/unit/support/timing.h"
 
 #include "base/pause.h"
 #include "base/world.h"
@@ -94,14 +95,14 @@ static void test_what_passes_is_tried_again(void **state) {
     plain_choose(server, follow, &script);
     assert_int_equal(read_path("secret/data/a", true), OK);
     assert_int_equal(script.n_asked, 3);
-    assert_in_range(world_mono_ms(world_system()) - begun_ms, 250 + 500 + 1000, 20 * 1000);
+    assert_duration(world_mono_ms(world_system()) - begun_ms, 250 + 500 + 1000, 20 * 1000);
 }
 
 static void test_trying_has_an_end(void **state) {
     const uint64_t begun_ms = world_mono_ms(world_system());
 
     assert_int_equal(answer_with(PLAIN_ANSWER("500", "", ""), true), ERR_INTERNAL_SERVICE);
-    assert_in_range(world_mono_ms(world_system()) - begun_ms, 7 * 1000, 60 * 1000);
+    assert_duration(world_mono_ms(world_system()) - begun_ms, 7 * 1000, 60 * 1000);
     free(plain_request(server, LIMIT_VAULT_TRIES));
 }
 
@@ -170,7 +171,7 @@ static void test_a_pause_ends_when_it_is_cancelled(void **state) {
     assert_int_equal(answer_with(PLAIN_ANSWER("429", "Retry-After: 50\r\n", ""), true),
                      ERR_THROTTLING);
     assert_int_equal(pthread_join(thread, NULL), 0);
-    assert_in_range(world_mono_ms(world_system()) - begun_ms, 0, 20 * 1000);
+    assert_duration(world_mono_ms(world_system()) - begun_ms, 0, 20 * 1000);
     atomic_store(&is_cancelled, false);
 }
 

@@ -1,6 +1,7 @@
 /* Documents of who there is, on a region in memory: what they change, that the second time nothing
  * does, that what is exported is what is there, and what is refused before anything has changed. */
 #include "tests/unit/api/secretsmanager/ops_bench.h"
+#include "tests/unit/support/seed.h"
 
 #include "api/admin/identity/identity_export.h"
 #include "api/admin/identity/identity_plan.h"
@@ -419,11 +420,9 @@ static void random_document(struct buf *out) {
  * nothing, and with pruning the region is as one that never had anything else. */
 static void random_documents(void **state) {
     struct bench *bench = *state;
-    const char *given = getenv("SEED");
     struct buf document;
 
-    seed = given != NULL ? (unsigned)strtoul(given, NULL, 10) : (unsigned)time(NULL);
-    print_message("SEED=%u\n", seed);
+    seed = (unsigned)fresh_seed();
     buf_init(&document, ANSWER_MAX);
     for (int i = 0; i < 100; i++) {
         const char *text;

@@ -10,6 +10,7 @@
 
 #include "base/world.h"
 #include "cluster/raft/core/core_log.h"
+#include "tests/unit/support/seed.h"
 
 enum { STEPS = 20000, MODEL_MAX = STEPS + 1, DATA_MAX = 40 };
 
@@ -53,9 +54,7 @@ static void compare(const struct core_log *log, const uint64_t *model, uint64_t 
 
 static void test_random_course(void **state) {
     static uint64_t model[MODEL_MAX + 1];
-    uint64_t seed = 0;
-    world_random(world_system(), &seed, sizeof seed);
-    print_message("seed %llu\n", (unsigned long long)seed);
+    uint64_t seed = fresh_seed();
     struct core_log log;
     core_log_init(&log);
     uint64_t first = 1;

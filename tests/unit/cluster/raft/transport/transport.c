@@ -1,6 +1,8 @@
 /* The transport between nodes that behave: what is sent arrives, once, in order, whole; streams
  * come back, move, and are replaced; queues have an end. */
 #include "tests/unit/cluster/raft/transport/transport_rig.h"
+#include "tests/unit/support/seed.h"
+#include "tests/unit/support/timing.h"
 
 #include "cluster/state/commands/command.h"
 
@@ -75,14 +77,11 @@ static void send_numbered(struct rig_node *node, uint64_t to, size_t *next, uint
 }
 
 static void test_all_arrives_in_order(void **state) {
-    const char *given = getenv("REDOUBT_SEED");
     struct rig_node nodes[2] = {{.id = 0}, {.id = 0}};
     size_t next[2] = {0, 0};
     uint64_t refused[2] = {0, 0};
 
-    delivery_seed =
-        given != NULL ? strtoull(given, NULL, 0) : (uint64_t)world_wall_ms(world_system());
-    print_message("REDOUBT_SEED=%llu\n", (unsigned long long)delivery_seed);
+    delivery_seed = fresh_seed();
     scratch = malloc(LARGE + 8);
     assert_non_null(scratch);
     memset(delivered, 0, sizeof(delivered));
@@ -327,7 +326,7 @@ static void test_a_restarted_node_is_found_again(void **state) {
         }
         RIG_UNTIL(rig_is_connected(&nodes[0], 2));
         back_ms = world_mono_ms(world_system());
-        assert_true(back_ms - gone_ms <= 3 * LIMIT_TRANSPORT_RETRY_MS_MAX);
+        assert_duration(back_ms - gone_ms, 0, 3 * LIMIT_TRANSPORT_RETRY_MS_MAX);
         assert_string_equal(rig_peer(&nodes[0], 2).error, "");
         assert_true(rig_say(&nodes[0], 2, "after"));
         RIG_UNTIL(nodes[1].n_messages > 0);
@@ -401,7 +400,7 @@ static void test_lost_attempts_are_short(void **state) {
     begin_ms = world_mono_ms(world_system());
     transport_set_members(node.transport, &member, 1);
     RIG_UNTIL(strcmp(rig_peer(&node, 2).error, "no answer") == 0);
-    assert_in_range(world_mono_ms(world_system()) - begin_ms, SILENCE_MS / 2, SILENCE_MS + 1000);
+    assert_duration(world_mono_ms(world_system()) - begin_ms, SILENCE_MS / 2, SILENCE_MS + 1000);
     rig_wait(3 * SILENCE_MS);
     /* The way is open: whoever knocks is heard within an attempt and a pause. */
     for (size_t i = 0; i < FILL; i++) {
@@ -411,7 +410,7 @@ static void test_lost_attempts_are_short(void **state) {
     listener = raw_listen(port);
     begin_ms = world_mono_ms(world_system());
     struct raw raw = raw_accept(listener, NODE_2);
-    assert_in_range(world_mono_ms(world_system()) - begin_ms, 0, 2 * SILENCE_MS);
+    assert_duration(world_mono_ms(world_system()) - begin_ms, 0, 2 * SILENCE_MS);
     raw_close(&raw);
     (void)close(listener);
     rig_stop(&node);
@@ -551,7 +550,7 @@ static void test_a_queue_has_an_end(void **state) {
     /* A side that takes nothing at all is given up, and all of it is gone. */
     begin_ms = world_mono_ms(world_system());
     RIG_UNTIL(!rig_is_connected(&node, 2));
-    assert_in_range(world_mono_ms(world_system()) - begin_ms, LIMIT_TRANSPORT_STALL_MS / 2,
+    assert_duration(world_mono_ms(world_system()) - begin_ms, LIMIT_TRANSPORT_STALL_MS / 2,
                     LIMIT_TRANSPORT_STALL_MS + 5000);
     assert_int_equal(rig_peer(&node, 2).queued_bytes, 0);
     raw_close(&raw);

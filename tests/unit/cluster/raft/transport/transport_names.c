@@ -1,6 +1,8 @@
 /* Members whose addresses are names, while a name server does not answer for all of them. */
 #include "tests/unit/cluster/raft/transport/transport_rig.h"
 #include "tests/unit/support/name_server.h"
+#include "tests/unit/support/skip.h"
+#include "tests/unit/support/timing.h"
 
 enum { SOON_MS = 3000 }; /* a silent name server takes 10 s a name */
 
@@ -21,8 +23,7 @@ static void test_silent_names_keep_nobody_apart(void **state) {
     uint64_t begun_ms;
 
     if (!has_names) {
-        print_message("needs root, for a network of its own\n");
-        skip();
+        skip_because("needs root, for a network of its own");
     }
     rig_open();
     for (size_t i = 0; i < RIG_NODES; i++) {
@@ -52,7 +53,7 @@ static void test_silent_names_keep_nobody_apart(void **state) {
         rig_stop(&nodes[i]);
     }
     rig_close();
-    assert_true(world_mono_ms(world_system()) - begun_ms < SOON_MS);
+    assert_duration(world_mono_ms(world_system()) - begun_ms, 0, SOON_MS);
     atomic_store(&is_name_server_silent, false);
 }
 

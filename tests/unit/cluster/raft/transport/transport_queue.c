@@ -10,6 +10,7 @@
 
 #include "base/world.h"
 #include "cluster/raft/transport/transport_queue.h"
+#include "tests/unit/support/seed.h"
 
 enum { STEPS = 5000, PIECE_MAX = 3 * QUEUE_BLOCK };
 
@@ -51,14 +52,11 @@ static void take(struct queue *queue, struct queue_pool *pool, size_t *out, size
 }
 
 static void test_random_pieces(void **state) {
-    const char *given = getenv("REDOUBT_SEED");
-    uint64_t seed =
-        given != NULL ? strtoull(given, NULL, 0) : (uint64_t)world_wall_ms(world_system()) | 1;
+    uint64_t seed = fresh_seed() | 1;
     struct queue_pool pool = {.n_spare = 0};
     struct queue queues[2] = {{.len = 0}, {.len = 0}}; /* of one pool */
     size_t in[2] = {0, 0}, out[2] = {0, 0}, len;
 
-    print_message("REDOUBT_SEED=%llu\n", (unsigned long long)seed);
     for (int i = 0; i < STEPS; i++) {
         uint64_t dice = next_random(&seed);
         size_t which = dice & 1, size = (size_t)(dice >> 20) % ((dice & 6) != 0 ? 300 : PIECE_MAX);

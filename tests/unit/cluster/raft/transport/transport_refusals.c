@@ -1,6 +1,7 @@
 /* The transport between nodes and those who do not behave: who is not let in, what ends a stream,
  * and that closing is clean at every moment. */
 #include "tests/unit/cluster/raft/transport/transport_rig.h"
+#include "tests/unit/support/timing.h"
 
 /* ---- Identities ---- */
 
@@ -311,7 +312,7 @@ static void test_garbage_and_silence(void **state) {
     half = raw_connect(&node, NODE_2);
     RIG_UNTIL(raw_is_open(&half)); /* but no hello */
     RIG_UNTIL(raw_has_ended(&silent) && raw_has_ended(&half));
-    assert_in_range(world_mono_ms(world_system()) - begin_ms, LIMIT_TRANSPORT_HANDSHAKE_MS - 500,
+    assert_duration(world_mono_ms(world_system()) - begin_ms, LIMIT_TRANSPORT_HANDSHAKE_MS - 500,
                     LIMIT_TRANSPORT_HANDSHAKE_MS + 2000);
     raw_close(&silent);
     raw_close(&half);

@@ -1,0 +1,35 @@
+"""Installs the tests' npm packages: the SDK for JavaScript with a Node.js that is new enough for it, and tools for the console and the chart."""
+import fcntl
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+
+def installed_client(what: str = "js", is_newest: bool = False) -> tuple[pathlib.Path, pathlib.Path | str]:
+    """Copies the folder `what` into the build folder, and installs the versions of its package-lock.json there. With `is_newest`, every package
+    is installed in its latest version instead, once for each build folder.
+
+    Returns the copy and the path of node. The packages with Node.js are for x64 and arm64; other machines use their own.
+    """
+    folder = pathlib.Path(os.environ.get("REDOUBT_BUILD", HERE.parents[1] / "build")) / f"{what}-{'newest' if is_newest else 'client'}"
+    folder.mkdir(parents=True, exist_ok=True)
+    wanted = (HERE / what / "package-lock.json").read_text()
+    done = folder / "installed.json"  # the lock file of the last installation that succeeded
+    with open(folder / "lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # tests that run side by side share the folder
+        for source in (HERE / what).iterdir():
+            copy = folder / source.name
+            if not copy.exists() or copy.read_bytes() != source.read_bytes():  # another test may be reading an unchanged script
+                shutil.copy(source, copy)
+        if not done.exists() or done.read_text() != wanted:
+            command = ["npm", "ci", "--prefer-offline"]
+            if is_newest:
+                names = json.loads((folder / "package.json").read_text())["dependencies"]
+                command = ["npm", "install", "--no-save", "--no-package-lock", *(f"{name}@latest" for name in names)]
+            subprocess.run([*command, "--no-audit", "--no-fund", "--loglevel=error"], cwd=folder, check=True, timeout=600)
+            done.write_text(wanted)
+    return folder, next(folder.glob("node_modules/node-linux-*/bin/node"), "node")

@@ -1,0 +1,30 @@
+"""The former releases. Tests run their programs beside today's, so each is built from the repository's history, once, into the cache."""
+import os
+import pathlib
+import shutil
+
+from programs import cached, run
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1"}  # the oldest first
+PREVIOUS = list(RELEASES)[-1]
+
+
+def release_binary(version: str) -> str:
+    """Returns the path of the release's program. REDOUBT_FORMER_BINARY replaces the previous release, for example with a build of main."""
+    if version == PREVIOUS and "REDOUBT_FORMER_BINARY" in os.environ:
+        return os.environ["REDOUBT_FORMER_BINARY"]
+    commit = RELEASES[version]
+
+    def build(folder: pathlib.Path) -> None:
+        source = folder / "source"
+        source.mkdir(parents=True)
+        run("git", "archive", "--output", folder / "source.tar", commit, cwd=ROOT)
+        run("tar", "-xf", folder / "source.tar", cwd=source)
+        (folder / "source.tar").unlink()
+        # Without the optimizer and debug information, the build takes less than half the time.
+        run("cmake", "-G", "Ninja", "-B", "build", "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=None", cwd=source)
+        run("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", "redoubt", cwd=source)
+        (source / "build" / "redoubt").rename(folder / "redoubt")
+        shutil.rmtree(source)
+    return str(cached(f"redoubt-{commit}", "redoubt", build))

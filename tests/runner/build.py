@@ -1,0 +1,133 @@
+"""Drives CMake, Ninja and ctest. tests/suite.cmake declares each test's tier, programs and packages, and this module reads them back."""
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+import re
+import subprocess
+import time
+import xml.etree.ElementTree as ElementTree
+from collections.abc import Iterator
+
+JOBS = len(os.sched_getaffinity(0))
+TESTS_AT_ONCE = 2 * JOBS + 1  # most tests spend more time waiting than computing
+OUTPUT_MAX = 4 << 20  # bytes of a test's output that are searched for skips and missed time limits
+TOOLCHAINS = {"dev": ["lld"], "clang": ["lld", "clang-14", "libclang-rt-14-dev"]}
+
+
+class BuildError(Exception):
+    """Tests could not be installed, configured, built or started. The first line of the message says which."""
+
+
+@dataclasses.dataclass
+class Test:
+    name: str
+    programs: list[str]
+    packages: list[str]
+
+
+@dataclasses.dataclass
+class Result:
+    name: str
+    outcome: str  # "passed", "failed" or "skipped"
+    skips: list[str]  # where and why cases were skipped
+    late: list[str]  # the time limits that the test missed while other tests ran
+
+
+def call(what: str, *command: str | pathlib.Path) -> str:
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
+    if done.returncode != 0:
+        raise BuildError(f"{what} failed\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def install(packages: list[str]) -> None:
+    """The script is silent unless a package is missing. Then it shows its progress, and may ask for a password."""
+    if packages and subprocess.run(["scripts/deps", "test", *packages]).returncode != 0:
+        raise BuildError(f"the installation of {' '.join(packages)} failed")
+
+
+def read_result(case: ElementTree.Element) -> Result:
+    """ctest also calls a test skipped when its program is missing or its fixture has failed. Those are failures."""
+    skipped, output = case.find("skipped"), case.findtext("system-out", "")
+    if skipped is not None and skipped.get("message", "").startswith("SKIP_RETURN_CODE"):
+        outcome = "skipped"
+    else:
+        outcome = "passed" if case.get("status") == "run" else "failed"
+    skips = re.findall(r"(?m)^SKIPPED (?:\[\d+\] )?(.*)", output.replace(f"{os.getcwd()}/", ""))
+    return Result(case.attrib["name"], outcome, list(dict.fromkeys(skips)), re.findall(r"\bLATE: (?!\{)(.*)", output))
+
+
+class Build:
+    """The configured folder of a preset of CMakePresets.json."""
+
+    def __init__(self, preset: str) -> None:
+        self.preset = preset
+        self.folder = pathlib.Path("build" if preset == "release" else f"build-{preset}").resolve()
+        install(TOOLCHAINS.get(preset, []))
+        call(f"the configuration of the {preset} build", "cmake", "--preset", preset, "-DBUILD_TESTING=ON")
+
+    def select(self, title: str, options: list[str]) -> "Stage":
+        listing = call("ctest's list of tests", "ctest", "--test-dir", self.folder, *options, "--show-only=json-v1")
+        tests = []
+        for test in json.loads(listing[listing.index("{"):])["tests"]:
+            properties = {entry["name"]: entry["value"] for entry in test["properties"]}
+            environment = dict(setting.split("=", 1) for setting in properties["ENVIRONMENT"])
+            programs = [os.path.relpath(path, self.folder) for path in properties.get("REQUIRED_FILES", [])]
+            tests.append(Test(test["name"], programs, environment["REDOUBT_TEST_PACKAGES"].split()))
+        return Stage(title, self.folder, options, tests)
+
+
+@dataclasses.dataclass(eq=False)
+class Stage:
+    """The tests that one call of ctest runs."""
+
+    title: str
+    folder: pathlib.Path
+    options: list[str]
+    tests: list[Test]
+
+    def ninja(self) -> list[str]:
+        """Returns the command that builds the stage's programs, or an empty list when there are none."""
+        programs = sorted({program for test in self.tests for program in test.programs})
+        return ["ninja", "-C", str(self.folder), "-j", str(JOBS), *programs] if programs else []
+
+    def prepare(self) -> None:
+        install(sorted({package for test in self.tests for package in test.packages}))
+        if self.ninja():
+            began = time.monotonic()
+            output = call("the build", *self.ninja(), "--quiet")
+            print(f"{output}built in {time.monotonic() - began:.0f} s", flush=True)
+
+    @contextlib.contextmanager
+    def building_ahead(self, following: "Stage | None") -> Iterator[None]:
+        """Builds the following stage with the processor time that the tests leave unused. prepare() completes that build at normal priority, and
+        reports its errors. The folder of the running tests is never touched."""
+        if following is None or following.folder == self.folder or not following.ninja():
+            yield
+            return
+        with subprocess.Popen(["chrt", "--idle", "0", *following.ninja()], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.DEVNULL) as builder:
+            try:
+                yield
+            finally:
+                builder.terminate()
+
+    def run(self) -> list[Result]:
+        return self.ctest(["-j", str(TESTS_AT_ONCE), *self.options], {"REDOUBT_CROWDED": "1"})
+
+    def run_alone(self, names: list[str]) -> list[Result]:
+        """Runs one test at a time. A missed time limit now fails the test."""
+        return self.ctest(["-j", "1", "-R", f"^({'|'.join(map(re.escape, names))})$"], {})
+
+    def ctest(self, options: list[str], environment: dict[str, str]) -> list[Result]:
+        report = self.folder / "Testing" / "report.xml"
+        report.unlink(missing_ok=True)
+        command = ["ctest", "--test-dir", str(self.folder), "--output-on-failure", "--no-label-summary", "--output-junit", str(report),
+                   "--test-output-size-passed", str(OUTPUT_MAX), "--test-output-size-failed", str(OUTPUT_MAX), *options]
+        status = subprocess.run(command, stdin=subprocess.DEVNULL, env={**os.environ, **environment}).returncode
+        results = [read_result(case) for case in ElementTree.parse(report).iter("testcase")] if report.exists() else []
+        if status != 0 and not any(result.outcome == "failed" for result in results):
+            raise BuildError(f"ctest ended with status {status}")
+        return results

@@ -1,0 +1,53 @@
+"""Collects the results of all stages, and decides whether the run has succeeded."""
+import collections
+import time
+
+from build import Result, Stage
+
+
+class Summary:
+    def __init__(self, is_strict: bool) -> None:
+        """With `is_strict`, a skip is a failure."""
+        self.is_strict = is_strict
+        self.began = time.monotonic()
+        self.results: dict[tuple[Stage, str], Result] = {}
+        self.errors: list[str] = []
+        self.repeated: list[str] = []
+
+    def add(self, stage: Stage, results: list[Result]) -> None:
+        """The result of a test that ran again alone replaces its first result."""
+        for result in results:
+            if first := self.results.get((stage, result.name)):
+                self.repeated += [f"{result.name} ({stage.title}): {message}" for message in first.late]
+            self.results[stage, result.name] = result
+
+    def add_error(self, stage: Stage, message: str) -> None:
+        self.errors.append(f"{stage.title}: {message}")
+
+    def late_tests(self, stage: Stage) -> list[str]:
+        """A test that has failed for another reason gets no second run."""
+        return [name for (its_stage, name), result in self.results.items() if its_stage is stage and result.late and result.outcome != "failed"]
+
+    def counts(self) -> collections.Counter[str]:
+        counts = collections.Counter(result.outcome for result in self.results.values())
+        counts["failed"] += len(self.errors) + (counts.pop("skipped", 0) if self.is_strict else 0)
+        return counts
+
+    def is_success(self) -> bool:
+        return self.counts()["failed"] == 0
+
+    def __str__(self) -> str:
+        skipped, failed = [], list(self.errors)
+        for (stage, name), result in self.results.items():
+            reasons = result.skips or (["no reason was given"] if result.outcome == "skipped" else [])
+            skipped += [f"{name} ({stage.title}): {reason}" for reason in reasons]
+            if result.outcome == "failed":
+                failed.append(f"{name} ({stage.title})")
+        minutes, seconds = divmod(round(time.monotonic() - self.began), 60)
+        lines = [f"\n== summary after {minutes} min {seconds} s"]
+        for heading, entries in (("Missed a time limit beside other tests, and ran again alone:", self.repeated),
+                                 ("Skipped, which is a failure in this run:" if self.is_strict else "Skipped:", skipped), ("Failed:", failed)):
+            if entries:
+                lines += [heading, *(f"  {entry}" for entry in entries)]
+        counts = self.counts()
+        return "\n".join([*lines, f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped"])

@@ -1,0 +1,77 @@
+# suite_test() defines a ctest test together with what tests/run must know about it. tests/README.md describes the tiers and the builds.
+#
+#   suite_test(NAME COMMAND ...
+#     [RELEASE tier] [DEV tier] [TSAN tier] [CLANG tier]   the lowest tier that runs the test in that build: quick, full or all. A build that
+#                                                          is not named runs the test only when somebody selects it, for example with -R
+#     [PROGRAMS target...]    what must be built first, besides a target that COMMAND begins with
+#     [PACKAGES package...]   Debian packages that the test needs beyond those of `scripts/deps test`
+#     [ENVIRONMENT name=value...] [TIMEOUT seconds]
+#     [COST number])          tests with a higher cost start first; for most tests it is their duration in seconds
+find_program(PYTHON /usr/bin/python3 REQUIRED)
+
+set(SUITE_ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+if(REDOUBT_FUZZ)
+  set(SUITE_BUILD CLANG)
+elseif(REDOUBT_SANITIZE MATCHES "thread")
+  set(SUITE_BUILD TSAN)
+  list(APPEND SUITE_ENVIRONMENT "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_LIST_DIR}/tsan.supp")
+elseif(REDOUBT_SANITIZE)
+  set(SUITE_BUILD DEV)
+else()
+  set(SUITE_BUILD RELEASE)
+endif()
+
+# The cost of unit tests, fuzz corpora and structural lint. They start before all other tests, because most of them take less than a second.
+set(SUITE_FIRST 1000)
+
+function(suite_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 test "" "RELEASE;DEV;TSAN;CLANG;TIMEOUT;COST" "COMMAND;PROGRAMS;PACKAGES;ENVIRONMENT")
+  add_test(NAME ${name} COMMAND ${test_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+
+  string(REGEX MATCH "^[a-z]+" labels ${name})
+  if(test_${SUITE_BUILD})
+    list(APPEND labels tier-${test_${SUITE_BUILD}})
+  endif()
+  if(test_TSAN)
+    list(APPEND labels threads)
+  endif()
+
+  list(GET test_COMMAND 0 program)
+  if(TARGET ${program})
+    list(APPEND test_PROGRAMS ${program})
+  endif()
+  list(TRANSFORM test_PROGRAMS REPLACE ".+" "$<TARGET_FILE:\\0>")
+
+  # ctest lists no custom properties, so tests/run reads the packages from the test's environment.
+  list(JOIN test_PACKAGES " " packages)
+  set(environment ${SUITE_ENVIRONMENT} "REDOUBT_TEST_PACKAGES=${packages}" ${test_ENVIRONMENT})
+
+  if(NOT test_TIMEOUT)
+    set(test_TIMEOUT 900)
+  endif()
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" REQUIRED_FILES "${test_PROGRAMS}" ENVIRONMENT "${environment}"
+                       TIMEOUT ${test_TIMEOUT} COST "${test_COST}" SKIP_RETURN_CODE 77)
+endfunction()
+
+# suite_pytest(NAME FILE [OPTIONS pytest-option...] ...) runs a pytest file as one test, and takes the other arguments of suite_test().
+# The file's cases with the mark tier_full or tier_all become the tests NAME.full and NAME.all, which run in that tier.
+function(suite_pytest name file)
+  cmake_parse_arguments(PARSE_ARGV 2 test "" "RELEASE;DEV;TSAN" "OPTIONS;PACKAGES")
+  set(pytest ${PYTHON} -m pytest -q ${file} ${test_OPTIONS})
+  set(shared ${test_UNPARSED_ARGUMENTS} PACKAGES python3-pytest ${test_PACKAGES})
+  suite_test(${name} COMMAND ${pytest} -m "not tier_full and not tier_all" RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})
+
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  foreach(tier full all)
+    file(STRINGS ${file} marks REGEX "mark\\.tier_${tier}")
+    if(marks)
+      set(builds "")
+      foreach(build RELEASE DEV)
+        if(test_${build})
+          list(APPEND builds ${build} ${tier})
+        endif()
+      endforeach()
+      suite_test(${name}.${tier} COMMAND ${pytest} -m tier_${tier} ${builds} ${shared})
+    endif()
+  endforeach()
+endfunction()
