@@ -2,9 +2,9 @@
  * changes of the membership, one group a seed, and checks what must always hold and that the group
  * recovers.
  *
- *   raft_sim                          the fixed list of seeds and the one of fresh_seed(), which it
- * prints raft_sim --seed N [--steps MS]    one seed, of so many virtual milliseconds raft_sim
- * --from N --to N [--steps MS]
+ *   raft_sim                          the fixed list of seeds and the one of fresh_seed()
+ *   raft_sim --seed N [--steps MS]    one seed, of so many virtual milliseconds
+ *   raft_sim --from N --to N [--steps MS]
  *
  * A failure names the seed; the same seed and `--steps` fail again the same way. */
 #include "sim_group.h"

@@ -190,7 +190,7 @@ static const struct {
 static void run_list(void) {
     uint64_t seeds = 0;
     uint64_t hash = 0;
-    uint32_t fresh = 0;
+    uint32_t fresh;
 
     if (run_seed(1, DEFAULT_MS) != run_seed(1, DEFAULT_MS)) {
         (void)fprintf(stderr, "FAILED: seed 1 does not repeat\n");

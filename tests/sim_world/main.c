@@ -213,7 +213,7 @@ static const struct {
 
 /* The first seed twice: it must repeat exactly, or no failure could be found again. */
 static void run_list(void) {
-    uint32_t fresh = 0;
+    uint32_t fresh;
 
     if (has_past) {
         run_seeds(1, PAST_SEEDS, DEFAULT_MS);

@@ -115,8 +115,7 @@ static void any_moment_comes_back(void **state) {
     }
 }
 
-/* The first leader of a region may take a backup before it has applied the region's first command.
- */
+/* A region's first leader may take a backup before it has applied the region's first command. */
 static void a_backup_of_the_empty_state_comes_back(void **state) {
     static struct past past;
     struct world world;

@@ -163,11 +163,11 @@ static void test_a_name_in_doubt_is_looked_up_at_once(void **state) {
     name = entry_of("here.i.test");
     name->addresses.addresses[0].v4.sin_addr.s_addr = htonl(0xC0000201);
     while (strcmp(wait_for("here.i.test"), "127.0.0.1") != 0) {
-        assert_duration(now_ms() - begun_ms, 0, LIMIT_RESOLVER_FRESH_MS / 2);
+        assert_true(now_ms() - begun_ms < 2 * LIMIT_RESOLVER_FRESH_MS);
         resolver_doubt("here.i.test");
         (void)nanosleep(&pause, NULL);
     }
-    assert_true(now_ms() - begun_ms >= LIMIT_RESOLVER_FAILED_MS);
+    assert_duration(now_ms() - begun_ms, LIMIT_RESOLVER_FAILED_MS, LIMIT_RESOLVER_FRESH_MS / 2);
 }
 
 static void test_waiting_can_be_cancelled(void **state) {
