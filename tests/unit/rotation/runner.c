@@ -10,8 +10,7 @@
 enum { MANY = 1000 };
 
 /* The runner keeps its list for a multiple of the time that reading the list took, so no fixed wait
- * is long enough on a busy machine. The linker routes the clock of that measurement through here.
- */
+ * is long enough on a busy machine. The linker replaces the clock of that measurement. */
 static _Atomic uint64_t clock_ahead_us;
 
 uint64_t __real_metric_clock_us(void);

@@ -18,18 +18,9 @@
 
 enum { TIMEOUT_MS = 300, SOON_MS = 2000 }; /* a silent name server takes 10 s */
 
-static bool has_names;
-
-static int set_up(void **state) {
-    has_names = name_server_start(); /* first: threads of the process keep its former network */
-    return make_certificates(state);
-}
-
-static int begin(void **state) {
-    if (!has_names) {
-        skip_because("needs root, for a network of its own");
-    }
-    return 0;
+/* Replaces all cases where there is no name server: cmocka counts a skip in a setup as an error. */
+static void skip_all(void **state) {
+    skip_because("needs root, for a network of its own");
 }
 
 static uint64_t now_ms(void) {
@@ -212,11 +203,15 @@ static void test_names_that_are_found(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_silent_region, begin),
-        cmocka_unit_test_setup(test_a_region_of_two_names, begin),
-        cmocka_unit_test_setup(test_calls_that_wait, begin),
-        cmocka_unit_test_setup(test_names_that_are_found, begin),
+        cmocka_unit_test(test_a_silent_region),
+        cmocka_unit_test(test_a_region_of_two_names),
+        cmocka_unit_test(test_calls_that_wait),
+        cmocka_unit_test(test_names_that_are_found),
     };
+    const struct CMUnitTest skipped[] = {cmocka_unit_test(skip_all)};
 
-    return cmocka_run_group_tests(tests, set_up, remove_certificates);
+    if (!name_server_start()) { /* first: threads of the process keep its former network */
+        return cmocka_run_group_tests(skipped, NULL, NULL);
+    }
+    return cmocka_run_group_tests(tests, make_certificates, remove_certificates);
 }
