@@ -39,7 +39,7 @@ from cluster import ACCOUNT, MAKING_CLIENTS, Cluster, eventually
 from databases import free_port
 from machine import lacks
 from programs import find_program
-from test_canary import forms
+from test_canary import files_below, forms
 
 REGION, HERE = "eu-central-1", "us-east-1"  # the service's, and the one beside it
 OTHER_ACCOUNT = "210987654321"
@@ -296,7 +296,7 @@ class Place:
     def check_hidden(self, name, *values):
         """In no log, no other file and no command line of either side is a value, in any form. The name of a secret is, so they would be found."""
         folders = [self.home.folder, self.service.folder] + ([self.service.cluster.folder] if isinstance(self.service, Deployment) else [])
-        texts = {path: path.read_bytes() for folder in folders for path in folder.rglob("*") if path.is_file()}
+        texts = {path: data for folder in folders for path, data in files_below(folder)}
         texts |= {node: pathlib.Path(f"/proc/{process.pid}/cmdline").read_bytes() for node, process in self.home.processes.items()}
         assert any(name.encode() in text for text in texts.values())
         for value in values:

@@ -55,9 +55,10 @@ def find_sources(file: str, *packages: str) -> pathlib.Path:
 
 def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:
     try:
-        subprocess.run(command, check=True, text=True, stdin=subprocess.DEVNULL, capture_output=True, timeout=INSTALL_SECONDS, cwd=cwd)
+        subprocess.run(command, check=True, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                       timeout=INSTALL_SECONDS, cwd=cwd)
     except (OSError, subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-        raise LookupError(f"{command[0]} cannot install it: {str(getattr(error, 'stderr', error))[-500:]}") from error
+        raise LookupError(f"{command[0]} cannot install it: {str(getattr(error, 'stdout', None) or error)[-2000:]}") from error
 
 
 def cached(name: str, file: str, install: Callable[[pathlib.Path], None]) -> pathlib.Path:

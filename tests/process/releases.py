@@ -22,8 +22,8 @@ def release_binary(version: str) -> str:
         run("git", "archive", "--output", folder / "source.tar", commit, cwd=ROOT)
         run("tar", "-xf", folder / "source.tar", cwd=source)
         (folder / "source.tar").unlink()
-        # Without the optimizer and debug information, the build takes less than half the time.
-        run("cmake", "-G", "Ninja", "-B", "build", "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=None", cwd=source)
+        # The build is faster without the optimizer. Warnings are off, because 0.1.0 then has some and treats them as errors.
+        run("cmake", "-G", "Ninja", "-B", "build", "-DBUILD_TESTING=OFF", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_C_FLAGS=-w", cwd=source)
         run("cmake", "--build", "build", "-j", str(os.cpu_count()), "--target", "redoubt", cwd=source)
         (source / "build" / "redoubt").rename(folder / "redoubt")
         shutil.rmtree(source)

@@ -13,7 +13,7 @@ import pytest
 
 from backups import configure, make_recovery_key, wait_safe
 from cluster import ACCOUNT, Cluster, eventually, wait_in_sync
-from test_canary import assert_no_trace_in_memory, files_below, forms, hits
+from test_canary import assert_no_trace_in_memory, files_below, forms, hits, paths_below
 
 REGION, OTHER = "us-east-1", "us-west-2"
 THOUSAND = 1000
@@ -49,7 +49,7 @@ def restore(cluster, *words, code=0, node=None):
     done = subprocess.run(command(cluster, *words, "--json", node=node), text=True, capture_output=True, timeout=120)
     assert done.returncode == code, done
     rows = json.loads(done.stdout)["secrets"] if done.stdout else []
-    assert not list(pathlib.Path(cluster.data).rglob("past"))
+    assert not [path for path in paths_below(cluster.data) if path.name == "past"]
     return {row["name"]: row for row in rows}, done.stderr
 
 
@@ -269,7 +269,7 @@ def watch(cluster, process, needles):
                 found |= {path for _ in hits([pathlib.Path(path).read_bytes()], needles)}
             except OSError:
                 pass  # it has ended
-        for folder in cluster.data.rglob("past"):
+        for folder in [path for path in paths_below(cluster.data) if path.name == "past"]:
             try:
                 assert folder.stat().st_mode & 0o77 == 0
                 for path, data in files_below(folder):

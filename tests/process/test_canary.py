@@ -1,6 +1,7 @@
 """A value that was stored, replicated, read, refused and deleted is found nowhere afterwards: not in the data folders, the logs, or the
 memory of the processes, in any of the forms it might have taken."""
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -85,10 +86,16 @@ def assert_no_trace_on_disk(cluster, needles):
     return looked_at
 
 
+def paths_below(folder):
+    """A running server removes folders at any time. Path.rglob() raises when that happens, and os.walk() goes on."""
+    return [pathlib.Path(parent, name) for parent, folders, files in os.walk(folder) for name in folders + files]
+
+
 def files_below(folder):
-    for path in pathlib.Path(folder).rglob("*"):
-        if path.is_file():
-            yield path, path.read_bytes()
+    for path in paths_below(folder):
+        with contextlib.suppress(FileNotFoundError):
+            if path.is_file():
+                yield path, path.read_bytes()
 
 
 def test_the_search_finds_what_is_there(tmp_path):

@@ -8,6 +8,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from cluster import ACCOUNT, Cluster, eventually
+from test_canary import files_below
 from test_directory import EAST, WEST, iam, knows
 from test_identities import Shell, account, policy
 from test_root_key import status
@@ -69,7 +70,7 @@ def test_a_key_is_good_everywhere(running, made_in):
     assert knows(running, EAST, key)
     eventually(lambda: knows(running, WEST, key), 5, what="the other region takes her signatures")
     secret = key["SecretAccessKey"].encode()
-    assert [path for path in running.folder.rglob("*") if path.is_file() and secret in path.read_bytes()] == []  # data, logs, trails
+    assert [path for path, data in files_below(running.folder) if secret in data] == []  # data, logs, trails
     shell("access-key", "delete", key["AccessKeyId"])
     assert not knows(running, EAST, key)
     eventually(lambda: not knows(running, WEST, key), 5, what="the other region has forgotten the key")
