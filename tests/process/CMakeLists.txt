@@ -43,8 +43,8 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     sandbox throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
-# These files also run under ThreadSanitizer: a region of three nodes with writes, and settings that change during requests.
-set(WITH_THREADS any_node reload)
+# These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, and the tests' helpers.
+set(WITH_THREADS any_node harness reload)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -72,7 +72,7 @@ set(COSTS packages=400 upgrade=150 groups=60 crashpoints=280 databases=130 helm=
     history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
     backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
     budget=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
-    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 health=3 versions=3 wire=3)
+    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 harness=3 health=3 versions=3 wire=3)
 
 set(PROGRAMS redoubt redoubt_crash redoubt_ahead_1 redoubt_ahead_2 failing_disk slow_disk load target_program moments_program)
 if(TARGET redoubt_failing_memory)

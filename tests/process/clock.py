@@ -1,14 +1,19 @@
 """Wall clocks that tests move, with libfaketime between a server and the system's clock. Monotonic clocks stay as they are."""
 import contextlib
 import datetime
+import functools
 import glob
 import os
 import platform
+import re
+import subprocess
 import threading
 import types
 from unittest import mock
 
 import botocore.auth
+
+from cluster import BINARY
 
 SIGNERS = [botocore.auth]
 with contextlib.suppress(ImportError):  # where awscrt is installed, it signs
@@ -23,11 +28,21 @@ def library():
     return found[0]
 
 
+@functools.cache
+def thread_sanitizer():
+    """The runtime of ThreadSanitizer as a list of one path, or an empty list if the program does not use it."""
+    libraries = subprocess.run(["ldd", BINARY], capture_output=True, text=True, check=True, timeout=30).stdout
+    return re.findall(r"=> (\S*/libtsan\.so\S*)", libraries)
+
+
 def preloaded(path, **more):
-    """The environment of a server with a library preloaded. A sanitizer's runtime wants to be the first one; it does no harm that it is
-    the second."""
+    """The environment of a server with a library preloaded.
+
+    ThreadSanitizer must come before that library. libfaketime calls glibc's pthread_cond_timedwait() directly, so a sanitizer behind it
+    misses that the wait releases the mutex, and reports races that do not exist. AddressSanitizer works in second place."""
     asan = os.environ.get("ASAN_OPTIONS", "")
-    return {"LD_PRELOAD": str(path), "ASAN_OPTIONS": (asan + ":" if asan else "") + "verify_asan_link_order=0", **more}
+    return {"LD_PRELOAD": " ".join([*thread_sanitizer(), str(path)]), "ASAN_OPTIONS": (asan + ":" if asan else "") + "verify_asan_link_order=0",
+            **more}
 
 
 class Clock:

@@ -2,6 +2,7 @@
 
 Everything binds to loopback on ports that no other test has, lives in one temporary folder, and is gone at the end.
 """
+import contextlib
 import http.client
 import itertools
 import json
@@ -89,6 +90,18 @@ def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
 
 def threads_are_stopped(pid):
     return all((task / "stat").read_text().rpartition(")")[2].split()[0] in "Tt" for task in pathlib.Path(f"/proc/{pid}/task").iterdir())
+
+
+def handles_sigterm(pid):
+    """Whether a server has blocked SIGTERM, to take it when it is ready. Before that, the signal kills it. A thread that blocks every signal
+    does not count, because ThreadSanitizer starts such a thread before main()."""
+    term, other = 1 << (signal.SIGTERM - 1), 1 << (signal.SIGUSR1 - 1)
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+            blocked = int(re.search(r"SigBlk:\s*(\w+)", (task / "status").read_text())[1], 16)
+            if blocked & (term | other) == term:
+                return True
+    return False
 
 
 class Cluster:
@@ -282,6 +295,10 @@ class Cluster:
 
     def stop(self, name):
         """An orderly stop; a sanitizer's complaint is a failure."""
+        for node in self.nodes_of(name):
+            if node in self.processes and node not in self.paused:
+                process = self.processes[node]
+                eventually(lambda process=process: process.poll() is not None or handles_sigterm(process.pid), what=f"{node} handles SIGTERM")
         code = self.kill(name, signal.SIGTERM)
         assert code == 0, f"{name} stopped with {code}:\n" + "\n".join(self.tail(node) for node in self.nodes_of(name))
 

@@ -11,6 +11,7 @@ import botocore.exceptions
 import pytest
 
 import cluster as harness
+from clock import preloaded
 from cluster import Cluster, eventually
 from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, wait_voter
 from timing import within
@@ -27,9 +28,8 @@ def seed():
 
 def on_failing_disk(cluster):
     """(environment, the file whose being there makes the disk fail)"""
-    sanitizer = ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), "verify_asan_link_order=0"]))
     trigger = cluster.folder / "the-disk-fails"
-    return {"LD_PRELOAD": LIBRARY, "REDOUBT_FAILING_DISK": str(trigger), "ASAN_OPTIONS": sanitizer}, trigger
+    return preloaded(LIBRARY, REDOUBT_FAILING_DISK=str(trigger)), trigger
 
 
 def without_audit(cluster):
