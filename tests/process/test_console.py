@@ -13,6 +13,7 @@ from administrator import make_user
 from cluster import ACCOUNT, BINARY
 from dev import Dev
 from npm import installed_client
+from test_canary import paths_below
 from test_sessions import Provider
 
 EAST, WEST = "us-east-1", "eu-west-1"
@@ -69,5 +70,7 @@ def test_in_a_browser(place, scenario):
 def test_no_link_in_a_log(place):
     """The output of a dev that nobody reads at a terminal tells how to get one."""
     assert "#link=" not in place[1].output() and "redoubt console --config" in place[1].output()
-    for path in place[1].folder.rglob("*.log*"):
+    logs = [path for path in paths_below(place[1].folder) if path.match("*.log*")]
+    assert logs
+    for path in logs:
         assert "#link=" not in path.read_text(errors="replace")

@@ -1,5 +1,6 @@
 """The shipped unit: how exposed systemd finds it, and that nodes live under its rules, also with the drop-in for programs of other users. There
 is no systemd to start it here: sandbox.py puts its system call filter on them."""
+import contextlib
 import json
 import os
 import pathlib
@@ -16,6 +17,7 @@ import databases
 import test_snapshot
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from sandbox import UNIT, settings
+from test_canary import paths_below
 
 REGIONS = ["us-east-1", "eu-west-1"]
 NOBODY = 65534
@@ -99,8 +101,9 @@ def test_nodes_live_in_it():
         assert client.get_secret_value(SecretId="kept")["SecretString"] == "v"
         client.put_secret_value(SecretId="kept", SecretString="w")
         eventually(lambda: confinement.client(REGIONS[1]).get_secret_value(SecretId="kept")["SecretString"] == "w", what="the replica")
-        for path in confinement.node_data(REGIONS[0]).rglob("*"):
-            assert path.stat().st_mode & 0o077 == 0, path
+        for path in paths_below(confinement.node_data(REGIONS[0])):
+            with contextlib.suppress(FileNotFoundError):  # the server is still running
+                assert path.stat().st_mode & 0o077 == 0, path
 
 
 def test_databases_are_reached_from_it():
