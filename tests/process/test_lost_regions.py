@@ -190,7 +190,6 @@ def test_a_region_gets_another_root_key():
         # The new key alone opens nothing.
         cluster.start(EAST, wait=False)
         eventually(lambda: "not the region's root key" in cluster.log_path(EAST).read_text(), what="a node that stays sealed")
-        # A node that is still starting has no handler for SIGTERM yet, and the stop below must be orderly.
         eventually(lambda: all(cluster.health(node)[0] for node in cluster.nodes_of(EAST)), what="an answer of every node")
         with pytest.raises(botocore.exceptions.ClientError) as caught:
             value(east, "app/0")

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <semaphore.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -351,13 +352,15 @@ static void test_a_webhook(void **state) {
 /* --- programs --- */
 
 static void test_a_program(void **state) {
-    const char *const user = geteuid() == 0 ? "nobody" : getenv("USER");
-    char script[512], out[128], text[256] = "";
+    const struct passwd *const me = getpwuid(geteuid());
+    char user[64], script[512], out[128], text[256] = "";
     FILE *file;
 
-    if (user == NULL) {
-        skip_because("USER is not set");
+    if (me == NULL) {
+        skip_because("this user has no name");
+        return;
     }
+    (void)snprintf(user, sizeof(user), "%s", me->pw_uid == 0 ? "nobody" : me->pw_name);
     (void)snprintf(out, sizeof(out), "%s/out", folder);
     write_file(out, "", 0666);
     (void)snprintf(script, sizeof(script),
