@@ -333,8 +333,14 @@ class Cluster:
                 door.close()
 
     def close(self):
-        for region in sorted({self.region_of(node) for node in self.processes}):
-            self.stop(region)
+        processes = list(self.processes.values())
+        try:
+            for region in sorted({self.region_of(node) for node in self.processes}):
+                self.stop(region)
+        finally:
+            for process in processes:  # a failed stop must not leave servers running beside later tests
+                process.kill()
+                process.wait()
         release_ports(self.port)
         if not self.keep:
             shutil.rmtree(self.folder, ignore_errors=True)

@@ -1,5 +1,7 @@
-"""The helpers that start and stop servers must not make a correct server look faulty."""
+"""The helpers that start and stop servers must neither make a correct server look faulty nor leave one running."""
 import socket
+
+import pytest
 
 from clock import Clock
 from cluster import Cluster, eventually
@@ -24,3 +26,15 @@ def test_a_node_can_be_stopped_while_it_is_starting():
         for _ in range(3):
             cluster.start(wait=False)
             cluster.stop(REGION)  # fails unless the exit status is 0
+
+
+def test_a_failed_stop_leaves_no_server_running():
+    cluster = Cluster([REGION, "us-west-2"]).start()
+    first, second = cluster.processes.values()
+    first.kill()
+    first.wait()
+    with pytest.raises(AssertionError, match="died by itself"):
+        cluster.close()
+    was_running = second.poll() is None
+    second.kill()
+    assert not was_running
