@@ -18,12 +18,17 @@ import time
 
 ADMIN, ADMIN_PASSWORD = "admin", "admin's-own"
 START_SECONDS = 60
+reserved = []  # the sockets of free_port()
 
 
 def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    """Returns a port at which nobody listens. Its socket stays bound until the tests end, so the kernel gives the port to nobody else.
+    A server that sets SO_REUSEADDR can still listen there."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    reserved.append(holder)
+    return holder.getsockname()[1]
 
 
 def quiet(*command, **options):

@@ -5,6 +5,7 @@ import pytest
 
 from clock import Clock
 from cluster import Cluster, eventually
+from databases import free_port
 from settings import edit
 
 REGION = "us-east-1"
@@ -26,6 +27,16 @@ def test_a_node_can_be_stopped_while_it_is_starting():
         for _ in range(3):
             cluster.start(wait=False)
             cluster.stop(REGION)  # fails unless the exit status is 0
+
+
+def test_a_free_port_stays_reserved_for_its_server():
+    address = ("127.0.0.1", free_port())
+    with socket.socket() as other, pytest.raises(OSError, match="in use"):
+        other.bind(address)
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(address)
+    with socket.create_server(address):
+        socket.create_connection(address).close()
 
 
 def test_a_failed_stop_leaves_no_server_running():

@@ -28,6 +28,7 @@
 #include "crypto/tls/tls.h"
 #include "storage/open.h"
 #include "storage/view.h"
+#include "tests/unit/support/port.h"
 
 #define ACCOUNT "123456789012"
 #define REGION  "us-east-1"
@@ -63,20 +64,8 @@ static bool has_short_logs;
 
 /* ---- the group ---- */
 
-static inline unsigned free_port(void) {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(address);
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    assert_true(fd >= 0);
-    assert_int_equal(bind(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
-    (void)close(fd);
-    return ntohs(address.sin_port);
-}
-
 static inline void move(struct member *member) {
-    member->port = free_port();
+    member->port = reserve_port();
     (void)snprintf(member->listen, sizeof(member->listen), "127.0.0.1:%u", member->port);
     (void)snprintf(member->address, sizeof(member->address), "127.0.0.1:%u,127.0.0.1:%u",
                    member->port, member->port + 1 > 65535 ? 1 : member->port + 1);

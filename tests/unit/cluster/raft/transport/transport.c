@@ -156,7 +156,7 @@ static void test_hellos_tell_levels_and_addresses(void **state) {
 /* Also to a node of a release that would end the stream at such a frame: it gets none. */
 static void test_places_are_told_to_who_understands(void **state) {
     struct rig_node nodes[2] = {{.id = 0}, {.id = 0}};
-    const unsigned port = rig_port();
+    const unsigned port = reserve_port();
     const int listener = raw_listen(port);
     struct frame_hello hello = raw_hello(3, 1);
     char address[64];
@@ -341,7 +341,7 @@ static void test_a_restarted_node_is_found_again(void **state) {
 /* Attempts at a listener that opens and shuts at once are not made without rest. */
 static void test_attempts_have_pauses(void **state) {
     struct rig_node node = {.id = 0};
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port), fd;
     uint64_t end = world_mono_ms(world_system()) + 2000;
     char address[64];
@@ -373,10 +373,10 @@ static void test_attempts_have_pauses(void **state) {
  * queue is full loses the packets of further connections. */
 static void test_lost_attempts_are_short(void **state) {
     enum { FILL = 8, SILENCE_MS = 1000 };
-    struct rig_node node = {.id = 1, .port = rig_port()};
+    struct rig_node node = {.id = 1, .port = reserve_port()};
     struct transport_options options;
     struct core_server member = {2, NULL};
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port), fill[FILL];
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
     struct err err;
@@ -517,7 +517,7 @@ enum { FULL_MESSAGE = 64 * 1024 };
 static void test_a_queue_has_an_end(void **state) {
     static uint8_t message[FULL_MESSAGE];
     struct rig_node node = {.id = 0};
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port);
     uint64_t dropped = 0, begin_ms;
     uint8_t *largest;
@@ -639,7 +639,7 @@ static void test_certificates_are_read_again(void **state) {
     assert_int_equal(chmod(key, 0600), 0);
     rig_open();
     node.id = 1;
-    node.port = rig_port();
+    node.port = reserve_port();
     (void)snprintf(node.listener, sizeof(node.listener), "127.0.0.1:%u", node.port);
     options = rig_options(&node, NODE_1);
     options.tls = (struct tls_files){ca, cert, key};

@@ -78,7 +78,7 @@ static void test_strangers_are_not_let_in(void **state) {
 /* Whoever answers at a member's address must be that member. */
 static void dial_and_fail(enum identity answers, const char *words) {
     struct rig_node node = {.id = 0};
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port);
     char address[64];
     struct raw raw;
@@ -177,7 +177,7 @@ static void test_a_hello_must_fit(void **state) {
 
 static void test_the_dialled_sides_hello_must_fit(void **state) {
     struct rig_node node = {.id = 0};
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port);
     char address[64];
 
@@ -317,7 +317,7 @@ static void test_garbage_and_silence(void **state) {
     raw_close(&silent);
     raw_close(&half);
     /* And the other way round: a member's listener that does not answer. */
-    unsigned port = rig_port();
+    unsigned port = reserve_port();
     int listener = raw_listen(port);
     char address[64];
     (void)snprintf(address, sizeof(address), "127.0.0.1:%u,127.0.0.1:1", port);

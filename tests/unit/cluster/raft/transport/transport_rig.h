@@ -27,6 +27,7 @@
 #include "cluster/raft/transport/transport.h"
 #include "cluster/raft/transport/transport_frame.h"
 #include "tests/unit/storage/scratch.h"
+#include "tests/unit/support/port.h"
 
 #define REGION "us-east-1"
 
@@ -134,19 +135,6 @@ static inline void rig_wait(uint64_t ms) {
         }                                                                                          \
     } while (0)
 
-/* A port that nobody listens at now. */
-static inline unsigned rig_port(void) {
-    struct sockaddr_in address = {.sin_family = AF_INET};
-    socklen_t len = sizeof(address);
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    assert_int_equal(bind(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &len), 0);
-    (void)close(fd);
-    return ntohs(address.sin_port);
-}
-
 /* ---- Nodes ---- */
 
 struct rig_node {
@@ -227,7 +215,7 @@ static inline struct transport_options rig_options(struct rig_node *node, enum i
 static inline void rig_start_at(struct rig_node *node, uint64_t id, const char *host) {
     struct transport_options options;
     struct err err;
-    unsigned port = node->port != 0 ? node->port : rig_port();
+    unsigned port = node->port != 0 ? node->port : reserve_port();
 
     *node = (struct rig_node){.id = id, .port = port, .host = host};
     (void)snprintf(node->listener, sizeof(node->listener), "%s:%u", host, port);
