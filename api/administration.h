@@ -18,7 +18,8 @@ struct signed_ask {
     char request_id[UUID_TEXT];
     /* Whose session a link to the console becomes. */
     char account[LIMIT_ACCOUNT + 1];
-    char *entry, *entry_id; /* owned (wipe_free); NULL: the root's */
+    char *entry, *entry_id;            /* owned (wipe_free); NULL: the root's */
+    char key_id[SIGV4_KEY_ID_MAX + 1]; /* the access key that signed */
     bool is_temporary;
     char *signer; /* owned (wipe_free): who asked, and from where, as members of an audit record */
     struct buf body; /* owned: what was asked, a JSON object */
@@ -26,8 +27,15 @@ struct signed_ask {
 
 void signed_ask_fini(struct signed_ask *ask);
 
+/* For op_context.administration. Borrows from the service. */
+struct op_administration administration_of(const struct service *service);
+
 struct administration {
-    const struct op *(*find)(const char *name); /* NULL: there is no such operation */
+    const struct op *(*find)(const char *name);        /* NULL: there is no such operation */
+    const struct op *(*of_action)(const char *action); /* see struct op_administration */
+    /* Refuses a request if a Deny applies to a secret that it names (struct op_effect). `in` is the
+     * decoded request; the function completes its account. */
+    enum errc (*check_secrets)(struct op_context *context, const struct service *service, void *in);
     /* Answers the exchange, now or later. Takes what is owned in `ask`. */
     void (*begin)(struct exchange *exchange, const struct service *service, struct signed_ask *ask);
 };

@@ -1,5 +1,6 @@
 /* The step ADMINISTER: authorizes a request of an administrator, and hands it to the
  * administrator's API (api/administration.h). */
+#include "api/access/admin_access.h"
 #include "api/administration.h"
 #include "api/request_audit.h"
 #include "api/request_state.h"
@@ -11,7 +12,7 @@
 static enum errc check_account(struct request *request) {
     const char *account = request->caller->account;
 
-    if (strstr(request->service->administrators, account) != NULL) {
+    if (admin_access_admits(&request->context, account)) {
         return OK;
     }
     return err_set(&request->err, ERR_ACCESS_DENIED,
@@ -20,13 +21,31 @@ static enum errc check_account(struct request *request) {
                    request->caller->arn, request->op->iam_action, account);
 }
 
+/* A session that cannot use IAM must not get the same power through administration. */
+static enum errc check_session(struct request *request) {
+    if (!request->op->equals_root || !request->caller->is_restricted) {
+        return OK;
+    }
+    return err_set(&request->err, ERR_ACCESS_DENIED,
+                   "User: %s is not authorized to perform: %s with credentials from "
+                   "GetSessionToken or GetFederationToken, because the operation equals root. Use "
+                   "an access key or the session of a role.",
+                   request->caller->arn, request->op->iam_action);
+}
+
 static enum errc decide(struct request *request) {
     struct view *view = view_new(request->service->engine);
     enum errc code = view != NULL ? request_admit(request, view) : ERR_NO_MEMORY;
 
+    code = code == OK ? check_account(request) : code;
+    code = code == OK ? check_session(request) : code;
+    if (code == OK) {
+        code = request->service->administration->check_secrets(&request->context, request->service,
+                                                               request->in);
+    }
     view_free(view);
     request->context.view = NULL;
-    return code == OK ? check_account(request) : code;
+    return code;
 }
 
 static char *signer_of(const struct request *request) {
@@ -49,6 +68,7 @@ static bool fill(struct signed_ask *ask, const struct request *request) {
 
     memcpy(ask->request_id, request->id, sizeof(ask->request_id));
     (void)snprintf(ask->account, sizeof(ask->account), "%s", caller->account);
+    (void)snprintf(ask->key_id, sizeof(ask->key_id), "%s", caller->access_key_id);
     if (caller->kind == CALLER_USER && caller->entry != NULL) {
         ask->entry = wipe_strdup(caller->entry);
         ask->entry_id = wipe_strdup(caller->user_id);

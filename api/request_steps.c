@@ -357,6 +357,7 @@ static void context_fill(struct request *request, const struct view *view) {
         .keyring = service->keyring,
         .quotas = quotas_in_force(request),
         .web_providers = service->web_providers,
+        .administration = administration_of(service),
         .now_ms = request->now_ms,
         .is_early =
             service->clock != NULL && !region_clock_reaches(service->clock, request->now_ms),

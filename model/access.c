@@ -61,6 +61,21 @@ static struct access_decision decide(const struct policy_verdict verdicts[SOURCE
     return (struct access_decision){.answer = ACCESS_ALLOWED};
 }
 
+static struct policy_verdict verdict_of_resource(const struct access_policies *policies,
+                                                 const struct policy_request *request) {
+    struct policy_principal caller;
+    struct policy_request bounded;
+
+    if (policies->resource == NULL) {
+        return (struct policy_verdict){.grant = GRANT_NONE};
+    }
+    caller = *request->caller;
+    caller.has_boundary = policies->boundary != NULL && caller.kind != PRINCIPAL_ACCOUNT;
+    bounded = *request;
+    bounded.caller = &caller;
+    return policy_evaluate(policies->resource, &bounded);
+}
+
 struct access_decision access_decide(const struct access_policies *policies,
                                      const struct policy_request *request, const char *account) {
     static const struct policy_verdict everything = {.grant = GRANT_DIRECT};
@@ -73,7 +88,7 @@ struct access_decision access_decide(const struct access_policies *policies,
                     : verdict_of(&policies->boundary, policies->boundary != NULL, request),
         [ACCESS_BY_SESSION] =
             is_root ? everything : verdict_of(policies->session, policies->n_session, request),
-        [ACCESS_BY_RESOURCE] = verdict_of(&policies->resource, policies->resource != NULL, request),
+        [ACCESS_BY_RESOURCE] = verdict_of_resource(policies, request),
     };
     struct access_decision decision =
         decide(verdicts, policies, strcmp(request->caller->account, account) == 0);

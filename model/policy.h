@@ -43,6 +43,7 @@ struct policy_principal {
     const char *text;                /* as it stands in the document */
     /* Of a caller who is a FEDERATED_USER: ARN of the user who vouches for him. Else NULL. */
     const char *issuer;
+    bool has_boundary; /* the principal is a caller who has a permissions boundary */
 };
 
 struct policy_texts {

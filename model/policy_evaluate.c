@@ -1,10 +1,14 @@
 #include "model/policy_evaluate.h"
 
+#include "model/policy_blanket.h"
 #include "model/policy_holds.h"
 #include "model/policy_pattern.h"
 #include "model/policy_principal.h"
 
 #include <string.h>
+#include <strings.h>
+
+#define ADMINISTRATION "redoubt:"
 
 static enum policy_grant grant_by(const struct policy_principal *principal,
                                   const struct policy_principal *caller) {
@@ -36,6 +40,11 @@ enum policy_grant policy_statement_grant(const struct policy *policy,
     if (policy->use == POLICY_OF_IDENTITY) {
         return GRANT_DIRECT;
     }
+    /* As in AWS, a Deny with NotPrincipal spares nobody who has a permissions boundary (IAM User
+     * Guide, "AWS JSON policy elements: NotPrincipal"). */
+    if (statement->not_principal && statement->effect == POLICY_DENY && caller->has_boundary) {
+        return GRANT_DIRECT;
+    }
     for (size_t i = 0; i < statement->n_principals && grant != GRANT_DIRECT; i++) {
         const struct policy_principal *principal = &statement->principals[i];
         enum policy_grant by = grant_by(principal, caller);
@@ -53,6 +62,12 @@ enum policy_grant policy_statement_grant(const struct policy *policy,
 }
 
 bool policy_statement_is_about(const struct policy_statement *statement, const char *action) {
+    /* Policies such as PowerUserAccess were written for AWS. Their authors could not exclude the
+     * administration of this server, so an Allow by exclusion does not grant it. */
+    if (statement->not_action && statement->effect == POLICY_ALLOW &&
+        strncasecmp(action, ADMINISTRATION, strlen(ADMINISTRATION)) == 0) {
+        return false;
+    }
     for (size_t i = 0; i < statement->actions.n; i++) {
         if (policy_pattern_matches(statement->actions.items[i], action, true)) {
             return !statement->not_action;
@@ -94,12 +109,20 @@ static bool conditions_hold(const struct policy *policy, const struct policy_sta
     return true;
 }
 
+static bool applies(const struct policy *policy, const struct policy_statement *statement,
+                    const struct policy_request *request) {
+    if (request->is_blanket) {
+        return policy_blanket_applies(policy, statement, request);
+    }
+    return policy_statement_is_about(statement, request->action) &&
+           is_about_resource(policy, statement, request) &&
+           conditions_hold(policy, statement, request);
+}
+
 bool policy_statement_speaks(const struct policy *policy, const struct policy_statement *statement,
                              const struct policy_request *request) {
     return policy_statement_grant(policy, statement, request->caller) != GRANT_NONE &&
-           policy_statement_is_about(statement, request->action) &&
-           is_about_resource(policy, statement, request) &&
-           conditions_hold(policy, statement, request);
+           applies(policy, statement, request);
 }
 
 struct lacks {
@@ -162,9 +185,7 @@ struct policy_verdict policy_evaluate(const struct policy *policy,
 
         /* An Allow that would add nothing needs no look at its conditions. */
         if (grant == GRANT_NONE || (statement->effect == POLICY_ALLOW && grant <= verdict.grant) ||
-            !policy_statement_is_about(statement, request->action) ||
-            !is_about_resource(policy, statement, request) ||
-            !conditions_hold(policy, statement, request)) {
+            !applies(policy, statement, request)) {
             continue;
         }
         if (statement->effect == POLICY_DENY) {

@@ -20,6 +20,9 @@ struct policy_key {
 struct policy_request {
     const char *action;   /* "secretsmanager:GetSecretValue" */
     const char *resource; /* an ARN; NULL: the action has none */
+    /* The request stands for `action` on every resource, and `action` may be "SERVICE:*". See
+     * model/policy_blanket.h. */
+    bool is_blanket;
     const struct policy_principal *caller;
     const struct policy_key *keys;
     size_t n_keys;

@@ -2,6 +2,7 @@
 
 #include "api/access/access_policies.h"
 #include "api/access/access_target.h"
+#include "api/access/admin_access.h"
 #include "api/access/condition_keys.h"
 #include "model/access.h"
 #include "model/function_arn.h"
@@ -11,6 +12,12 @@
 #include <strings.h>
 
 enum { REASON = 256 };
+
+struct ruling {
+    struct access_decision decision;
+    const char *action; /* that the decision is about; an operation may need more than its own */
+    const char *rule;   /* explains why that other action matters; NULL: it is the own action */
+};
 
 static const char *account_of(const struct op_context *context, const struct op_target *target) {
     return target->account != NULL ? target->account : context->caller->account;
@@ -25,6 +32,7 @@ bool authorize_principal(const struct caller *caller, struct policy_principal *r
         return false;
     }
     ret->issuer = ret->kind == PRINCIPAL_FEDERATED_USER ? caller->issuer_arn : NULL;
+    ret->has_boundary = caller->has_boundary;
     return true;
 }
 
@@ -148,7 +156,7 @@ static enum errc add_aliases(struct op_context *context, struct access_question 
 }
 
 static enum errc decide(struct op_context *context, const struct access_question *question,
-                        struct access_decision *ret) {
+                        struct ruling *ret) {
     const struct op_target *target = &question->target;
     struct access_question whole = *question;
     const struct policy_bundle *own;
@@ -161,7 +169,7 @@ static enum errc decide(struct op_context *context, const struct access_question
                                      .scratch = context->arena};
     enum errc rc;
 
-    *ret = (struct access_decision){.answer = ACCESS_ALLOWED};
+    *ret = (struct ruling){.decision = {.answer = ACCESS_ALLOWED}, .action = question->action};
     if (context->caller->kind == CALLER_ROOT && target->policy == NULL &&
         !is_foreign(context, target)) {
         return OK; /* nobody else has a say */
@@ -183,8 +191,10 @@ static enum errc decide(struct op_context *context, const struct access_question
     condition_keys_tell(context, &whole, own->arn, &keys);
     request.keys = keys.items;
     request.n_keys = keys.n;
-    *ret = access_decide(&policies, &request, account_of(context, target));
-    return ret->answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
+    ret->decision = access_decide(&policies, &request, account_of(context, target));
+    ret->rule = admin_access_narrow(question, &policies, &request, &ret->decision);
+    ret->action = request.action;
+    return ret->decision.answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
 }
 
 /* The same question about a thing that is not there: its answer tells nothing of one that is, nor
@@ -202,17 +212,18 @@ static struct access_question as_of_nothing(const struct access_question *questi
 
 enum errc authorize_would_allow(struct op_context *context, const struct access_question *question,
                                 bool *ret) {
-    struct access_decision decision;
-    enum errc rc = decide(context, question, &decision);
+    struct ruling ruling;
+    enum errc rc = decide(context, question, &ruling);
 
-    *ret = rc == OK && decision.answer == ACCESS_ALLOWED;
+    *ret = rc == OK && ruling.decision.answer == ACCESS_ALLOWED;
     return rc;
 }
 
 /* --- the question as it is asked --- */
 
 static enum errc refuse(struct op_context *context, const struct access_question *question,
-                        const struct access_decision *decision) {
+                        const struct ruling *ruling) {
+    const struct access_decision *decision = &ruling->decision;
     const struct op_target *target = &question->target;
     const char *shown = target->shown != NULL ? target->shown : target->arn;
     struct buf reason;
@@ -223,7 +234,10 @@ static enum errc refuse(struct op_context *context, const struct access_question
                        question->action);
     }
     buf_init(&reason, REASON);
-    access_reason(decision, question->action, &reason);
+    access_reason(decision, ruling->action, &reason);
+    if (ruling->rule != NULL) {
+        buf_printf(&reason, ". %s", ruling->rule);
+    }
     buf_append_u8(&reason, '\0');
     (void)err_set(context->err, ERR_ACCESS_DENIED,
                   "User: %s is not authorized to perform: %s%s%s %s", context->caller->arn,
@@ -235,18 +249,28 @@ static enum errc refuse(struct op_context *context, const struct access_question
 
 enum errc authorize(struct op_context *context, const struct access_question *question) {
     struct access_question asked = *question;
-    struct access_decision decision;
-    enum errc rc = decide(context, question, &decision);
+    struct ruling ruling;
+    enum errc rc = decide(context, question, &ruling);
 
-    if (rc == OK && decision.answer != ACCESS_ALLOWED && is_foreign(context, &question->target)) {
+    if (rc == OK && ruling.decision.answer != ACCESS_ALLOWED &&
+        is_foreign(context, &question->target)) {
         asked = as_of_nothing(question);
-        rc = decide(context, &asked, &decision);
-        CHECK(rc != OK || decision.answer != ACCESS_ALLOWED); /* no policy lets them in */
+        rc = decide(context, &asked, &ruling);
+        CHECK(rc != OK || ruling.decision.answer != ACCESS_ALLOWED); /* no policy lets them in */
     }
     if (rc != OK) {
         return rc;
     }
-    return decision.answer == ACCESS_ALLOWED ? OK : refuse(context, &asked, &decision);
+    return ruling.decision.answer == ACCESS_ALLOWED ? OK : refuse(context, &asked, &ruling);
+}
+
+enum errc authorize_unless_denied(struct op_context *context,
+                                  const struct access_question *question) {
+    struct ruling ruling;
+    enum errc rc = decide(context, question, &ruling);
+
+    return rc == OK && ruling.decision.answer == ACCESS_DENIED ? refuse(context, question, &ruling)
+                                                               : rc;
 }
 
 /* A function may be named without its region and account; policies speak of ARNs. */
@@ -282,7 +306,10 @@ static enum errc authorize_besides(struct op_context *context, const struct op *
 }
 
 enum errc authorize_operation(struct op_context *context, const struct op *op, const void *in) {
-    struct access_question question = {.action = op->iam_action, .shape = op->in, .in = in};
+    struct access_question question = {.action = op->iam_action,
+                                       .shape = op->in,
+                                       .in = in,
+                                       .op = op->administration != NULL ? op : NULL};
     enum errc rc;
 
     if (op->is_free) {

@@ -27,12 +27,17 @@ struct access_question {
     const void *in;
     const struct policy_key *more; /* condition keys that only the asker knows */
     size_t n_more;
+    const struct op *op; /* the administrative operation that has this action; NULL: none has */
 };
 
 /* The caller as policies name them. False: none can. */
 MUSTCHECK bool authorize_principal(const struct caller *caller, struct policy_principal *ret);
 
 MUSTCHECK enum errc authorize(struct op_context *context, const struct access_question *question);
+
+/* Like authorize(), but only an explicit Deny refuses. */
+MUSTCHECK enum errc authorize_unless_denied(struct op_context *context,
+                                            const struct access_question *question);
 
 /* All that the operation needs, for the thing that the request is about. From then on
  * context->account is the account of that thing, and context->secret the secret that it is. */

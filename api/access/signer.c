@@ -2,6 +2,7 @@
 
 #include "api/access/managed_policy.h"
 #include "api/access/session.h"
+#include "crypto/digest.h"
 #include "model/partition.h"
 #include "storage/directory.h"
 
@@ -114,6 +115,7 @@ static enum errc fill_user(const struct search *search, const Redoubt__User *use
     caller->kind = CALLER_USER;
     caller->account = user->account;
     caller->name = user->name;
+    caller->has_boundary = user->permissions != NULL && user->permissions->boundary != NULL;
     if (session != NULL && session->name != NULL) {
         fill_guest(search, session, user->id, arn);
     } else {
@@ -130,6 +132,7 @@ static enum errc fill_role(const struct search *search, const Redoubt__Role *rol
     caller->kind = CALLER_ROLE;
     caller->account = role->account;
     caller->name = role->name;
+    caller->has_boundary = role->permissions != NULL && role->permissions->boundary != NULL;
     caller->session_name = session->name;
     caller->issuer_id = role->id;
     caller->issuer_arn =
@@ -253,11 +256,28 @@ static enum errc fill_session(const struct search *search, const Redoubt__Sessio
     return code == OK ? fill_policies(search, session) : code;
 }
 
-/* Who has got hold of somebody's session must not make a lasting key of it. That of a person in the
- * console lies nowhere but in the page. */
-static bool may_use_service(const struct search *search, const Redoubt__Session *session) {
-    return search->caller->kind == CALLER_ROLE || session->person ||
-           strcmp(search->claim->service, "iam") != 0;
+/* A console session works only while the access key that created its link works. */
+static enum errc check_parent_key(const struct search *search, const Redoubt__Session *session) {
+    const struct credentials *file = search->signers->credentials;
+    const struct identity *identity = credentials_find(file, session->parent_key);
+    const Redoubt__DirectoryEntry *entry = NULL;
+    uint8_t fingerprint[DIGEST_SIZE];
+    struct directory_name name;
+    enum errc code;
+
+    if (identity != NULL) {
+        credentials_fingerprint(file, identity, fingerprint);
+        return strcmp(identity->account, session->account) == 0 &&
+                       session->parent_fingerprint.len == DIGEST_SIZE &&
+                       digest_equal(session->parent_fingerprint.data, fingerprint, DIGEST_SIZE)
+                   ? OK
+                   : ERR_UNRECOGNIZED_CLIENT;
+    }
+    if (!directory_name(&name, DIRECTORY_ACCESS_KEY, "", session->parent_key)) {
+        return ERR_UNRECOGNIZED_CLIENT;
+    }
+    code = read_entry(search, name.text, &entry);
+    return code == OK && !entry->access_key->active ? ERR_UNRECOGNIZED_CLIENT : code;
 }
 
 static enum errc find_session(const struct search *search, int64_t now_ms, uint8_t ret_key[32]) {
@@ -279,8 +299,15 @@ static enum errc find_session(const struct search *search, int64_t now_ms, uint8
     if (code == OK) {
         code = fill_session(search, session);
     }
-    if (code == OK && !may_use_service(search, session)) {
-        code = ERR_UNRECOGNIZED_CLIENT;
+    if (code == OK && session->parent_key != NULL) {
+        code = check_parent_key(search, session);
+    }
+    if (code == OK) {
+        /* A console session may do what its key may: its credentials never leave the page. */
+        search->caller->is_restricted = search->caller->kind != CALLER_ROLE && !session->person;
+        if (search->caller->is_restricted && strcmp(claim->service, "iam") == 0) {
+            code = ERR_UNRECOGNIZED_CLIENT;
+        }
     }
     if (code == OK) {
         secret = (struct secret){(uint8_t *)session->secret, strlen(session->secret)}; /* lent */

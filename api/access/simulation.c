@@ -1,6 +1,7 @@
 #include "api/access/simulation.h"
 
 #include "api/access/access_policies.h"
+#include "api/access/admin_access.h"
 #include "api/access/condition_keys.h"
 #include "api/access/managed_policy.h"
 #include "api/access/user_groups.h"
@@ -9,6 +10,7 @@
 #include "storage/directory.h"
 
 #include <string.h>
+#include <strings.h>
 
 #define SESSION "simulated"
 
@@ -222,6 +224,30 @@ static enum errc sum_up(struct simulation *simulation) {
     return OK;
 }
 
+/* Applies the rules that real requests for administrative operations have to pass too. */
+static void narrow_administration(const struct simulation *simulation,
+                                  const struct access_question *question, struct simulated *made) {
+    static const char prefix[] = "redoubt:";
+    const struct op_context *context = simulation->context;
+    struct access_question asked = *question;
+
+    made->rule = NULL;
+    made->is_guest = false;
+    if (made->decision.answer != ACCESS_ALLOWED ||
+        strncasecmp(question->action, prefix, strlen(prefix)) != 0) {
+        return;
+    }
+    if (context->administration.of_action == NULL ||
+        !admin_access_admits(context, context->caller->account)) {
+        made->decision =
+            (struct access_decision){.answer = ACCESS_NOT_GIVEN, .source = ACCESS_BY_RESOURCE};
+        made->is_guest = true;
+        return;
+    }
+    asked.op = context->administration.of_action(question->action);
+    made->rule = admin_access_narrow(&asked, &simulation->sums, &made->request, &made->decision);
+}
+
 enum errc simulation_decide(struct simulation *simulation, const struct access_question *question,
                             struct simulated *ret) {
     struct op_context *context = simulation->context;
@@ -235,6 +261,7 @@ enum errc simulation_decide(struct simulation *simulation, const struct access_q
     if (!authorize_principal(context->caller, &ret->caller)) {
         return err_set(context->err, ERR_INVALID_PARAMETER, "principal: no ARN of a principal");
     }
+    ret->caller.has_boundary = simulation->sums.boundary != NULL;
     condition_keys_tell(context, question, simulation->role_arn, &keys);
     ret->request = (struct policy_request){.action = question->action,
                                            .resource = target->arn,
@@ -245,5 +272,6 @@ enum errc simulation_decide(struct simulation *simulation, const struct access_q
     ret->decision =
         access_decide(&simulation->sums, &ret->request,
                       target->account != NULL ? target->account : context->caller->account);
+    narrow_administration(simulation, question, ret);
     return ret->decision.answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
 }

@@ -43,7 +43,11 @@ MUSTCHECK enum errc simulation_add_entry(struct simulation *simulation,
 struct simulated {
     struct access_decision decision;
     struct policy_principal caller;
+    /* If an administrative operation is refused for another action than its own, this is the
+     * request for that action (api/access/admin_access.h). */
     struct policy_request request;
+    const char *rule; /* a sentence that explains such a refusal; NULL: there is none */
+    bool is_guest;    /* the action is refused because the account does not administer the region */
 };
 
 MUSTCHECK enum errc simulation_decide(struct simulation *simulation,

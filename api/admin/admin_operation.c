@@ -1,5 +1,6 @@
 #include "api/admin/admin_operation.h"
 
+#include "base/node_id.h"
 #include "model/partition.h"
 
 static enum errc about(struct op_context *context, const char *kind, const char *name,
@@ -20,8 +21,15 @@ enum errc admin_about_region(struct op_context *context, const void *in, struct 
 
 enum errc admin_about_node(struct op_context *context, const void *in, struct op_target *ret) {
     const struct admin_in *asked = in;
+    const char *name = asked->id != NULL ? asked->id : "";
+    char canonical[NODE_ID_TEXT + 1];
+    uint64_t id = 0;
 
-    return about(context, "node", asked->id != NULL ? asked->id : "", ret);
+    /* An id may be written in capitals, but policies must see one spelling for each node. */
+    if (node_id_read(name, &id)) {
+        name = node_id_text(id, canonical);
+    }
+    return about(context, "node", name, ret);
 }
 
 /* --- answers as the manual shows them --- */

@@ -52,25 +52,37 @@ struct admin_in {
                            sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field)})
 extern const struct shape admin_nothing_shape;
 
-#define ADMIN_OPERATION(name_, class_, is_look, about, in_, answer, summary_)                      \
+/* The last arguments are the summary, and then EQUALS_ROOT or EFFECTS(...) if they apply. */
+#define ADMIN_OPERATION(name_, class_, is_look, about, in_, answer, ...)                           \
     (&(const struct op){.name = (name_),                                                           \
                         .service = AWS_REDOUBT,                                                    \
                         .iam_action = "redoubt:" name_,                                            \
-                        .summary = (summary_),                                                     \
                         .class = (class_),                                                         \
                         .stateless = (is_look),                                                    \
                         .target = (about),                                                         \
                         .in = (in_),                                                               \
                         .errors = ERRS_NONE,                                                       \
-                        .administration = &(answer)})
+                        .administration = &(answer),                                               \
+                        .summary = __VA_ARGS__})
 /* Any node answers from what it knows, also without a leader; who may is decided by its own state
  * then, too. */
-#define ADMIN_LOOKS(name, about, in, answer, summary)                                              \
-    ADMIN_OPERATION(name, OP_READ, true, about, in, answer, summary)
-#define ADMIN_READS(name, about, in, answer, summary)                                              \
-    ADMIN_OPERATION(name, OP_READ, false, about, in, answer, summary)
-#define ADMIN_CHANGES(name, about, in, answer, summary)                                            \
-    ADMIN_OPERATION(name, OP_WRITE, false, about, in, answer, summary)
+#define ADMIN_LOOKS(name, about, in, answer, ...)                                                  \
+    ADMIN_OPERATION(name, OP_READ, true, about, in, answer, __VA_ARGS__)
+#define ADMIN_READS(name, about, in, answer, ...)                                                  \
+    ADMIN_OPERATION(name, OP_READ, false, about, in, answer, __VA_ARGS__)
+#define ADMIN_CHANGES(name, about, in, answer, ...)                                                \
+    ADMIN_OPERATION(name, OP_WRITE, false, about, in, answer, __VA_ARGS__)
+
+/* Marks an operation that yields credentials, keys or values of any account (op.equals_root). */
+#define EQUALS_ROOT  .equals_root = true
+/* Lists what an operation does to secrets, as actions of Secrets Manager (struct op_effect). */
+#define EFFECTS(...) .effects = ((const struct op_effect[]){__VA_ARGS__, {.action = NULL}})
+#define ON_NAMED(name, member_)                                                                    \
+    { .action = "secretsmanager:" name, .member = (member_) }
+#define ON_ANY(name)                                                                               \
+    { .action = "secretsmanager:" name }
+#define ON_ANY_IF(name, word_)                                                                     \
+    { .action = "secretsmanager:" name, .word = (word_) }
 
 /* Answers that no struct is written by: for the manual. */
 extern const struct json_struct admin_done_json, admin_token_json, admin_rotation_json,

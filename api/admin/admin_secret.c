@@ -5,19 +5,20 @@
 #include <stdio.h>
 #include <string.h>
 
-static void take_account(struct admin_request *admin, const struct secret_id *id) {
+const char *admin_default_account(const struct service *service) {
+    const struct credentials *credentials = service->credentials;
     const struct secret *ignored_secret, *ignored_token;
-    const char *account = id->account, *key_id;
+    const char *key_id;
 
-    if (!id->is_arn) {
-        const struct credentials *credentials = admin->service->credentials;
-        if (admin->ask.account[0] != '\0') {
-            return;
-        }
-        credentials_first(credentials, &key_id, &ignored_secret, &ignored_token);
-        account = credentials_find(credentials, key_id)->account;
+    credentials_first(credentials, &key_id, &ignored_secret, &ignored_token);
+    return credentials_find(credentials, key_id)->account;
+}
+
+static void take_account(struct admin_request *admin, const struct secret_id *id) {
+    if (id->is_arn || admin->ask.account[0] == '\0') {
+        (void)snprintf(admin->ask.account, sizeof(admin->ask.account), "%s",
+                       id->is_arn ? id->account : admin_default_account(admin->service));
     }
-    (void)snprintf(admin->ask.account, sizeof(admin->ask.account), "%s", account);
 }
 
 static bool is_meant(const struct secret_id *id, const Redoubt__Secret *secret) {

@@ -4,6 +4,9 @@
 
 #include "api/admin/admin_request.h"
 
+/* The account of a secret that is given by its name alone. Borrowed from the service. */
+const char *admin_default_account(const struct service *service);
+
 /* The primary that ask.secret means, a name or an ARN; ask.account is its account afterwards, which
  * is that of the first access key when nobody names one. Returns owned; NULL: there is none here,
  * and the admin request is answered. */

@@ -4,6 +4,7 @@
 #include "api/protocol/json_text.h"
 #include "api/sts/sts_session.h"
 #include "base/iso_time.h"
+#include "crypto/digest.h"
 #include "model/partition.h"
 
 #include <string.h>
@@ -49,14 +50,30 @@ static void write_grant(struct buf *out, const char *region,
     buf_printf(out, ",\"Expiration\":\"%s\",\"Region\":\"%s\"}", time, region);
 }
 
+/* Makes the session end with the access key that asked for the link. The session borrows
+ * `fingerprint`. A key of the credentials file needs one, because an operator can replace its
+ * secret and keep its id. */
+static void bind_to_key(const struct credentials *file, const char *key_id,
+                        uint8_t fingerprint[DIGEST_SIZE], Redoubt__Session *session) {
+    const struct identity *identity = credentials_find(file, key_id);
+
+    session->parent_key = op_lend(key_id);
+    if (identity != NULL) {
+        credentials_fingerprint(file, identity, fingerprint);
+        session->has_parent_fingerprint = true;
+        session->parent_fingerprint = (ProtobufCBinaryData){DIGEST_SIZE, fingerprint};
+    }
+}
+
 /* As GetSessionToken would, for whoever has signed; at the socket for the first of the
  * administrators' roots. */
-static enum errc grant_session(struct op_context *context, const struct signed_ask *from,
-                               struct buf *out) {
+static enum errc grant_session(struct op_context *context, const struct credentials *file,
+                               const struct signed_ask *from, struct buf *out) {
     const struct caller caller = {.kind = from->entry != NULL ? CALLER_USER : CALLER_ROOT,
                                   .account = from->account};
     Redoubt__Session session = REDOUBT__SESSION__INIT;
     struct sts_issued *issued = NULL;
+    uint8_t fingerprint[DIGEST_SIZE];
     enum errc code;
 
     context->caller = &caller;
@@ -66,6 +83,9 @@ static enum errc grant_session(struct op_context *context, const struct signed_a
     if (from->entry != NULL) {
         session.entry = op_lend(from->entry);
         session.entry_id = op_lend(from->entry_id);
+    }
+    if (from->op != NULL) {
+        bind_to_key(file, from->key_id, fingerprint, &session);
     }
     code =
         sts_issue(context, &session, sts_own_seconds(context, (struct opt_int){false, 0}), &issued);
@@ -91,7 +111,7 @@ static enum errc make_link(struct admin_request *admin, const struct signed_ask 
     arena_init(&arena, LIMIT_REQUEST_ARENA);
     buf_init(&grant, GRANT);
     struct op_context context = admin_context(admin, view, &arena, err);
-    code = grant_session(&context, from, &grant);
+    code = grant_session(&context, service->credentials, from, &grant);
     if (code == OK) {
         ret->expires_ms = context.now_ms + CONSOLE_LINK_MS;
         code = console_links_add(service->console_links, &grant, ret->link);

@@ -4,6 +4,7 @@
 #include "api/access/access_target.h"
 #include "api/access/key_access.h"
 #include "api/access/simulation.h"
+#include "api/admin/admin_operation.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
 #include "model/policy_evaluate.h"
@@ -29,7 +30,7 @@ struct explanation {
     bool is_allowed;
     char reason[REASON]; /* of a refusal */
     /* What refuses: "deny", or what lacks an Allow: "identity", "boundary", "resource", "key" (of
-     * KMS, under which the value is). */
+     * KMS, under which the value is), "account" (it does not administer the region). */
     char lacks[16];
     struct said said[STATEMENTS];
     size_t n;
@@ -96,7 +97,17 @@ static void tell_reason(const struct simulated *made, struct explanation *out) {
                    decision->answer == ACCESS_DENIED ? "deny" : sources[decision->source]);
 
     buf_init(&reason, REASON - 1);
-    access_reason(&made->decision, made->request.action, &reason);
+    if (made->is_guest) {
+        (void)snprintf(out->lacks, sizeof(out->lacks), "account");
+        buf_printf(&reason,
+                   "because the account %s does not administer this region ([api] administrators)",
+                   made->caller.account);
+    } else {
+        access_reason(&made->decision, made->request.action, &reason);
+    }
+    if (made->rule != NULL) {
+        buf_printf(&reason, ". %s", made->rule);
+    }
     (void)snprintf(out->reason, sizeof(out->reason), "%.*s", (int)reason.len,
                    reason.len > 0 ? (const char *)reason.data : "");
     buf_fini(&reason);
@@ -146,6 +157,20 @@ static enum errc add_resource(struct simulation *simulation, const struct op_tar
     return code == OK ? simulation_add(simulation, &policy) : code;
 }
 
+/* Without a resource, an administrative operation is about the region that answers, as it is in a
+ * real request that names none. */
+static enum errc find_target(struct op_context *context, const struct admin_ask *ask,
+                             struct op_target *ret) {
+    const struct op *op = context->administration.of_action != NULL
+                              ? context->administration.of_action(ask->action)
+                              : NULL;
+
+    if (ask->resource[0] != '\0') {
+        return access_target_of_secret(context, ask->resource, ret);
+    }
+    return op != NULL ? op->target(context, &(struct admin_in){.id = NULL}, ret) : OK;
+}
+
 static enum errc explain(struct op_context *context, const struct admin_ask *ask,
                          struct explanation *out) {
     const Redoubt__DirectoryEntry *entry = NULL;
@@ -161,9 +186,7 @@ static enum errc explain(struct op_context *context, const struct admin_ask *ask
     context->caller = &caller;
     context->account = caller.account;
     simulation.role_arn = caller.issuer_arn;
-    if (ask->resource[0] != '\0') {
-        code = access_target_of_secret(context, ask->resource, &question.target);
-    }
+    code = find_target(context, ask, &question.target);
     if (code == OK && entry != NULL) {
         code = simulation_add_entry(&simulation, entry);
     }
@@ -201,6 +224,7 @@ static void answer(struct admin_request *admin) {
     arena_init(&arena, LIMIT_REQUEST_ARENA);
     if (view != NULL && out != NULL) {
         struct op_context context = admin_context(admin, view, &arena, &err);
+        context.administration = administration_of(admin->service);
         code = explain(&context, &admin->ask, out);
     } else {
         (void)err_default(&err, code);

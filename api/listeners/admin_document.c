@@ -53,6 +53,15 @@ static void write_answer(struct buf *out, const struct json_struct *table, const
     }
 }
 
+static void write_effect(struct buf *out, const struct op_effect *effect) {
+    buf_printf(out, "* Refused by a Deny of `%s` on %s", effect->action,
+               effect->member != NULL ? "a secret that it names" : "any secret");
+    if (effect->word != NULL) {
+        buf_printf(out, ", if `how` has `%s`", effect->word);
+    }
+    buf_append_str(out, "\n");
+}
+
 static void write_row(struct buf *out, const struct admin_row *row) {
     const struct op *op = row->op;
 
@@ -61,6 +70,13 @@ static void write_row(struct buf *out, const struct admin_row *row) {
                op->stateless           ? "Any node answers, also without a leader"
                : op->class == OP_WRITE ? "Changes the region"
                                        : "Reads the latest state");
+    if (op->equals_root) {
+        buf_append_str(out, "* Equals root: also needs `iam:*` on `*`\n");
+    }
+    for (const struct op_effect *effect = op->effects; effect != NULL && effect->action != NULL;
+         effect++) {
+        write_effect(out, effect);
+    }
     op_markdown_request(out, op->in);
     if (op->administration->members[0].name != NULL) {
         buf_append_str(out, "\n| reply | type |\n|---|---|\n");

@@ -1,4 +1,5 @@
 /* The requests that administrators can send, to a node's socket or signed. */
+#include "api/admin/admin_effects.h"
 #include "api/admin/admin_operation.h"
 #include "api/admin/admin_request.h"
 #include "api/admin/backup_endpoint.h"
@@ -25,6 +26,7 @@
 #include "api/admin/secret_restore_endpoint.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* The resources of signed requests. */
 #define REGION admin_about_region
@@ -58,7 +60,7 @@ const struct admin_row admin_rows[] = {
                    "region afterwards")},
     {"POST", "/v1/tokens", true, false, group_token_run, NULL, "CreateJoinToken", false,
      ADMIN_CHANGES("CreateJoinToken", REGION, ASKS(ASK_LIFETIME), admin_token_json,
-                   "Create a token with which a new node can join the region")},
+                   "Create a token with which a new node can join the region", EQUALS_ROOT)},
 
     {"GET", KEY_STATUS_PATH, true, false, NULL, key_status_read, NULL, false,
      ADMIN_LOOKS("ReadRootKeys", REGION, ASK_NOTHING, key_status_json,
@@ -121,7 +123,7 @@ const struct admin_row admin_rows[] = {
                  "failed and late rotations")},
     {"POST", ROTATION_RUN_PATH, true, false, rotation_run_run, NULL, "RotateSecret", false,
      ADMIN_CHANGES("RunRotation", REGION, ASKS(ASK_SECRET, ASK_ACCOUNT), admin_rotation_json,
-                   "Rotate a secret now")},
+                   "Rotate a secret now", EFFECTS(ON_NAMED("RotateSecret", "secret")))},
 
     {"GET", "/v1/regions", true, false, NULL, region_list_answer, NULL, false,
      ADMIN_LOOKS("ListRegions", REGION, ASK_NOTHING, region_rows_json, "List the other regions")},
@@ -138,14 +140,16 @@ const struct admin_row admin_rows[] = {
      ADMIN_READS("ReadRegionTies", REGION, ASKS(ASK_REGION, ASK_AFTER), region_ties_json,
                  "Count the replicas that RemoveRegion would cut off, a page at a time")},
     {"POST", "/v1/regions/remove", true, false, region_remove_run, NULL, "RemoveRegion", false,
-     ADMIN_CHANGES(
-         "RemoveRegion", REGION, ASKS(ASK_REGION, ASK_AFTER), region_ties_json,
-         "Remove a region from the peers, a page at a time. Replicas there become Failed")},
+     ADMIN_CHANGES("RemoveRegion", REGION, ASKS(ASK_REGION, ASK_AFTER), region_ties_json,
+                   "Remove a region from the peers, a page at a time. Replicas there become Failed",
+                   EFFECTS(ON_ANY("RemoveRegionsFromReplication")))},
     {"POST", "/v1/regions/compare", true, false, compare_run, NULL, NULL, false,
      ADMIN_CHANGES("CompareReplicas", REGION, ASKS(ASK_REGION, ASK_AFTER, ASK_HOW),
                    compare_page_json,
                    "Compare the replicas in another region with their primaries here, a page at a "
-                   "time. `how` `heal` sends different ones again")},
+                   "time. `how` `heal` sends different ones again",
+                   EFFECTS(ON_ANY_IF("ReplicateSecretToRegions", COMPARE_HEAL),
+                           ON_ANY_IF("RemoveRegionsFromReplication", COMPARE_ORPHANS)))},
     {"POST", "/v1/regions/compared", true, false, NULL, compared_check, NULL, false,
      ADMIN_READS(
          "CompareReplicasHere", REGION, ASKS(ASK_REGION, ASK_AFTER, ASK_HOW), compare_page_json,
@@ -158,7 +162,8 @@ const struct admin_row admin_rows[] = {
      false,
      ADMIN_CHANGES("PromoteRegion", REGION, ASKS(ASK_REGION, ASK_AFTER, ASK_FORCE),
                    failover_page_json,
-                   "Make the replicas of a lost region standalone secrets, a page at a time")},
+                   "Make the replicas of a lost region standalone secrets, a page at a time",
+                   EFFECTS(ON_ANY("StopReplicationToReplica")))},
     {"POST", "/v1/stale/list", true, false, stale_list_run, NULL, NULL, false,
      ADMIN_READS("ListStaleSecrets", REGION, ASKS(ASK_AFTER), failover_page_json,
                  "List the secrets here that another region has promoted")},
@@ -170,10 +175,12 @@ const struct admin_row admin_rows[] = {
                    "Keep the secrets here beside the promoted ones")},
     {"POST", "/v1/stale/delete", true, false, stale_delete_run, NULL, "DeleteStaleSecrets", false,
      ADMIN_CHANGES("DeleteStaleSecrets", REGION, ASKS(ASK_SECRETS), failover_page_json,
-                   "Schedule the secrets here for deletion")},
+                   "Schedule the secrets here for deletion",
+                   EFFECTS(ON_NAMED("DeleteSecret", "secrets")))},
     {"POST", "/v1/stale/send", true, false, stale_send_run, NULL, "OverwriteLostChanges", false,
      ADMIN_CHANGES("OverwriteLostChanges", REGION, ASKS(ASK_REGION, ASK_SECRETS),
-                   failover_page_json, "Replace changes that are missing here by the state here")},
+                   failover_page_json, "Replace changes that are missing here by the state here",
+                   EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")))},
     {"POST", "/v1/stale/heard", true, false, NULL, notices_heard_read, NULL, false,
      ADMIN_READS("ReadPromotionNotices", REGION, ASKS(ASK_REGION_IF), notices_state_json,
                  "Show whether other regions have reported the secrets that they promoted")},
@@ -183,22 +190,24 @@ const struct admin_row admin_rows[] = {
                  "List the secrets that were promoted here from another region")},
     {"POST", "/v1/return/send", true, false, return_send_run, NULL, "ReturnSecrets", false,
      ADMIN_CHANGES("ReturnSecrets", REGION, ASKS(ASK_REGION, ASK_SECRETS), failover_page_json,
-                   "Replicate promoted secrets to their former region, and replace what is there")},
+                   "Replicate promoted secrets to their former region, and replace what is there",
+                   EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")))},
 
     {"POST", IDENTITY_APPLY_PATH, true, false, identity_apply_run, identity_change_check,
      "ApplyIdentities", true,
      ADMIN_CHANGES("ApplyIdentities", REGION, ASKS(ASK_DOCUMENT, ASK_HOW), admin_changes_json,
                    "Create and change accounts, users, roles and policies until they match a "
-                   "document ([access.md](access.md))")},
+                   "document ([access.md](access.md))",
+                   EQUALS_ROOT)},
     {"POST", "/v1/identities/export", true, false, identity_export_run, NULL, NULL, false,
      ADMIN_READS("ExportIdentities", REGION, ASKS(ASK_ACCOUNT, ASK_SECRET_IF, ASK_AFTER),
                  admin_document_json,
                  "Print accounts, users, roles and policies as such a document, a page at a time")},
     {"POST", IDENTITY_CALL_PATH, true, false, identity_call_run, identity_call_check,
      "ChangeIdentities", true,
-     ADMIN_CHANGES("ChangeIdentities", REGION, ASKS(ASK_HOW, ASK_ACCOUNT, ASK_DOCUMENT),
-                   admin_anything_json,
-                   "Call an operation of IAM as the root of any account. `how` is its name")},
+     ADMIN_CHANGES(
+         "ChangeIdentities", REGION, ASKS(ASK_HOW, ASK_ACCOUNT, ASK_DOCUMENT), admin_anything_json,
+         "Call an operation of IAM as the root of any account. `how` is its name", EQUALS_ROOT)},
     {"POST", IDENTITY_SESSIONS_PATH, true, false, identity_end_sessions_run, identity_change_check,
      "EndSessions", false,
      ADMIN_CHANGES("EndSessions", REGION, ASK_NOTHING, admin_done_json,
@@ -231,4 +240,17 @@ static const struct op *find(const char *name) {
     return NULL;
 }
 
-const struct administration admin_signed = {.find = find, .begin = admin_begin_signed};
+static const struct op *of_action(const char *action) {
+    for (size_t i = 0; i < admin_rows_len; i++) {
+        const struct op *op = admin_rows[i].op;
+        if (op != NULL && strcasecmp(op->iam_action, action) == 0) {
+            return op;
+        }
+    }
+    return NULL;
+}
+
+const struct administration admin_signed = {.find = find,
+                                            .of_action = of_action,
+                                            .check_secrets = admin_effects_check,
+                                            .begin = admin_begin_signed};

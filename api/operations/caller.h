@@ -32,9 +32,13 @@ struct caller {
     const char *entry;     /* the directory's entry that holds the permissions; NULL: likewise */
     uint64_t epoch;        /* of the directory, when the caller was found in it */
     uint64_t revision;     /* likewise; 0: the caller is not in the directory */
+    bool has_boundary;     /* the user or the role has a permissions boundary */
 
     /* Of temporary credentials. */
     bool is_temporary;
+    /* The credentials come from GetSessionToken or GetFederationToken. As in AWS, they cannot use
+     * IAM, so that a stolen session cannot be turned into a permanent key. */
+    bool is_restricted;
     int64_t issued_ms;
     int64_t expires_ms;
     const char *session_name;            /* of a role's session; NULL: none */

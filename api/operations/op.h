@@ -58,6 +58,14 @@ struct op_key_use {
     const char *version_id;
 };
 
+/* Who administers the region, and with which operations. */
+struct op_administration {
+    const char *accounts; /* [api] administrators; NULL: no account administers */
+    /* Returns the operation of a `redoubt:` action in any case, or NULL. The pointer itself is NULL
+     * while signed administration is off. */
+    const struct op *(*of_action)(const char *action);
+};
+
 /* What a handler may use. Everything is borrowed and lives as long as the request. */
 struct op_context {
     const struct op *op;
@@ -74,6 +82,7 @@ struct op_context {
     struct keyring *keyring;
     const struct quotas *quotas;
     struct web_providers *web_providers; /* whose tokens are believed; NULL: nobody's */
+    struct op_administration administration;
     int64_t now_ms;
     bool is_early;   /* `now_ms` is ahead of the region's time: nothing is removed by it */
     struct err *err; /* fill on failure */
@@ -135,6 +144,16 @@ struct op_besides {
     bool is_resource;   /* it is about what the member's text names, not the operation's target */
 };
 
+/* An action of Secrets Manager that an administrative operation performs on secrets. The caller
+ * needs no Allow for the action, but a Deny refuses the operation. */
+struct op_effect {
+    const char *action; /* NULL: the end of a list */
+    /* The member that names the secrets, "secret" or "secrets". NULL: the operation can change any
+     * secret of the region. */
+    const char *member;
+    const char *word; /* the effect needs this word in the member `how`; NULL: it needs none */
+};
+
 /* Finds that, in the same view as the operation; whether the thing exists is no failure. */
 typedef enum errc op_target_fn(struct op_context *context, const void *in, struct op_target *ret);
 typedef enum errc op_read_fn(struct op_context *context, const void *in, void *out);
@@ -180,6 +199,10 @@ struct op {
     /* An administrator's: the pipeline decides who may, and api/administration.h does it. What it
      * answers; NULL: of any other operation. */
     const struct json_struct *administration;
+    /* Whoever may call this administrative operation can become the root of any account. The caller
+     * also needs `iam:*` on every resource (api/access/admin_access.h). */
+    bool equals_root;
+    const struct op_effect *effects; /* of an administrative operation; NULL: none */
 };
 
 #define BESIDES(...) ((const struct op_besides[]){__VA_ARGS__, {.action = NULL}})

@@ -31,6 +31,10 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     bool is_own = strcmp(in->access_key_id, caller->access_key_id) == 0;
     enum errc code = OK;
 
+    if (caller->is_restricted) {
+        return err_set(context->err, ERR_ACCESS_DENIED,
+                       "Cannot call GetAccessKeyInfo with session credentials");
+    }
     if (!is_own && directory_name(&name, DIRECTORY_ACCESS_KEY, "", in->access_key_id)) {
         code = view_directory_entry(context->view, name.text, &entry);
         is_own = entry != NULL && strcmp(entry->access_key->account, caller->account) == 0;

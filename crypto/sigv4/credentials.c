@@ -371,6 +371,14 @@ enum errc credentials_check_session(const struct credentials *credentials,
     return now_ms < entry->expires_ms ? OK : err_default(err, ERR_EXPIRED_TOKEN);
 }
 
+void credentials_fingerprint(const struct credentials *credentials, const struct identity *identity,
+                             uint8_t out[32]) {
+    const struct entry *entry = find_entry(credentials, identity->access_key_id);
+
+    CHECK(entry != NULL && identity == &entry->identity);
+    digest_hkdf(entry->secret.data, entry->secret.len, "access key fingerprint", out);
+}
+
 void credentials_signing_key(struct credentials *credentials, const struct identity *identity,
                              const struct sigv4_claim *claim, uint8_t out[32]) {
     const struct entry *entry = find_entry(credentials, identity->access_key_id);

@@ -51,6 +51,10 @@ MUSTCHECK enum errc credentials_check_session(const struct credentials *credenti
                                               const struct identity *identity,
                                               const struct sigv4_claim *claim, int64_t now_ms,
                                               struct err *err);
+/* A value that changes when the key gets another secret, and that reveals nothing about the secret.
+ * `identity` came from credentials_find. */
+void credentials_fingerprint(const struct credentials *credentials, const struct identity *identity,
+                             uint8_t out[32]);
 /* The signing key of `claim`'s scope, cached. `identity` came from credentials_find. */
 void credentials_signing_key(struct credentials *credentials, const struct identity *identity,
                              const struct sigv4_claim *claim, uint8_t out[32]);

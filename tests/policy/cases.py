@@ -146,6 +146,8 @@ class Maker:
         self.resource = f"arn:aws:secretsmanager:us-east-1:{self.account}:secret:{self.one(NAMES)}-AbCdEf"
         if self.chance(0.08):
             self.action, self.resource, self.account = "secretsmanager:" + self.one(ACTIONS_WITHOUT_RESOURCE), None, home
+            if self.chance(0.4):
+                self.action = "redoubt:ReadStatus"
         if ":user/" in self.caller:
             self.keys["aws:username"] = [self.caller.split("/")[-1]]
         if self.chance(0.3):

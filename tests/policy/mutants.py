@@ -44,6 +44,8 @@ MUTANTS = {
                                   'lower(caller).startswith(lower(f"arn:aws:sts::{account}:assumed-role/{entry.split(\'/\')[-1]}/"))'),
     "a role's name begins like that": ("{entry.split('/')[-1]}/", "{entry.split('/')[-1]}"),
     "actions in their case": ("matches(pattern(lower(entry), False), lower(action))", "matches(pattern(entry, False), action)"),
+    "NotPrincipal spares a caller with a boundary": ("(spares_nobody or ways_to_caller", "(ways_to_caller"),
+    "NotAction grants administration": ('.startswith("redoubt:")', '.startswith("nothing:")'),
     "NotAction is Action": ('not covered(statement["NotAction"])', 'covered(statement["NotAction"])'),
     "NotResource is Resource": ('not covered(statement["NotResource"])', 'covered(statement["NotResource"])'),
     "resources in any case": ("matches(wanted, resource)", "matches(pattern(lower(plain(wanted)), False), lower(resource))"),

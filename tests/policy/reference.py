@@ -21,17 +21,17 @@ NEW_VERSION = "2012-10-17"  # the only one with variables
 LOWER = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 MEMORY = 50_000  # how many answers a function remembers, where it is asked the same again and again
 
-Request = collections.namedtuple("Request", "action resource account caller keys")
+Request = collections.namedtuple("Request", "action resource account caller keys bounded")
 
 
 def decide(case):
     """(allowed, reason)."""
     keys = {lower(name): values for name, values in case["keys"].items() if values}
-    request = Request(case["action"], case["resource"], case["account"], case["caller"], keys)
     identity, boundary, session, resource = case["identity"], case["boundary"], case["session"], case["resource_policy"]
-    root = is_root(request.caller)
+    root = is_root(case["caller"])
     if root:
         identity, boundary, session = [], None, None
+    request = Request(case["action"], case["resource"], case["account"], case["caller"], keys, boundary is not None)
 
     kinds = {"identity": identity, "boundary": [boundary], "session": session or [], "resource": [resource]}
     for kind, documents in kinds.items():
@@ -65,7 +65,8 @@ def statements(document, effect, request):
 
 
 def is_about(statement, variables, request):
-    return (ways_to_caller(statement, request.caller) != set()
+    spares_nobody = request.bounded and statement["Effect"] == "Deny" and "NotPrincipal" in statement
+    return ((spares_nobody or ways_to_caller(statement, request.caller) != set())
             and is_about_action(statement, request.action)
             and is_about_resource(statement, variables, request)
             and conditions_hold(statement, variables, request))
@@ -112,6 +113,8 @@ def way_of_entry(entry, caller):
 def is_about_action(statement, action):
     def covered(entries):
         return any(matches(pattern(lower(entry), False), lower(action)) for entry in as_list(entries))
+    if "NotAction" in statement and statement["Effect"] == "Allow" and lower(action).startswith("redoubt:"):
+        return False  # administration is granted only by name or by a wildcard
     return covered(statement["Action"]) if "Action" in statement else not covered(statement["NotAction"])
 
 

@@ -54,6 +54,8 @@ def to(*principals, **more):
     ("allowed", {"caller": STRANGER, "identity": [ALL], "resource_policy": to("444455556666")}),
     ("explicit-deny:resource", {"identity": [ALL], "resource_policy": {**DENY, "NotPrincipal": {"AWS": "444455556666"}}}),
     ("allowed", {"identity": [ALL], "resource_policy": {**DENY, "NotPrincipal": {"AWS": "111122223333"}}}),
+    ("explicit-deny:resource", {"identity": [ALL], "boundary": ALL, "resource_policy": {**DENY, "NotPrincipal": {"AWS": ANN}}}),
+    ("allowed", {"caller": ROOT, "boundary": ALL, "resource_policy": {**DENY, "NotPrincipal": {"AWS": ROOT}}}),
     ("allowed", {"resource": None, "identity": [ALL]}),
     ("no-identity", {"resource": None, "identity": [{**ALL, "Resource": "arn:*"}]}),
 ])

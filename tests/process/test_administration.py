@@ -141,7 +141,7 @@ def test_each_operation(running, root):
     needed = operations()
     assert len(needed) > 35
     nobody = make_user(running, "nobody")
-    everybody = make_user(running, "operator", *(f"redoubt:{name}" for name in needed))
+    everybody = make_user(running, "operator", "iam:*", *(f"redoubt:{name}" for name in needed))
     follower = running.endpoint(running.followers(EAST)[0])
     said = {**MEMBERS, "addresses": running.endpoint(WEST).replace("http://", "").replace(str(running.port + 10), str(running.port + 1010))}
     for name in sorted(needed, key=lambda name: (name in LAST, name)):

@@ -1,0 +1,67 @@
+#include "api/access/admin_access.h"
+
+#include "api/access/condition_keys.h"
+
+#include <string.h>
+
+bool admin_access_admits(const struct op_context *context, const char *account) {
+    const char *accounts = context->administration.accounts;
+
+    return accounts != NULL && strstr(accounts, account) != NULL;
+}
+
+/* Returns true, and replaces *request and *decision, if the caller's own policies refuse `action`
+ * on some resource. Without `needs_allow` only a Deny refuses. */
+static bool refuses(const struct access_policies *policies, const char *action, bool needs_allow,
+                    struct policy_request *request, struct access_decision *decision) {
+    struct access_policies own = *policies;
+    struct policy_request blanket = *request;
+    struct access_decision found;
+
+    own.resource = NULL;
+    blanket.action = action;
+    blanket.resource = NULL;
+    blanket.is_blanket = true;
+    found = access_decide(&own, &blanket, request->caller->account);
+    if (found.answer == ACCESS_ALLOWED || (found.answer == ACCESS_NOT_GIVEN && !needs_allow)) {
+        return false;
+    }
+    *request = blanket;
+    *decision = found;
+    return true;
+}
+
+static bool changes_any_secret(const struct access_question *question,
+                               const struct op_effect *effect) {
+    const char *how = NULL;
+
+    if (effect->member != NULL || effect->word == NULL) {
+        return effect->member == NULL;
+    }
+    return condition_member_is_sent(question, "how", &how) && strstr(how, effect->word) != NULL;
+}
+
+const char *admin_access_narrow(const struct access_question *question,
+                                const struct access_policies *policies,
+                                struct policy_request *request, struct access_decision *decision) {
+    const struct op *op = question->op;
+
+    if (op == NULL || decision->answer != ACCESS_ALLOWED) {
+        return NULL;
+    }
+    if (op->equals_root && refuses(policies, "iam:*", true, request, decision)) {
+        return "The operation equals root, so it also needs iam:* on every resource, without any "
+               "Deny.";
+    }
+    for (const struct op_effect *effect = op->effects; effect != NULL && effect->action != NULL;
+         effect++) {
+        if (changes_any_secret(question, effect) &&
+            refuses(policies, effect->action, false, request, decision)) {
+            return arena_printf(request->scratch,
+                                "The operation can change any secret of the region, so every Deny "
+                                "of %s refuses it.",
+                                effect->action);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,24 @@
+/* What an administrative operation needs besides an Allow of its own action. Real requests,
+ * ExplainAccess and the policy simulation share these rules. Worker threads. */
+#ifndef API_ACCESS_ADMIN_ACCESS_H
+#define API_ACCESS_ADMIN_ACCESS_H
+
+#include "api/access/authorize.h"
+#include "model/access.h"
+
+/* Whether `account` is one of those that administer the region. */
+bool admin_access_admits(const struct op_context *context, const char *account);
+
+/* Applies two rules to a request for question->op that `decision` has allowed so far:
+ *
+ * - An operation that equals root needs `iam:*` on every resource, without any Deny.
+ * - An operation that can change any secret is refused by any Deny of the equivalent action.
+ *
+ * If a rule refuses, the function replaces *decision, and replaces *request by the blanket request
+ * that was refused. It then returns a sentence that explains the rule, in the request's arena.
+ * Otherwise it changes nothing and returns NULL. */
+const char *admin_access_narrow(const struct access_question *question,
+                                const struct access_policies *policies,
+                                struct policy_request *request, struct access_decision *decision);
+
+#endif
