@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "api/admin/admin_effects.h"
 #include "api/admin/console_endpoint.h"
 #include "api/admin/dev_endpoint.h"
 #include "api/admin/events_endpoint.h"
@@ -18,6 +19,10 @@
 
 const struct json_struct console_link_json, dev_answer_json, events_page_json, explanation_json;
 
+enum errc admin_effects_check(struct op_context *context, const struct service *service, void *in) {
+    fail();
+    return ERR_ACCESS_DENIED;
+}
 void overview_read(struct admin_request *admin) {
     fail();
 }
