@@ -51,12 +51,13 @@ static bool read_secret(struct run *run) {
     return run->secret != NULL;
 }
 
-/* By the state as it is now. A secret that was scheduled for deletion rests. */
+/* By the state as it is now. A secret that was scheduled for deletion rests, and so does one whose
+ * rotation is paused. */
 static bool is_under_way(struct run *run) {
     int64_t due_ms;
 
     return read_secret(run) && rotation_due(run->secret, &due_ms) &&
-           rotation_run(run->secret) != NULL &&
+           !rotation_is_paused(run->secret) && rotation_run(run->secret) != NULL &&
            strcmp(rotation_run(run->secret)->token, run->token) == 0;
 }
 
@@ -296,14 +297,16 @@ bool rotation_attempt(const struct rotation_attempt *attempt) {
     if (is_cancelled(&run) || keyring_is_sealed(attempt->tools->keyring)) {
         return false;
     }
-    if (read_secret(&run) && rotation_due(run.secret, &due_ms) && due_ms <= attempt->now_ms) {
+    if (read_secret(&run) && rotation_due(run.secret, &due_ms) && due_ms <= attempt->now_ms &&
+        !rotation_is_paused(run.secret)) {
         secret_arn(run.arn, sizeof(run.arn), attempt->tools->region, attempt->account,
                    run.secret->name, run.secret->suffix);
         if (rotation_run(run.secret) != NULL) {
             take_run(&run);
             is_settled = run_steps(&run);
         } else {
-            is_settled = begin(&run) && run_steps(&run);
+            /* The notice of a promotion may have been applied just before the beginning. */
+            is_settled = begin(&run) && !rotation_is_paused(run.secret) && run_steps(&run);
         }
     }
     redoubt__secret__free_unpacked(run.secret, NULL);

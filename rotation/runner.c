@@ -153,7 +153,7 @@ static void cancel_places(struct runner *runner) {
 }
 
 /* What it is about has ended, or another one has begun: it must not wait for this one's function.
- */
+ * The step of a paused rotation is cancelled too, before it can change a password. */
 static bool is_obsolete(const struct place *place, const struct view *view) {
     Redoubt__Secret *secret = NULL;
     const Redoubt__RotationRun *run;
@@ -164,7 +164,7 @@ static bool is_obsolete(const struct place *place, const struct view *view) {
         return false;
     }
     run = secret != NULL ? rotation_run(secret) : NULL;
-    ret = run == NULL || run->began_ms > place->now_ms;
+    ret = run == NULL || run->began_ms > place->now_ms || rotation_is_paused(secret);
     redoubt__secret__free_unpacked(secret, NULL);
     return ret;
 }
@@ -187,6 +187,7 @@ static void cancel_obsolete(struct runner *runner, const struct view *view) {
 
 struct look {
     struct runner *runner;
+    const struct view *records; /* for reading secrets, while another view walks the index */
     int64_t now_ms;
     uint64_t mono_ms;
     unsigned n_free;    /* places */
@@ -240,11 +241,25 @@ static bool must_wait(const struct look *look) {
     return look->runner->paced_ms > 0;
 }
 
-/* What this node's clock says is not enough: it may be far ahead of the region's. */
+/* A paused rotation stays due. It gets no place, so that it does not delay the others. */
+static bool is_paused(const struct look *look, const struct due *due) {
+    Redoubt__Secret *secret = NULL;
+    const bool ret = view_secret(look->records, due->account, due->name, &secret) == OK &&
+                     secret != NULL && rotation_is_paused(secret);
+
+    redoubt__secret__free_unpacked(secret, NULL);
+    return ret;
+}
+
+/* What this node's clock says is not enough: it may be far ahead of the region's. False: the
+ * rotation has to be looked at again. */
 static bool try_to_begin(struct look *look, const struct due *due) {
     if (!may_begin(look, due) ||
         !region_clock_reaches(look->runner->options.tools.clock, due->due_ms)) {
         return false;
+    }
+    if (is_paused(look, due)) {
+        return true;
     }
     look->is_over = !give_place(free_place(look), due, look->now_ms);
     if (look->is_over) {
@@ -328,11 +343,13 @@ unsigned runner_poll(struct runner *runner) {
                         .mono_ms = world_mono_ms(tools->world),
                         .n_free = take_back_places(runner)};
     struct view *view = node_is_current_leader(tools->node) ? view_new(tools->engine) : NULL;
+    struct view *records = view != NULL ? view_new(tools->engine) : NULL;
     enum errc code = OK;
 
+    look.records = records;
     runner->rest_ms = 0;
     runner->paced_ms = 0;
-    if (view != NULL && !keyring_is_sealed(tools->keyring)) {
+    if (records != NULL && !keyring_is_sealed(tools->keyring)) {
         cancel_obsolete(runner, view);
         code = give_places(&look, view);
         tally_go_on(&runner->tally, tools->engine, look.now_ms, world_mono_ms(tools->world));
@@ -341,6 +358,7 @@ unsigned runner_poll(struct runner *runner) {
         due_list_forget(&runner->list);
         tally_forget(&runner->tally);
     }
+    view_free(records);
     view_free(view);
     if (code != OK) {
         LOG_ERROR("rotation.read", F_STR("error", errc_sentence(code)));

@@ -4,6 +4,7 @@
 #define STORAGE_ORIGIN_H
 
 #include "storage/record.pb-c.h"
+#include "storage/successors.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -16,10 +17,9 @@ static inline bool origin_is(const Redoubt__Origin *origin, const char *region) 
 /* The secret is scheduled for deletion, and its owner has given the name to that region with that.
  * RestoreSecret takes it back. */
 static inline bool name_is_given(const Redoubt__Secret *secret, const char *region) {
-    const Redoubt__Successor *successor = secret->successor;
+    const Redoubt__Successor *successor = successors_find(secret, region);
 
-    return secret->has_deletion_ms && successor != NULL && successor->region != NULL &&
-           strcmp(successor->region, region) == 0 && successor->given;
+    return secret->has_deletion_ms && successor != NULL && successor->given;
 }
 
 #endif

@@ -1,11 +1,12 @@
 #include "api/admin/failover_endpoint.h"
 
 #include "api/admin/failover_pages.h"
+#include "api/admin/witnesses.h"
 #include "api/service_event.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "model/secret_id.h"
-#include "replication/wire.h"
+#include "storage/successors.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,8 +15,6 @@
 enum {
     ASK_MS = 5000, /* a region that lives elects a leader in less */
     ASKS = 3,      /* of nodes that take the question and are silent */
-    ASK_BODY = 1024,
-    SILENT_MS = 2 * LIMIT_WATERMARKS_IDLE_MS,
     WINDOW_DAYS = 30,
 };
 static const int64_t DAY_MS = 24LL * 60 * 60 * 1000;
@@ -73,35 +72,17 @@ static bool load_page(struct admin_request *admin, enum failover_list list) {
 
 /* ---- does it live? ---- */
 
-/* It took a command, or refused one as a leader does. Whoever answers without being able to take
- * anything (a node without its group, or without its root key) is no living region. */
-static bool call_says_alive(const struct peer_call *call) {
-    return call->code == OK && call->status < 500;
-}
-
-/* Asks the region itself for a command that does nothing; `then` finds the answer in the call. */
-static void ask_region(struct admin_request *admin, admin_fn *then) {
-    static const struct region_question question = {.path = WIRE_PATH, .timeout_ms = ASK_MS};
-    const struct wire_complete nothing = {.complete_ms = 0};
-    struct buf body;
-
-    admin->asks++;
-    buf_init(&body, ASK_BODY);
-    wire_write_head(&body, admin->service->region, admin->ask.region, &nothing);
-    admin_ask_region(admin, admin->ask.region, &question, &body, then);
-}
-
 /* What the call found says something about the region. One node that hangs on a kept connection
  * says nothing of the others, which the next call goes to; a node of ours that has too much to do
  * to ask says nothing at all. False: `again` runs later, or the admin request is answered. */
 static bool call_says_something(struct admin_request *admin, admin_fn *again) {
     const struct peer_call *call = admin->call;
 
-    if (call->code == ERR_REGION_UNREACHABLE && !call->is_unsent && admin->asks < ASKS) {
-        ask_region(admin, again);
+    if (probe_has_hung(call) && admin->asks < ASKS) {
+        probe_region(admin, ASK_MS, again);
         return false;
     }
-    if (call->code == ERR_BUSY || call->code == ERR_UNAVAILABLE) {
+    if (probe_was_not_made(call)) {
         admin_fail(admin, call->code, "Region %s could not be asked whether it lives. Try again.",
                    admin->ask.region);
         return false;
@@ -109,18 +90,48 @@ static bool call_says_something(struct admin_request *admin, admin_fn *again) {
     return true;
 }
 
+/* Asks the other peers about the region. Their answers stay in admin->work. */
+static void ask_witnesses(struct admin_request *admin, admin_fn *then) {
+    witnesses_free(admin->work);
+    admin->work = witnesses_of_region(admin->service, admin->ask.region);
+    admin->work_free = witnesses_free;
+    witnesses_ask(admin, admin->work, then);
+}
+
+/* Copies the answers of the witnesses, if any were asked, into the page. */
+static void add_testimony(struct admin_request *admin, struct testimony *ret) {
+    struct failover_page *page = admin->page;
+
+    witnesses_read(admin->work, admin->ask.region, ret);
+    (void)snprintf(page->reached_by, sizeof(page->reached_by), "%s", ret->reached_by);
+    (void)snprintf(page->unknown_witness, sizeof(page->unknown_witness), "%s", ret->unknown);
+    page->unknown_witnesses = ret->n_unknown;
+}
+
 /* ---- replicas of a lost region ---- */
 
 static void list_replicas(struct admin_request *admin) {
+    struct testimony testimony;
+
     if (make_page(admin) && load_page(admin, FAILOVER_REPLICAS)) {
-        admin->page->answers = admin->call != NULL && call_says_alive(admin->call);
+        admin->page->answers = admin->call != NULL && probe_says_alive(admin->call);
+        add_testimony(admin, &testimony);
         reply_page(admin);
     }
 }
 
+static void read_replicas(struct admin_request *admin) {
+    admin_read(admin, list_replicas);
+}
+
 static void list_after_asking(struct admin_request *admin) {
-    if (call_says_something(admin, list_after_asking)) {
-        admin_read(admin, list_replicas);
+    if (!call_says_something(admin, list_after_asking)) {
+        return;
+    }
+    if (probe_says_alive(admin->call)) {
+        read_replicas(admin);
+    } else {
+        ask_witnesses(admin, read_replicas);
     }
 }
 
@@ -130,7 +141,7 @@ void failover_list_run(struct admin_request *admin) {
     }
     if (admin->ask.after[0] == '\0') {
         admin->asks = 0;
-        ask_region(admin, list_after_asking);
+        probe_region(admin, ASK_MS, list_after_asking);
     } else {
         admin_read(admin, list_replicas);
     }
@@ -170,18 +181,18 @@ static void refs_of(struct failover_page *page, Redoubt__SecretRef *refs,
 }
 
 /* A node that answers and takes no commands may be cut off from the rest of its region, which goes
- * on: this region has heard its leader lately then. A region that is lost is silent for longer. */
-static bool region_may_go_on(const struct admin_request *admin) {
-    const int64_t now_ms = world_wall_ms(admin->service->world);
-
-    return admin->ask.after[0] == '\0' && !admin->ask.force && admin->call != NULL &&
-           admin->call->code == OK && admin->page->heard_ms > now_ms - SILENT_MS;
+ * on: this region or a witness has heard its leader lately then. A region that is lost is silent
+ * for longer. */
+static bool region_may_go_on(const struct admin_request *admin, const struct testimony *testimony) {
+    return admin->ask.after[0] == '\0' && !admin->ask.force &&
+           (probe_is_unsure(admin, admin->page->heard_ms) || testimony->unsure[0] != '\0');
 }
 
 static void promote_page(struct admin_request *admin) {
     Redoubt__SecretRef refs[LIMIT_BATCH_ITEMS];
     Redoubt__SecretRef *ptrs[LIMIT_BATCH_ITEMS];
     Redoubt__SecretsPromote command = REDOUBT__SECRETS_PROMOTE__INIT;
+    struct testimony testimony;
 
     if (!make_page(admin) || !load_page(admin, FAILOVER_REPLICAS)) {
         return;
@@ -190,11 +201,19 @@ static void promote_page(struct admin_request *admin) {
         reply_page(admin);
         return;
     }
-    if (region_may_go_on(admin)) {
+    add_testimony(admin, &testimony);
+    if (testimony.reached_by[0] != '\0') {
+        admin_fail(admin, ERR_INVALID_REQUEST,
+                   "Region %s is not lost: %s still reaches it. Repair its connection to %s. After "
+                   "a promotion both regions would take writes. If that is what you want: --force",
+                   admin->ask.region, testimony.reached_by, admin->service->region);
+        return;
+    }
+    if (region_may_go_on(admin, &testimony)) {
         admin_fail(admin, ERR_UNAVAILABLE,
                    "Region %s was heard less than %d s ago, and a node of it answers without being "
                    "able to take anything. Try again in a moment.",
-                   admin->ask.region, SILENT_MS / 1000);
+                   admin->ask.region, PROBE_SILENT_MS / 1000);
         return;
     }
     refs_of(admin->page, refs, ptrs);
@@ -206,18 +225,22 @@ static void promote_page(struct admin_request *admin) {
     admin_propose(admin, COMMAND_SECRETS_PROMOTE, &command.base, promoted);
 }
 
+static void read_and_promote(struct admin_request *admin) {
+    admin_read(admin, promote_page);
+}
+
 static void promote_unless_alive(struct admin_request *admin) {
     if (!call_says_something(admin, promote_unless_alive)) {
         return;
     }
-    if (call_says_alive(admin->call)) {
+    if (probe_says_alive(admin->call)) {
         admin_fail(
             admin, ERR_INVALID_REQUEST,
             "Region %s answers: it is not lost. Its secrets would go on there and here, each "
             "by itself. If that is what you want: --force",
             admin->ask.region);
     } else {
-        admin_read(admin, promote_page);
+        ask_witnesses(admin, read_and_promote);
     }
 }
 
@@ -227,7 +250,7 @@ void failover_promote_run(struct admin_request *admin) {
     }
     if (admin->ask.after[0] == '\0' && !admin->ask.force) {
         admin->asks = 0;
-        ask_region(admin, promote_unless_alive);
+        probe_region(admin, ASK_MS, promote_unless_alive);
     } else {
         admin_read(admin, promote_page);
     }
@@ -321,8 +344,20 @@ static void propose_each(struct admin_request *admin, propose_fn *propose) {
 static const char not_stale[] = "No other region has promoted its replica of this secret, or what "
                                 "becomes of it was decided.";
 
+static bool has_several_peers(const struct service *service) {
+    char first[LIMIT_REGION_NAME + 1], second[LIMIT_REGION_NAME + 1];
+
+    peer_regions_next(service->regions, "", first);
+    peer_regions_next(service->regions, first, second);
+    return second[0] != '\0';
+}
+
 static void list_stale(struct admin_request *admin) {
-    if (make_page(admin) && load_page(admin, FAILOVER_STALE)) {
+    const struct node_status *status = admin_look(admin);
+
+    if (status != NULL && make_page(admin) && load_page(admin, FAILOVER_STALE)) {
+        admin->page->may_omit_regions =
+            status->level < LEVEL_OF_SUCCESSORS && has_several_peers(admin->service);
         reply_page(admin);
     }
 }

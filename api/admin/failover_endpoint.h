@@ -3,8 +3,8 @@
  * goes on with what it answers as "next", so that everything can be broken off and done again.
  *
  *   POST /v1/lost/list      {"region", "after"}   replicas here of its secrets
- *   POST /v1/lost/promote   the same, "force"     ... become standalone; not while it answers,
- *                                                 unless forced
+ *   POST /v1/lost/promote   the same, "force"     ... become standalone; not while it answers this
+ *                                                 region or a witness, unless forced
  *   POST /v1/stale/list     {"after"}             primaries here that live on elsewhere
  *   POST /v1/stale/changes  {"after"}             replicas that were changed or removed in
  *                                                 a time that was lost here

@@ -6,6 +6,7 @@
 #include "cluster/state/commands/link_message.h"
 #include "storage/lives.h"
 #include "storage/origin.h"
+#include "storage/successors.h"
 #include "storage/view_names.h"
 
 #include <inttypes.h>
@@ -78,8 +79,7 @@ static enum errc count_changes(const struct walk *walk, const Redoubt__Secret *s
 }
 
 static enum errc add_successor(const struct walk *walk, const Redoubt__Secret *secret,
-                               struct failover_row *row) {
-    const Redoubt__Successor *successor = secret->successor;
+                               const Redoubt__Successor *successor, struct failover_row *row) {
     struct view_links links = {.n = 0};
     enum errc code = view_links(walk->view, walk->account, secret->name, &links);
 
@@ -113,7 +113,7 @@ static enum errc add_link(const struct walk *walk, const Redoubt__Secret *secret
     return code;
 }
 
-static enum errc add_row(struct walk *walk, const Redoubt__Secret *secret) {
+static struct failover_row *add_row(struct walk *walk, const Redoubt__Secret *secret) {
     struct failover_row *row = &walk->page->rows[walk->page->n++];
 
     memset(row, 0, sizeof(*row));
@@ -122,22 +122,38 @@ static enum errc add_row(struct walk *walk, const Redoubt__Secret *secret) {
     (void)snprintf(row->ref.suffix, sizeof(row->ref.suffix), "%s", secret->suffix);
     row->revision = secret->revision;
     row->changed_ms = secret->changed_ms;
-    if (walk->list == FAILOVER_STALE) {
-        return add_successor(walk, secret, row);
+    return row;
+}
+
+/* A former primary has a row for each successor. In the other lists a secret has one row. */
+static enum errc add_rows(struct walk *walk, const Redoubt__Secret *secret) {
+    enum errc code = OK;
+
+    if (walk->list != FAILOVER_STALE) {
+        struct failover_row *row = add_row(walk, secret);
+        return walk->list == FAILOVER_PROMOTED ? add_link(walk, secret, row) : OK;
     }
-    return walk->list == FAILOVER_PROMOTED ? add_link(walk, secret, row) : OK;
+    if (successors_count(secret) > SUCCESSORS_MAX) {
+        return ERR_CORRUPT;
+    }
+    for (size_t i = 0; code == OK && i < successors_count(secret); i++) {
+        code = add_successor(walk, secret, successors_at(secret, i), add_row(walk, secret));
+    }
+    return code;
 }
 
 static bool look_at(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
+    /* A page ends between two secrets, so it needs room for all rows of the next one. */
+    const size_t next_rows = walk->list == FAILOVER_STALE ? SUCCESSORS_MAX : 1;
 
     walk->seq = secret->created_seq;
     walk->looked_at++;
     if (is_listed(walk->list, walk->region, secret)) {
-        walk->code = add_row(walk, secret);
+        walk->code = add_rows(walk, secret);
     }
-    walk->is_full =
-        walk->page->n == ARRAY_LEN(walk->page->rows) || walk->looked_at >= LIMIT_LIST_SCAN;
+    walk->is_full = walk->page->n + next_rows > ARRAY_LEN(walk->page->rows) ||
+                    walk->looked_at >= LIMIT_LIST_SCAN;
     return walk->code == OK && !walk->is_full;
 }
 

@@ -12,7 +12,7 @@
 
 enum failover_list {
     FAILOVER_REPLICAS, /* of secrets of `region` */
-    FAILOVER_STALE,    /* primaries here that live on elsewhere; `region` is not looked at */
+    FAILOVER_STALE,    /* primaries here, with a row for each successor; `region` is ignored */
     FAILOVER_PROMOTED, /* promoted from `region`, and not its replica again */
     /* For failover_row_find alone: its replica in `region` was changed or removed in a time that is
        lost here. */
@@ -28,7 +28,7 @@ MUSTCHECK enum errc failover_page_load(const struct view *view, enum failover_li
  * a row each, with `reason` for what can be done. */
 MUSTCHECK enum errc lost_changes_load(const struct view *view, const char *after,
                                       struct failover_page *ret);
-/* Is the row's secret in the list now? In FAILOVER_STALE it gets the region where it lives on. */
+/* Is the row's secret in the list now? In FAILOVER_STALE the row gets the first successor. */
 MUSTCHECK enum errc failover_row_find(const struct view *view, enum failover_list list,
                                       const char *region, struct failover_row *row, bool *ret);
 /* What this region has heard of `region`. */

@@ -32,6 +32,10 @@ static const struct json_member page_members[] = {
     {"heard_ms", MEMBER_POSITIVE, AT(heard_ms)},
     {"complete_ms", MEMBER_POSITIVE, AT(complete_ms)},
     {"waiting", MEMBER_COUNT, AT(waiting), HAS(was_heard)},
+    {"reached_by", MEMBER_TEXT, AT(reached_by)},
+    {"unknown_witness", MEMBER_TEXT, AT(unknown_witness)},
+    {"unknown_witnesses", MEMBER_POSITIVE, AT(unknown_witnesses)},
+    {"may_omit_regions", MEMBER_BOOL, AT(may_omit_regions), HAS(may_omit_regions)},
     {"next", MEMBER_TEXT, AT(next)},
     {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &failover_row_json},
 };

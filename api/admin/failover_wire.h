@@ -55,6 +55,13 @@ struct failover_page {
     int64_t complete_ms; /* what it had changed by then, by its clock, is here */
     bool was_heard;
     uint64_t waiting; /* and so many changes were not */
+    /* If the region did not answer, the other peers were asked (api/admin/witnesses.h). */
+    char reached_by[LIMIT_REGION_NAME + 1];      /* a peer that finds it alive */
+    char unknown_witness[LIMIT_REGION_NAME + 1]; /* the first peer that could not say */
+    uint64_t unknown_witnesses;                  /* how many could not say */
+    /* With pages of former primaries: the region's level records one successor of a secret, and
+     * more than one peer may have promoted it. */
+    bool may_omit_regions;
 };
 
 extern const struct json_struct failover_row_json;

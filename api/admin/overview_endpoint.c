@@ -3,6 +3,7 @@
 #include "api/admin/backup_endpoint.h"
 #include "api/admin/replication_endpoint.h"
 #include "api/admin/telemetry.h"
+#include "api/admin/witnesses.h"
 #include "base/metrics.h"
 
 #include <inttypes.h>
@@ -21,6 +22,7 @@ struct gathering {
     size_t n;
     struct overview_region own;
     struct overview overview;
+    struct witnesses *witnesses; /* owned: the questions about regions that did not answer */
 };
 
 static void gathering_free(void *arg) {
@@ -31,6 +33,7 @@ static void gathering_free(void *arg) {
     }
     overview_region_fini(&gathering->own);
     overview_fini(&gathering->overview);
+    witnesses_free(gathering->witnesses);
     free(gathering);
 }
 
@@ -261,13 +264,30 @@ static void fill_asked(const struct peer_call *call, const char *name,
     }
 }
 
+static void reply_judged(struct admin_request *admin) {
+    struct gathering *gathering = admin->work;
+    struct overview *overview = &gathering->overview;
+    struct buf body;
+    enum errc code;
+
+    witnesses_fill_overview(gathering->witnesses, overview);
+    code = overview_judge(overview);
+    if (code != OK) {
+        admin_fail(admin, code, "%s", errc_sentence(code));
+        return;
+    }
+    buf_init(&body, ANSWER);
+    json_struct_write(&body, &overview_json, overview);
+    admin_reply(admin, &body);
+    buf_fini(&body);
+}
+
 static void reply_overview(struct admin_request *admin) {
     struct gathering *gathering = admin->work;
     struct overview *overview = &gathering->overview;
     const char *own = admin->service->region;
     bool is_own_told = false;
     enum errc code = ERR_NO_MEMORY;
-    struct buf body;
 
     overview->regions = calloc(OVERVIEW_REGIONS + 1, sizeof(*overview->regions));
     for (size_t i = 0; overview->regions != NULL && i < gathering->n; i++) {
@@ -293,15 +313,12 @@ static void reply_overview(struct admin_request *admin) {
     (void)snprintf(overview->region, sizeof(overview->region), "%s", own);
     overview->now_ms = world_wall_ms(admin->service->world);
     overview->is_dev = admin->service->dev_socket != NULL;
-    code = code == OK ? overview_judge(overview) : code;
     if (code != OK) {
         admin_fail(admin, code, "%s", errc_sentence(code));
         return;
     }
-    buf_init(&body, ANSWER);
-    json_struct_write(&body, &overview_json, overview);
-    admin_reply(admin, &body);
-    buf_fini(&body);
+    gathering->witnesses = witnesses_of_overview(overview);
+    witnesses_ask(admin, gathering->witnesses, reply_judged);
 }
 
 void overview_read(struct admin_request *admin) {

@@ -154,15 +154,40 @@ static void judge_link(struct judge *judge, const struct replication_region *to)
     }
 }
 
+/* A promotion is advised only if no other region reaches the silent one. */
+static void judge_silence(struct judge *judge) {
+    const struct overview *overview = judge->overview;
+    const struct overview_region *region = judge->region;
+    char fix[OVERVIEW_SENTENCE];
+    size_t n_answering = 0;
+
+    if (region->reached_by[0] != '\0') {
+        (void)snprintf(fix, sizeof(fix),
+                       "check the connection between %s and %s. Do not promote its replicas",
+                       overview->region, region->region);
+        add(judge, true, 0, fix, "no answer, but it is not lost: %s reaches it (%s)",
+            region->reached_by, region->why);
+        return;
+    }
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        n_answering += overview->regions[i].answers ? 1 : 0;
+    }
+    (void)snprintf(fix, sizeof(fix),
+                   "%scheck its nodes. If the region is lost: redoubt region promote %s",
+                   overview->n_regions > 2 && n_answering == 1
+                       ? "no peer answers, so the region that was asked may be the one that is cut "
+                         "off. Ask another region, and "
+                       : "",
+                   region->region);
+    add(judge, true, 0, fix, "no answer: %s", region->why);
+}
+
 static void judge_region(struct judge *judge) {
     const struct overview_region *region = judge->region;
-    char fix[OVERVIEW_SENTENCE], many[COUNT_TEXT];
+    char many[COUNT_TEXT];
 
     if (!region->answers) {
-        (void)snprintf(fix, sizeof(fix),
-                       "check its nodes. If the region is lost: redoubt region promote %s",
-                       region->region);
-        add(judge, true, 0, fix, "no answer: %s", region->why);
+        judge_silence(judge);
         return;
     }
     if (region->leader == 0) {

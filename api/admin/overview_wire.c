@@ -29,6 +29,7 @@ static const struct json_member region_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
     {"answers", MEMBER_BOOL, AT(answers)},
     {"why", MEMBER_TEXT, AT(why)},
+    {"reached_by", MEMBER_TEXT, AT(reached_by)},
     {"leader", MEMBER_ID, AT(leader)},
     {"level", MEMBER_COUNT, AT(level)},
     {"nodes", MEMBER_LIST, AT(nodes), COUNT(n_nodes), .of = &overview_node_json},

@@ -34,7 +34,9 @@ struct overview_region {
     char region[LIMIT_REGION_NAME + 1];
     bool answers;
     char why[OVERVIEW_WHY]; /* not */
-    uint64_t leader;        /* 0: none */
+    /* If it does not answer: a peer that finds it alive all the same (api/admin/witnesses.h). */
+    char reached_by[LIMIT_REGION_NAME + 1];
+    uint64_t leader; /* 0: none */
     uint16_t level;
     struct overview_node nodes[OVERVIEW_NODES];
     size_t n_nodes;

@@ -51,6 +51,9 @@ static enum rotation_state state_of(const Redoubt__Secret *secret, const struct 
     if (secret->has_deletion_ms) {
         return ROTATION_IS_RESTING;
     }
+    if (row->due_ms != 0 && rotation_is_paused(secret)) {
+        return ROTATION_IS_PAUSED;
+    }
     if (run != NULL) {
         return run->failures > 0 ? ROTATION_IS_FAILING : ROTATION_IS_RUNNING;
     }
@@ -94,6 +97,7 @@ static void fill_row(struct rotation_row *out, const char *account, const Redoub
     if (run != NULL) {
         fill_entry(&out->run, run);
     }
+    successors_write(secret, out->promoted_in);
     out->state = state_of(secret, out, now_ms);
 }
 
@@ -116,7 +120,8 @@ struct walk {
 };
 
 static bool is_failing(const struct rotation_row *row) {
-    return row->state == ROTATION_IS_FAILING || row->state == ROTATION_IS_OVERDUE;
+    return row->state == ROTATION_IS_FAILING || row->state == ROTATION_IS_OVERDUE ||
+           row->state == ROTATION_IS_PAUSED;
 }
 
 /* "KIND:DUE:ACCOUNT:NAME" */
@@ -309,10 +314,13 @@ static void begin_with(struct admin_request *admin, Redoubt__Secret *secret) {
     const char *asked = admin->work;
     const char *left = version_left(secret);
     bool has_to_be_there = function != NULL && !managed_is(function);
+    struct err err;
 
     if (secret->type != NULL) {
         admin_fail(admin, ERR_INVALID_REQUEST,
                    "It is a managed external secret: a partner of AWS would rotate it.");
+    } else if (rotation_check_paused(secret, &err) != OK) {
+        admin_fail(admin, ERR_INVALID_REQUEST, "%s", err.message);
     } else if (function != NULL && left != NULL) {
         admin_fail(admin, ERR_INVALID_REQUEST,
                    "Version %s still carries AWSPENDING, although no rotation is under way.", left);

@@ -10,6 +10,7 @@ static const char *const state_names[] = {
     [ROTATION_IS_OVERDUE] = "overdue",
     [ROTATION_IS_RUNNING] = "running",
     [ROTATION_IS_FAILING] = "failing",
+    [ROTATION_IS_PAUSED] = "paused",
 };
 
 const char *rotation_state_name(unsigned state) {
@@ -36,6 +37,7 @@ static const struct json_member row_members[] = {
     {"next_ms", MEMBER_POSITIVE, AT(next_ms)},
     {"due_ms", MEMBER_POSITIVE, AT(due_ms)},
     {"left_pending", MEMBER_TEXT, AT(left)},
+    {"promoted_in", MEMBER_TEXT, AT(promoted_in)},
     {"run", MEMBER_STRUCT, AT(run), .of = &entry_json},
 };
 const struct json_struct rotation_row_json = JSON_STRUCT(row_members);

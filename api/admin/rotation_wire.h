@@ -5,6 +5,7 @@
 
 #include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "storage/successors.h"
 
 enum {
     ROTATION_ROWS = 64,                                                /* of one answer */
@@ -19,6 +20,7 @@ enum rotation_state {
     ROTATION_IS_OVERDUE,   /* likewise, and it should have ended by now */
     ROTATION_IS_RUNNING,
     ROTATION_IS_FAILING, /* an attempt has failed, and there will be others */
+    ROTATION_IS_PAUSED,  /* another region has promoted its replica (storage/rotation.h) */
 };
 /* Static; NULL: there is no such state. */
 const char *rotation_state_name(unsigned state);
@@ -45,6 +47,7 @@ struct rotation_row {
     /* Version that carries AWSPENDING although no rotation is under way: no other can begin before
      * the schedule goes on with it. "": there is none. */
     char left[LIMIT_TOKEN + 1];
+    char promoted_in[SUCCESSORS_TEXT]; /* regions whose promotions pause the rotation */
     struct rotation_entry run;
 };
 

@@ -24,6 +24,7 @@
 #include "api/admin/replication_wire.h"
 #include "api/admin/rotation_endpoint.h"
 #include "api/admin/secret_restore_endpoint.h"
+#include "api/admin/witnesses.h"
 
 #include <string.h>
 #include <strings.h>
@@ -120,7 +121,7 @@ const struct admin_row admin_rows[] = {
      ADMIN_READS("ListRotations", REGION, ASKS(ASK_SECRET_IF, ASK_ACCOUNT, ASK_AFTER, ASK_HOW),
                  rotation_page_json,
                  "List the secrets with rotation by their next date. `how` `failing` lists only "
-                 "failed and late rotations")},
+                 "failed, late and paused rotations")},
     {"POST", ROTATION_RUN_PATH, true, false, rotation_run_run, NULL, "RotateSecret", false,
      ADMIN_CHANGES("RunRotation", REGION, ASKS(ASK_SECRET, ASK_ACCOUNT), admin_rotation_json,
                    "Rotate a secret now", EFFECTS(ON_NAMED("RotateSecret", "secret")))},
@@ -185,6 +186,7 @@ const struct admin_row admin_rows[] = {
      ADMIN_READS("ReadPromotionNotices", REGION, ASKS(ASK_REGION_IF), notices_state_json,
                  "Show whether other regions have reported the secrets that they promoted")},
     {"POST", NOTICES_PATH, false, false, NULL, notices_left_read, NULL, false, NULL},
+    {"POST", WITNESS_PATH, false, false, NULL, witness_read, NULL, false, NULL},
     {"POST", "/v1/return/list", true, false, return_list_run, NULL, NULL, false,
      ADMIN_READS("ListPromotedSecrets", REGION, ASKS(ASK_REGION, ASK_AFTER), failover_page_json,
                  "List the secrets that were promoted here from another region")},

@@ -8,6 +8,7 @@
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
 #include "api/admin/promotion_notices.h"
+#include "api/admin/witnesses.h"
 #include "api/listeners/admin_listener.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -67,6 +68,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/compare", PEER_REGIONS, compare_handle},
     {"POST", "/v1/compare/page", PEER_REGIONS, compare_page_handle},
     {"POST", NOTICES_PATH, PEER_REGIONS, notices_handle},
+    {"POST", WITNESS_PATH, PEER_REGIONS, witness_handle},
     {"POST", OVERVIEW_REGION_PATH, PEER_REGIONS, overview_region_handle},
     {"POST", DIRECTORY_PATH, PEER_REGIONS, directory_handle},
     {"POST", IDENTITY_APPLY_PATH, PEER_REGIONS, identity_handle},

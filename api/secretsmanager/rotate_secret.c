@@ -239,6 +239,9 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (rc == OK) {
         rc = op_check_writable(context, secret);
     }
+    if (rc == OK && secret->type == NULL) {
+        rc = rotation_check_paused(secret, context->err);
+    }
     if (rc == OK) {
         rc = secret->type != NULL ? check_role(context, in, secret)
                                   : check_function(context, in, secret, &ret->probe);

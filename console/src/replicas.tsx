@@ -21,6 +21,8 @@ function Promote({ secret, onClose }: { secret: Description; onClose: (changed: 
   const call = useCall();
   const { region } = useSession();
   const [typed, setTyped] = useState("");
+  const primary = useAsked((signal) => call<{ answers: boolean; reached_by?: string }>("redoubt.ListLostSecrets", { region: secret.PrimaryRegion }, { signal }), [secret.ARN]);
+  const witness = primary.value?.answers === true ? region : primary.value?.reached_by;
   const { busy, error, run } = useAct();
   const submit = (event: Event) => {
     event.preventDefault();
@@ -33,6 +35,8 @@ function Promote({ secret, onClose }: { secret: Description; onClose: (changed: 
     <Dialog title={`Promote ${secret.Name}`} onClose={() => onClose(false)}>
       <form onSubmit={submit}>
         <p>The replica becomes a standalone secret in {region}. Changes in {secret.PrimaryRegion} no longer reach it.</p>
+        {witness !== undefined && <div class="error" role="status"><p>{secret.PrimaryRegion} is not lost: {witness} reaches it. After a promotion both regions take writes.</p></div>}
+        {primary.value === null && <p class="quiet">{primary.error === null ? `Asking the other regions whether ${secret.PrimaryRegion} is alive…` : `It could not be checked whether ${secret.PrimaryRegion} is alive.`}</p>}
         <label>Type this region's name to confirm<input spellcheck={false} autocomplete="off" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} /></label>
         <ErrorBox error={error} />
         <Decide label="Promote" isGrave busy={busy} disabled={typed !== region} onClose={() => onClose(false)} />

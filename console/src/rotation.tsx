@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { Description } from "./secret";
 import { useCall } from "./session";
-import { Badge, Card, Decide, Dialog, ErrorBox, Moment, useAct } from "./ui";
+import { Badge, Card, Decide, Dialog, ErrorBox, Moment, useAct, useAsked } from "./ui";
 
 export interface RotationRules {
   AutomaticallyAfterDays?: number;
@@ -46,6 +46,10 @@ export function Rotation({ secret, isReplica, onChange }: { secret: Description;
   const { busy, error, run } = useAct(onChange);
   const isPending = Object.values(secret.VersionIdsToStages ?? {}).some((labels) => labels.includes("AWSPENDING") && !labels.includes("AWSCURRENT"));
   const rules = secret.RotationRules;
+  // DescribeSecret has no member for a paused rotation. A user who may not list rotations gets the reason from "Rotate now".
+  const rotates = secret.RotationEnabled === true && !isReplica;
+  const listed = useAsked(async (signal) => (rotates ? call<{ secrets: { state: string; promoted_in?: string }[] }>("redoubt.ListRotations", { secret: secret.ARN }, { signal }) : { secrets: [] }), [secret.ARN, rotates]);
+  const paused = listed.value?.secrets.find((row) => row.state === "paused");
 
   return (
     <Card title="Rotation">
@@ -55,7 +59,10 @@ export function Rotation({ secret, isReplica, onChange }: { secret: Description;
           <dt>Function</dt><dd><code>{secret.RotationLambdaARN}</code></dd>
           <dt>Schedule</dt><dd>{rules?.ScheduleExpression ?? `every ${rules?.AutomaticallyAfterDays} days`}</dd>
           <dt>Last</dt><dd><Moment at={secret.LastRotatedDate} /></dd>
-          <dt>Next</dt><dd><Moment at={secret.NextRotationDate} /> {isPending && <Badge tone="warn">running</Badge>}</dd>
+          <dt>Next</dt>
+          {paused !== undefined
+            ? <dd><Badge tone="bad">paused</Badge> A replica was promoted in {paused.promoted_in}. Decide with <code>redoubt region rejoin</code>.</dd>
+            : <dd><Moment at={secret.NextRotationDate} /> {isPending && <Badge tone="warn">running</Badge>}</dd>}
         </dl>
       )}
       {!isReplica && secret.DeletedDate === undefined && (

@@ -8,6 +8,7 @@
 #include "server/cli/lists_wait.h"
 #include "server/cli/notices_cli.h"
 #include "server/cli/options.h"
+#include "server/cli/rejoin_advice.h"
 #include "server/cli/server_place.h"
 
 #include <inttypes.h>
@@ -36,6 +37,7 @@ struct failover_cli {
     struct failover_page *page; /* owned: what was answered last */
     bool is_unclear;            /* something was asked again that may have been done */
     bool is_partial;            /* a region has not told all that the answer depends on */
+    bool may_omit_regions;      /* a page of former primaries said so, and it had rows */
     const char *comma;          /* between the secrets of the JSON */
     /* The names, cut apart, and how many secrets each of them is. */
     char *texts; /* owned */
@@ -103,7 +105,8 @@ static void begin_json(const struct failover_cli *cli) {
 static int end_json(const struct failover_cli *cli, enum errc code, const struct err *err) {
     const bool is_done = code == OK && !cli->is_unclear && !cli->is_partial;
 
-    print(stdout, "\n],\"done\":%s}\n", is_done ? "true" : "false");
+    print(stdout, "\n],%s\"done\":%s}\n", cli->may_omit_regions ? "\"may_omit_regions\":true," : "",
+          is_done ? "true" : "false");
     return cli_end(code, err);
 }
 
@@ -116,7 +119,8 @@ struct promotion {
     /* As of the first page. */
     bool answers, is_aws;
     int64_t heard_ms, complete_ms;
-    uint64_t waiting;
+    uint64_t waiting, unknown_witnesses;
+    char reached_by[LIMIT_REGION_NAME + 1], unknown_witness[LIMIT_REGION_NAME + 1];
 };
 
 static void print_json_head(const struct failover_cli *cli, const struct promotion *promotion) {
@@ -125,6 +129,13 @@ static void print_json_head(const struct failover_cli *cli, const struct promoti
     if (promotion->heard_ms > 0) {
         print(stdout, ",\"heard_ms\":%" PRId64 ",\"complete_ms\":%" PRId64 ",\"waiting\":%" PRIu64,
               promotion->heard_ms, promotion->complete_ms, promotion->waiting);
+    }
+    if (promotion->reached_by[0] != '\0') {
+        print(stdout, ",\"reached_by\":\"%s\"", promotion->reached_by);
+    }
+    if (promotion->unknown_witnesses > 0) {
+        print(stdout, ",\"unknown_witness\":\"%s\",\"unknown_witnesses\":%" PRIu64,
+              promotion->unknown_witness, promotion->unknown_witnesses);
     }
     print(stdout, ",\"secrets\":[");
 }
@@ -139,6 +150,10 @@ static enum errc promoted_page(struct failover_cli *cli, void *arg, struct err *
         promotion->heard_ms = cli->page->heard_ms;
         promotion->complete_ms = cli->page->complete_ms;
         promotion->waiting = cli->page->waiting;
+        promotion->unknown_witnesses = cli->page->unknown_witnesses;
+        memcpy(promotion->reached_by, cli->page->reached_by, sizeof(promotion->reached_by));
+        memcpy(promotion->unknown_witness, cli->page->unknown_witness,
+               sizeof(promotion->unknown_witness));
         if (cli->json != NULL) {
             print_json_head(cli, promotion);
         }
@@ -178,11 +193,19 @@ static void print_promotion(const struct failover_cli *cli, const struct promoti
         return;
     }
     print_heard(cli, promotion);
+    if (promotion->unknown_witnesses > 0 && promotion->reached_by[0] == '\0') {
+        print(stdout, "%s%s could not say whether %s is alive. It may only be cut off from %s.\n",
+              promotion->unknown_witness, promotion->unknown_witnesses > 1 ? " and others" : "",
+              cli->region, cli->config->region);
+    }
     if (promotion->is_dry) {
         print(stdout, "%" PRIu64 " %s of it would become standalone. Nothing was changed.\n",
               promotion->n, noun);
         if (promotion->answers) {
             print(stdout, "It answers now: it is not lost, and a promotion needs --force.\n");
+        } else if (promotion->reached_by[0] != '\0') {
+            print(stdout, "%s still reaches it: it is not lost, and a promotion needs --force.\n",
+                  promotion->reached_by);
         }
         return;
     }
@@ -351,6 +374,10 @@ static enum errc act_on_page(struct failover_cli *cli, void *arg, struct err *er
             code = act(cli, action, &lines, err);
             cli->region = row->region;
         }
+        /* A secret that several regions have promoted has a row for each. */
+        if (!action->is_by_region && i > 0 && is_same_secret(&row->ref, &page->rows[i - 1].ref)) {
+            continue;
+        }
         if (code == OK && row_is_due(cli, row)) {
             failover_ref_write(&lines, &row->ref);
             action->n_lines++;
@@ -413,13 +440,13 @@ struct listing {
     void (*show)(struct listing *listing, const struct failover_row *row);
     void (*end)(const struct failover_cli *cli, const struct listing *listing);
     uint64_t n, n_failed;
-    bool has_replicas;
-    char region[LIMIT_REGION_NAME + 1]; /* where the first one lives on */
+    struct rejoin_advice *advice; /* borrowed; only the list of former primaries has one */
 };
 
 static enum errc listing_page(struct failover_cli *cli, void *arg, struct err *err) {
     struct listing *listing = arg;
 
+    cli->may_omit_regions |= cli->page->may_omit_regions && cli->page->n > 0;
     if (cli->json != NULL) {
         print_json_rows(cli);
         return OK;
@@ -427,6 +454,9 @@ static enum errc listing_page(struct failover_cli *cli, void *arg, struct err *e
     for (size_t i = 0; i < cli->page->n; i++) {
         listing->n++;
         listing->show(listing, &cli->page->rows[i]);
+        if (listing->advice != NULL) {
+            rejoin_advice_add(listing->advice, &cli->page->rows[i]);
+        }
     }
     return OK;
 }
@@ -467,9 +497,7 @@ static void show_stale(struct listing *listing, const struct failover_row *row) 
     if (listing->n == 1) {
         print(stdout, "%-12s  %-40s  %-16s  %-23s  %-7s  %s\n", "ACCOUNT", "SECRET", "PROMOTED IN",
               "AT", "MISSED", "REPLICAS LEFT");
-        (void)snprintf(listing->region, sizeof(listing->region), "%s", row->region);
     }
-    listing->has_replicas = listing->has_replicas || row->replicas[0] != '\0';
     print(stdout, "%-12s  %-40s  %-16s  %-23s  %-7s  %s\n", row->ref.account, row->ref.name,
           row->region, when, missed, row->replicas[0] != '\0' ? row->replicas : "-");
 }
@@ -481,20 +509,7 @@ static void print_choices(const struct failover_cli *cli, const struct listing *
                               : "was promoted elsewhere, or all was decided");
         return;
     }
-    print(stdout,
-          "\nEach of them lives on elsewhere, by itself. MISSED: changes that were made here "
-          "and never got there.\nWhat becomes of it here is yours to decide:\n\n"
-          "  both stay       redoubt region rejoin --config FILE --keep NAME,... | "
-          "--keep-all\n"
-          "  delete it here  redoubt region rejoin --config FILE --delete NAME,... | --delete-all\n"
-          "  take the other  in %s: redoubt region return %s --config FILE --overwrite "
-          "NAME,... | --all\n",
-          listing->region, cli->config->region);
-    if (listing->has_replicas) {
-        print(stdout,
-              "\nOne with REPLICAS LEFT can be neither deleted nor overwritten before those are "
-              "gone: RemoveRegionsFromReplication here.\n");
-    }
+    rejoin_advice_print(listing->advice, cli->config->region, cli->may_omit_regions);
 }
 
 /* Of some regions nobody knows what they have promoted: this is no answer to let clients in by.
@@ -551,8 +566,9 @@ static void print_change_choices(const struct failover_cli *cli, const struct li
 }
 
 static int list_stale(struct failover_cli *cli) {
+    struct rejoin_advice advice = {.n_regions = 0};
     struct listing listings[] = {
-        {.path = "/v1/stale/list", .show = show_stale, .end = print_choices},
+        {.path = "/v1/stale/list", .show = show_stale, .end = print_choices, .advice = &advice},
         {.path = "/v1/stale/changes",
          .member = "lost_changes",
          .show = show_change,

@@ -98,6 +98,9 @@ static void write_state(char out[STATE], const struct rotation_row *row) {
         (void)snprintf(out, STATE, "running since %s", write_time(time, row->run.began_ms));
     } else if (row->state == ROTATION_IS_OVERDUE) {
         (void)snprintf(out, STATE, "overdue since %s", write_time(time, row->next_ms));
+    } else if (row->state == ROTATION_IS_PAUSED) {
+        (void)snprintf(out, STATE, "paused: promoted in %s; decide with `redoubt region rejoin`",
+                       row->promoted_in);
     } else if (row->state == ROTATION_IS_RESTING) {
         (void)snprintf(out, STATE, "off: the secret is scheduled for deletion");
     } else {
@@ -127,16 +130,27 @@ static void print_left(const struct rotation_row *row, FILE *out) {
           row->name, row->left);
 }
 
+/* The function may have set the new password before the rotation was paused. */
+static void print_interrupted(const struct rotation_row *row) {
+    if (row->state == ROTATION_IS_PAUSED && row->run.token[0] != '\0' && !row->run.is_test) {
+        print(stdout,
+              "A rotation was under way. The password of its version %s may be in use already: "
+              "check that before you overwrite or delete this secret.\n",
+              row->run.token);
+    }
+}
+
 /* --- status --- */
 
 #define TITLES "ACCOUNT,SECRET,FUNCTION,LAST,NEXT,STATE"
 
 static void add_row(struct text_table *table, const struct rotation_row *row) {
+    const bool has_next = row->state != ROTATION_IS_RUNNING && row->state != ROTATION_IS_PAUSED;
     char last[ISO_TIME], next[ISO_TIME], state[STATE];
 
     write_state(state, row);
     TEXT_ROW(table, row->account, row->name, name_of(row->function), write_time(last, row->last_ms),
-             write_time(next, row->state == ROTATION_IS_RUNNING ? 0 : row->due_ms), state);
+             write_time(next, has_next ? row->due_ms : 0), state);
 }
 
 /* Whoever wants all gets a table a page: there may be a million. */
@@ -206,6 +220,7 @@ static void print_secret(const struct rotation_page *page) {
     add_row(&table, &page->rows[0]);
     text_table_end(&table, stdout);
     print_left(&page->rows[0], stdout);
+    print_interrupted(&page->rows[0]);
 }
 
 static int show_status(struct rotation_cli *cli) {
@@ -228,7 +243,12 @@ static void add_entry(struct text_table *table, const struct rotation_entry *ent
 
 static void print_history(const struct rotation_page *page) {
     struct text_table table;
+    char state[STATE];
 
+    if (page->rows[0].state == ROTATION_IS_PAUSED) {
+        write_state(state, &page->rows[0]);
+        print(stdout, "Rotation is %s.\n", state);
+    }
     if (page->n_past == 0 && page->rows[0].run.token[0] == '\0') {
         print(stdout, "It was never rotated.\n");
         return;
@@ -289,6 +309,12 @@ static int follow(struct rotation_cli *cli, const char *token) {
         }
         if (has_ended(cli, token, &status)) {
             return status;
+        }
+        if (row->state == ROTATION_IS_PAUSED) {
+            write_state(text, row);
+            print(stdout, "%s\n", text);
+            print_interrupted(row);
+            return EXIT_FAILURE;
         }
         if (row->run.failures > failures) {
             failures = row->run.failures;

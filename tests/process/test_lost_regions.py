@@ -134,7 +134,7 @@ def test_writes_on_both_sides(fresh):
     east.put_secret_value(SecretId="app/0", SecretString="east after the cut, again")
     dry = region_json(fresh, WEST, "promote", EAST, "--dry-run")
     assert before * 1000 < dry["complete_ms"] <= dry["heard_ms"] + 1000 and dry["waiting"] == 0 and not dry["answers"]
-    said = region_command(fresh, WEST, "promote", EAST)
+    said = region_command(fresh, WEST, "promote", EAST, "--force")  # the third region still reaches the east
     assert "3 replicas" in said and "is complete as of" in said
     west.put_secret_value(SecretId="app/0", SecretString="west after the cut")
     assert value(east, "app/0") == "east after the cut, again"

@@ -249,13 +249,15 @@ def test_it_goes_on(rotations, what, step):
         assert rotation.steps == STEPS[:STEPS.index(step) + 1]
         rotation.wait_told("RotationStarted")
         rotation.client.restore_secret(SecretId=rotation.arn)
+    if what == "promote":  # which pauses the rotation until somebody decides
+        eventually(lambda: rotation.acted and not rotation.describe().get("ReplicationStatus"), what="the primary's learning of it")
+        region_command(rotation.region.cluster, EAST, "rejoin", "--keep", rotation.name)
     rotation.wait_rotated()
     if what == "replicate":
         wait_in_sync(rotation.client, rotation.name, [WEST])
         assert rotation.value(rotation.west) == rotation.value() and rotation.labels(rotation.west) == rotation.labels()
     if what == "promote":
         expect_promoted(rotation)
-        eventually(lambda: not rotation.describe().get("ReplicationStatus"), what="the primary's learning of it")
     rotation.wait_told("RotationStarted", "RotationSucceeded")
 
 
@@ -287,7 +289,7 @@ def test_a_replica_takes_its_place(region):
 
 def test_the_primary_region_dies(region):
     """The replicas are promoted, one by its owner and one by the region's operator, and rotate there. The dead region comes back, and its
-    own secrets' rotations go on."""
+    own secrets' rotations go on when its operator keeps them."""
     is_dead = threading.Event()
     rotations = [Rotation(region, what, "setSecret", lambda _: is_dead.wait() and "hang up", **REPLICAS) for what in ("one", "all")]
     for rotation in rotations:
@@ -304,10 +306,12 @@ def test_the_primary_region_dies(region):
                                           RotationRules={"AutomaticallyAfterDays": 30})["VersionId"]
         eventually(lambda rotation=rotation, token=token: "AWSCURRENT" in rotation.labels(region.west)[token], what="a rotation there")
     region.cluster.start(EAST)
+    region_command(region.cluster, EAST, "rejoin", "--keep-all")
     for rotation in rotations:
         rotation.wait_rotated()
         rotation.wait_told("RotationStarted", "RotationSucceeded")
-        assert rotation.steps == STEPS[:2] + STEPS
+        # An attempt may have begun before the notice of the promotion arrived.
+        assert rotation.steps[:2] == STEPS[:2] and rotation.steps[-4:] == STEPS
 
 
 def test_an_endpoint_is_gone_for_a_day():

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "cluster/raft/decide.h"
+#include "storage/successors.h"
 #include "storage/view.h"
 #include "transfer/aws/service_secret.h"
 #include "transfer/region/cloud_pull.h"
@@ -221,12 +222,12 @@ static enum errc confirm(const struct cloud_context *context, const char *accoun
 /* A write has found that the replica is a secret of its own, and nobody knows yet since when. */
 static bool is_undated(const struct cloud_context *context, const struct pair *pair,
                        const Redoubt__Secret *listed) {
-    const Redoubt__Successor *successor = pair->secret != NULL ? pair->secret->successor : NULL;
+    const Redoubt__Successor *successor =
+        pair->secret != NULL ? successors_find(pair->secret, context->name) : NULL;
     struct replica_mark mark;
 
     return pair->link == NULL && successor != NULL && !successor->has_promoted_ms &&
-           strcmp(successor->region, context->name) == 0 && listed != NULL &&
-           !replica_mark_read(listed, &mark);
+           listed != NULL && !replica_mark_read(listed, &mark);
 }
 
 enum errc cloud_check(const struct cloud_context *context, const char *account, const char *name,

@@ -51,9 +51,6 @@ static void note_successor(const struct inbound *in, const Redoubt__InboundItem 
                            Redoubt__Secret *local, bool has_ended) {
     Redoubt__Successor told = REDOUBT__SUCCESSOR__INIT;
 
-    if (!has_ended && local->successor == NULL) {
-        return;
-    }
     told.region = (char *)(uintptr_t)in->from;
     told.has_revision = item->has_revision && item->revision <= INT64_MAX;
     told.revision = told.has_revision ? item->revision : 0;
@@ -61,7 +58,7 @@ static void note_successor(const struct inbound *in, const Redoubt__InboundItem 
     told.promoted_ms = told.has_promoted_ms ? item->promoted_ms : 0;
     told.has_told_ms = true;
     told.told_ms = in->now_ms;
-    successor_note(in->txn, item->account, local, &told);
+    successor_note(in->txn, in->context, item->account, local, &told, has_ended);
 }
 
 /* Our replica over there was promoted: its link and whatever was due to it are over. */

@@ -90,11 +90,7 @@ static void record_taken(const struct outcome *outcome) {
     link->has_force = false;
     link->force = false;
     record_day(link, outcome->item->verdict);
-    if (outcome->secret->successor != NULL &&
-        strcmp(outcome->secret->successor->region, outcome->batch->region) == 0) {
-        /* it is a replica again */
-        successor_forget(outcome->txn, outcome->item->account, outcome->secret);
-    }
+    successor_remove(outcome->txn, outcome->item->account, outcome->secret, outcome->batch->region);
     link_clear_failure(link);
 }
 
@@ -183,7 +179,7 @@ static void record_promoted(const struct outcome *outcome) {
     told.region = outcome->link->region; /* the notice, which comes later, knows more */
     told.has_told_ms = true;
     told.told_ms = outcome->batch->now_ms;
-    successor_note(outcome->txn, item->account, outcome->secret, &told);
+    successor_note(outcome->txn, outcome->context, item->account, outcome->secret, &told, true);
 }
 
 /* A value that we thought was there is not: send all of them. */

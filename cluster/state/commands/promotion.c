@@ -12,7 +12,9 @@
 #include "cluster/state/commands/valid.h"
 #include "model/secret_id.h"
 #include "storage/origin.h"
+#include "storage/successors.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* The secret had a link of its own to that region once, whose delete notice has not been answered
@@ -77,33 +79,119 @@ static bool successor_complete(Redoubt__Successor *known, const Redoubt__Success
     return true;
 }
 
-void successor_note(struct txn *txn, const char *account, Redoubt__Secret *secret,
-                    const Redoubt__Successor *told) {
-    Redoubt__Successor *known = secret->successor;
+/* The successors of a secret as a flat list, while a command changes them. The list owns them. */
+struct successor_list {
+    Redoubt__Successor *items[SUCCESSORS_MAX];
+    size_t n;
+};
 
-    if (secret->replica_of != NULL) {
-        return;
+/* Moves the successors out of the secret. */
+static void successors_take(Redoubt__Secret *secret, struct successor_list *ret) {
+    Redoubt__Successor *first = secret->successor;
+
+    ret->n = successors_count(secret);
+    CHECK(ret->n <= SUCCESSORS_MAX);
+    for (size_t i = 0; i < ret->n; i++) {
+        ret->items[i] = successors_at(secret, i);
     }
-    if (known != NULL && strcmp(known->region, told->region) == 0) {
-        if (!successor_complete(known, told)) {
-            return;
+    if (first != NULL) {
+        free(first->others);
+        first->others = NULL;
+        first->n_others = 0;
+    }
+    secret->successor = NULL;
+}
+
+/* Moves the list into the secret. The successor with the highest revision becomes the first. */
+static void successors_put(Redoubt__Secret *secret, const struct successor_list *list) {
+    Redoubt__Successor *first = NULL;
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (first == NULL || list->items[i]->revision > first->revision) {
+            first = list->items[i];
         }
-    } else if (known == NULL || told->revision > known->revision) {
-        redoubt__successor__free_unpacked(known, NULL);
-        secret->successor = message_copy(&told->base);
-    } else {
+    }
+    if (list->n > 1) {
+        first->others = must_calloc(list->n - 1, sizeof(*first->others));
+        for (size_t i = 0; i < list->n; i++) {
+            if (list->items[i] != first) {
+                first->others[first->n_others++] = list->items[i];
+            }
+        }
+    }
+    secret->successor = first;
+}
+
+/* A full list keeps the successors with the highest revisions. False: the list is unchanged. */
+static bool successors_add(struct successor_list *list, size_t max,
+                           const Redoubt__Successor *told) {
+    size_t lowest = 0;
+
+    if (list->n < max) {
+        list->items[list->n++] = message_copy(&told->base);
+        return true;
+    }
+    for (size_t i = 1; i < list->n; i++) {
+        lowest = list->items[i]->revision < list->items[lowest]->revision ? i : lowest;
+    }
+    if (told->revision <= list->items[lowest]->revision) {
+        return false;
+    }
+    redoubt__successor__free_unpacked(list->items[lowest], NULL);
+    list->items[lowest] = message_copy(&told->base);
+    return true;
+}
+
+void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
+                    Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended) {
+    const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
+    Redoubt__Successor *known = successors_find(secret, told->region);
+    /* A region that keeps one successor may have dropped this one when its link ended. */
+    const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
+    struct successor_list list;
+    bool is_changed;
+
+    if (secret->replica_of != NULL || (known == NULL && !may_add)) {
         return;
     }
+    successors_take(secret, &list);
+    is_changed = known != NULL ? successor_complete(known, told)
+                               : successors_add(&list, keeps_all ? SUCCESSORS_MAX : 1, told);
+    successors_put(secret, &list);
+    if (is_changed) {
+        txn_put_secret(txn, account, secret);
+    }
+}
+
+void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
+                      const char *region) {
+    Redoubt__Successor *known = successors_find(secret, region);
+    struct successor_list list;
+    size_t n = 0;
+
+    if (known == NULL) {
+        return;
+    }
+    successors_take(secret, &list);
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.items[i] != known) {
+            list.items[n++] = list.items[i];
+        }
+    }
+    list.n = n;
+    redoubt__successor__free_unpacked(known, NULL);
+    successors_put(secret, &list);
     txn_put_secret(txn, account, secret);
 }
 
 void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given) {
-    if (context->level >= LEVEL_OF_GIFTS && secret->successor != NULL) {
-        secret->successor->has_given = secret->successor->given = is_given;
+    for (size_t i = 0; context->level >= LEVEL_OF_GIFTS && i < successors_count(secret); i++) {
+        Redoubt__Successor *successor = successors_at(secret, i);
+        successor->has_given = successor->given = is_given && i == 0;
     }
 }
 
-void successor_forget(struct txn *txn, const char *account, Redoubt__Secret *secret) {
+static void successors_forget(struct txn *txn, const char *account, Redoubt__Secret *secret) {
     if (secret->successor != NULL) {
         redoubt__successor__free_unpacked(secret->successor, NULL);
         secret->successor = NULL;
@@ -219,7 +307,7 @@ void secrets_keep_apply(struct txn *txn, const struct apply_context *context,
     for (size_t i = 0; i < keep->n_refs; i++) {
         AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, keep->refs[i]);
         if (secret != NULL) {
-            successor_forget(txn, keep->refs[i]->account, secret);
+            successors_forget(txn, keep->refs[i]->account, secret);
         }
     }
 }

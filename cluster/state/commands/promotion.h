@@ -1,8 +1,8 @@
 /* A replica's promotion, whoever asks for it, and what the former primary keeps of it.
  *
  * Where the primary's region was lost and comes back, it holds a secret that lives on elsewhere. It
- * keeps a Successor until somebody has decided what becomes of the two (PROTOCOL.md). Raft thread.
- */
+ * keeps a Successor for each region that promoted, until somebody has decided what becomes of the
+ * primary (PROTOCOL.md). Raft thread. */
 #ifndef CLUSTER_STATE_COMMANDS_PROMOTION_H
 #define CLUSTER_STATE_COMMANDS_PROMOTION_H
 
@@ -13,14 +13,18 @@
 /* Regions of a lower level give no names away. */
 enum { LEVEL_OF_GIFTS = 7 };
 
-/* A link of the primary `secret` is over because `told->region` has promoted its replica. Of two
- * such regions the one stays that had more of the secret. Written if anything changes. */
-void successor_note(struct txn *txn, const char *account, Redoubt__Secret *secret,
-                    const Redoubt__Successor *told);
-/* Whether its owner gives the name to the region where it lives on, with the deletion that begins
- * (storage/origin.h, name_is_given). Not written. */
+/* Records that `told->region` has promoted its replica of the primary `secret`, or completes the
+ * record of that promotion. `has_ended` says that the promotion has just ended a link. Without it
+ * no successor is added, because a late notice must not undo a decision. The secret is written if
+ * anything changes. Borrows `told`. */
+void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
+                    Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended);
+/* The replica in `region` follows this primary again, so that region is no successor any more. The
+ * secret is written if anything changes. */
+void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
+                      const char *region);
+/* Records whether the deletion that begins gives the secret's name to the first successor
+ * (storage/origin.h, name_is_given). The secret is not written. */
 void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given);
-/* Somebody has decided: forgotten and written, if there was one. */
-void successor_forget(struct txn *txn, const char *account, Redoubt__Secret *secret);
 
 #endif

@@ -510,6 +510,95 @@ static void test_the_pace_hides_nobody(void **state) {
     }
 }
 
+/* ---- Secrets whose replica was promoted ---- */
+
+/* The notice that the west has promoted its replica arrives. */
+static void promote_in_the_west(const char *name) {
+    Redoubt__InboundBatch batch = REDOUBT__INBOUND_BATCH__INIT;
+    Redoubt__InboundItem item = REDOUBT__INBOUND_ITEM__INIT, *items = &item;
+
+    expect_ok(do_add(&fake.m, &(struct call){.name = name, .targets = {WEST}}));
+    item.has_kind = item.has_generation = true;
+    item.kind = REDOUBT__OUTBOX_KIND__OUTBOX_PROMOTED;
+    item.generation = UINT64_MAX;
+    item.account = (char *)(uintptr_t)ACCOUNT;
+    item.name = (char *)(uintptr_t)name;
+    item.suffix = (char *)(uintptr_t) "AAAAAA";
+    batch.from_region = (char *)(uintptr_t)WEST;
+    batch.has_now_ms = true;
+    batch.now_ms = fake.now_ms;
+    batch.items = &items;
+    batch.n_items = 1;
+    expect_ok(machine_apply(&fake.m, COMMAND_INBOUND_BATCH, &batch.base));
+}
+
+static void keep_a(void) {
+    static const struct call a[] = {{.name = "a", .suffix = "AAAAAA"}, {.name = NULL}};
+
+    expect_ok(do_keep(&fake.m, a));
+}
+
+static void test_a_promotion_pauses_the_schedule(void **state) {
+    create("a");
+    rotate("a", "t1");
+    let_run();
+    expect_calls("createSecret setSecret testSecret finishSecret");
+    promote_in_the_west("a");
+    time_passes(31 * KIT_DAY_MS);
+    assert_int_equal(runner_poll(fake.runner), 0);
+    assert_false(is_under_way("a"));
+    keep_a();
+    let_run();
+    expect_calls("createSecret setSecret testSecret finishSecret");
+}
+
+static void is_promoted(const char *name, const char *token) {
+    promote_in_the_west(name);
+}
+
+static void test_a_promotion_stops_a_rotation_between_its_steps(void **state) {
+    create("a");
+    rotate("a", "t1");
+    fake.at = ROTATION_CREATE;
+    fake.happens = is_promoted;
+    let_run();
+    expect_calls("createSecret");
+    expect_told("");
+    keep_a();
+    let_run();
+    expect_current("a", "t1");
+}
+
+static void test_a_promotion_cancels_a_step_that_hangs(void **state) {
+    create("a");
+    rotate("a", "t1");
+    fake.is_slow = true;
+    wait_places(1);
+    wait_at_work(1);
+    lock();
+    promote_in_the_west("a");
+    unlock();
+    let_run();
+    expect_calls("createSecret");
+    expect_told("");
+}
+
+static void test_paused_rotations_do_not_hide_the_others(void **state) {
+    for (int i = 0; i < LIMIT_ROTATION_WAITING + 10; i++) {
+        char name[NAME];
+        (void)snprintf(name, sizeof(name), "s%d", i);
+        create(name);
+        rotate(name, "t1");
+        promote_in_the_west(name);
+    }
+    time_passes(1);
+    create("z");
+    rotate("z", "t1");
+    let_run();
+    expect_calls("createSecret setSecret testSecret finishSecret");
+    expect_current("z", "t1");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_thousand_at_once, setup, teardown),
@@ -525,6 +614,13 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_many_begin_some_commits_apart, setup, teardown),
         cmocka_unit_test_setup_teardown(test_slow_commits_do_not_stop_them, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_pace_hides_nobody, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_promotion_pauses_the_schedule, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_promotion_stops_a_rotation_between_its_steps, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_promotion_cancels_a_step_that_hangs, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_paused_rotations_do_not_hide_the_others, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_chaos, setup, teardown),
     };
 

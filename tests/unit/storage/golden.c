@@ -283,6 +283,7 @@ static void test_heard(void **state) {
 static void test_successor(void **state) {
     Redoubt__Secret secret = REDOUBT__SECRET__INIT;
     Redoubt__Successor successor = REDOUBT__SUCCESSOR__INIT;
+    Redoubt__Successor other = REDOUBT__SUCCESSOR__INIT, *others = &other;
 
     successor.region = text("eu-west-1");
     successor.has_revision = 1;
@@ -294,6 +295,12 @@ static void test_successor(void **state) {
     secret.name = text("app/db");
     secret.successor = &successor;
     record_check("record_secret_successor", RECORD_SECRET, &secret.base);
+    other = successor;
+    other.region = text("us-west-2");
+    other.revision = 7;
+    successor.others = &others;
+    successor.n_others = 1;
+    record_check("record_secret_successors", RECORD_SECRET, &secret.base);
 }
 
 static void test_rotation_work(void **state) {

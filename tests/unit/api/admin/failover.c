@@ -115,6 +115,95 @@ static void test_a_question_not_asked_promotes_nothing(void **state) {
     expect(503, "could not be asked");
 }
 
+/* ---- witnesses ---- */
+
+static void have_two_peers(void) {
+    static const struct peer names[] = {{.region = "eu-west-1", .address = "127.0.0.1:1"},
+                                        {.region = "us-west-2", .address = "127.0.0.1:2"}};
+    static struct peer_regions *regions;
+    struct err err;
+
+    if (regions == NULL) {
+        assert_int_equal(peer_regions_new(names, 2, &regions, &err), OK);
+    }
+    service.regions = regions;
+}
+
+/* This region does not reach eu-west-1, and asks its other peer. */
+static void promote_with_a_witness(void) {
+    have_two_peers();
+    ask("POST", "/v1/lost/promote", LOST);
+    leader_is(OK, SELF);
+    nobody_is_reached();
+    assert_string_equal(fake.call->region, "us-west-2");
+    assert_string_equal(fake.call->path, "/v1/promotions/witness");
+    assert_true(call_has("\"region\":\"eu-west-1\""));
+}
+
+static void test_a_region_that_a_witness_reaches_is_not_lost(void **state) {
+    promote_with_a_witness();
+    answered(OK, 200, "{\"state\":\"alive\"}");
+    expect(409, "us-west-2 still reaches it");
+}
+
+static void test_a_witness_that_is_unsure_delays_the_promotion(void **state) {
+    promote_with_a_witness();
+    answered(OK, 200, "{\"state\":\"unsure\"}");
+    expect(503, "Try again in a moment");
+}
+
+static void test_a_witness_of_a_former_release_is_named(void **state) {
+    promote_with_a_witness();
+    answered(OK, 404, "no such path");
+    page_is_committed(REDOUBT__VERDICT__VERDICT_APPLIED);
+    expect(200, "\"unknown_witness\":\"us-west-2\",\"unknown_witnesses\":1");
+}
+
+static void be_asked_as_a_witness(const char *body) {
+    knock("eu-west-1", 0, "POST", "/v1/promotions/witness", body);
+}
+
+static void test_a_witness_probes_another_node_when_one_hangs(void **state) {
+    be_asked_as_a_witness(LOST);
+    answered(ERR_REGION_UNREACHABLE, 0, "");
+    expect_question();
+    answered(OK, 200, "");
+    expect(200, "\"alive\"");
+}
+
+static void test_a_witness_meets_a_node_without_its_group(void **state) {
+    failover_heard_ms = world_wall_ms(&world) - 5000;
+    be_asked_as_a_witness(LOST);
+    answered(OK, 503, "");
+    failover_heard_ms = 2000;
+    expect(200, "\"unsure\"");
+}
+
+static void test_a_witness_probes_only_its_peers(void **state) {
+    be_asked_as_a_witness("{\"region\":\"ap-south-1\"}");
+    expect(200, "\"unknown\"");
+}
+
+/* ---- pages ---- */
+
+static void list_stale_at(uint16_t level) {
+    exchange.replies = 0;
+    fake.status.level = level;
+    ask("POST", "/v1/stale/list", LOST);
+    leader_is(OK, SELF);
+    expect(200, "\"name\":\"a/b-c\"");
+}
+
+static void test_a_former_level_admits_that_it_may_omit_regions(void **state) {
+    list_stale_at(7);
+    assert_null(strstr(exchange.body, "may_omit_regions"));
+    have_two_peers();
+    list_stale_at(8);
+    assert_null(strstr(exchange.body, "may_omit_regions"));
+    list_stale_at(7);
+    expect(200, "\"may_omit_regions\":true");
+}
+
 /* Somebody was quicker, or it was removed: it is not told as promoted. */
 static void test_only_what_was_promoted_is_told(void **state) {
     ask("POST", "/v1/lost/promote", FORCED);
@@ -286,6 +375,13 @@ int main(void) {
         T(test_a_node_that_hangs_is_no_lost_region),
         T(test_a_region_that_only_hangs_is_lost),
         T(test_a_question_not_asked_promotes_nothing),
+        T(test_a_region_that_a_witness_reaches_is_not_lost),
+        T(test_a_witness_that_is_unsure_delays_the_promotion),
+        T(test_a_witness_of_a_former_release_is_named),
+        T(test_a_witness_probes_another_node_when_one_hangs),
+        T(test_a_witness_meets_a_node_without_its_group),
+        T(test_a_witness_probes_only_its_peers),
+        T(test_a_former_level_admits_that_it_may_omit_regions),
         T(test_only_what_was_promoted_is_told),
         T(test_the_last_page_proposes_nothing),
         T(test_a_list_changes_nothing),

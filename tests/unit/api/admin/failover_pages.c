@@ -3,6 +3,7 @@
 #include "api/admin/failover_pages.h"
 #include "cluster/state/commands/command.pb-c.h"
 #include "storage/open.h"
+#include "storage/successors.h"
 #include "storage/txn.h"
 
 #include <setjmp.h>
@@ -177,6 +178,50 @@ static void test_the_other_lists(void **state) {
     assert_int_equal(walk(FAILOVER_PROMOTED, WEST, "", &pages), 0);
 }
 
+/* Each successor has a row with its own count of missed changes, and no page splits a secret. */
+static void test_many_successors(void **state) {
+    enum { SECRETS = 9, REGIONS = SUCCESSORS_MAX - 1 };
+    Redoubt__Successor successors[REGIONS], *ptrs[REGIONS];
+    Redoubt__Secret secret = REDOUBT__SECRET__INIT;
+    char regions[REGIONS][16], name[16], after[FAILOVER_NEXT_TEXT + 1] = "444444444444:0";
+    struct view *view;
+    size_t n = 0;
+
+    for (size_t i = 0; i < REGIONS; i++) {
+        (void)snprintf(regions[i], sizeof(regions[i]), "xx-%zu", i);
+        redoubt__successor__init(&successors[i]);
+        successors[i].region = regions[i];
+        successors[i].has_revision = true;
+        successors[i].revision = 100 - i;
+        ptrs[i] = &successors[i];
+    }
+    successors[0].others = ptrs + 1;
+    successors[0].n_others = REGIONS - 1;
+    secret.name = name;
+    secret.suffix = text("AbCdEf");
+    secret.has_created_seq = secret.has_revision = true;
+    secret.revision = 100;
+    secret.successor = &successors[0];
+    for (int i = 0; i < SECRETS; i++) {
+        (void)snprintf(name, sizeof(name), "many/%d", i);
+        secret.created_seq = ++store.seq;
+        txn_put_secret(store.txn, "444444444444", &secret);
+    }
+    txn_commit(store.txn, 2);
+    view = view_new(store.engine);
+    do {
+        assert_int_equal(failover_page_load(view, FAILOVER_STALE, "", after, &store.page), OK);
+        assert_int_equal(store.page.n % REGIONS, 0);
+        for (size_t i = 0; i < store.page.n; i++, n++) {
+            assert_string_equal(store.page.rows[i].region, regions[n % REGIONS]);
+            assert_int_equal(store.page.rows[i].missed, n % REGIONS);
+        }
+        (void)snprintf(after, sizeof(after), "%s", store.page.next);
+    } while (after[0] != '\0');
+    view_free(view);
+    assert_int_equal(n, SECRETS * REGIONS);
+}
+
 /* The secret that a page ended with, and its whole account, may be gone when the next is asked for.
  */
 static void test_places(void **state) {
@@ -263,6 +308,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_replicas_of_all_accounts, setup, teardown),
         cmocka_unit_test_setup_teardown(test_lost_changes, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_other_lists, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_many_successors, setup, teardown),
         cmocka_unit_test_setup_teardown(test_places, setup, teardown),
         cmocka_unit_test_setup_teardown(test_one_secret, setup, teardown),
         cmocka_unit_test_setup_teardown(test_wire, setup, teardown),

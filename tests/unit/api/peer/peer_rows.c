@@ -9,6 +9,7 @@
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
 #include "api/admin/promotion_notices.h"
+#include "api/admin/witnesses.h"
 #include "api/listeners/admin_listener.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -85,6 +86,9 @@ void compare_page_handle(struct exchange *exchange, const struct service *servic
 void notices_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void witness_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void directory_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -143,6 +147,9 @@ static const struct expected {
     {"POST", "/v1/compare/page", true, false, false},
     /* Whether it has been told of all its secrets that were promoted here. */
     {"POST", "/v1/promotions/notices", true, false, false},
+    /* Makes this region send an empty batch to one of its own peers, and tells whether that peer
+       took it. The caller names a region, never an address. */
+    {"POST", "/v1/promotions/witness", true, false, false},
     /* Where its own nodes are. Who answers there needs a certificate of that region all the same.
      */
     /* Who there is, with the secrets of access keys, without which no region could check a

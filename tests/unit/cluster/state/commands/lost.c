@@ -2,6 +2,8 @@
  * What becomes of the two is decided by somebody, once. */
 #include "tests/unit/cluster/state/commands/regions.h"
 
+#include "storage/successors.h"
+
 static void expect_verdicts(Redoubt__Result *result, const int *verdicts, size_t n) {
     assert_int_equal(result->code, OK);
     assert_int_equal(result->n_verdicts, n);
@@ -168,10 +170,17 @@ static void test_kept_is_kept(void **state) {
     shipment_free(&notice);
 }
 
-/* Two survivors: the one that had more of it is named. */
-static void test_two_survivors(void **state) {
-    struct regions *r = *state;
+static void expect_successors(const struct machine *m, const char *regions) {
+    Redoubt__Secret *secret = machine_secret(m, "a");
+    char text[SUCCESSORS_TEXT];
 
+    successors_write(secret, text);
+    assert_string_equal(text, regions);
+    redoubt__secret__free_unpacked(secret, NULL);
+}
+
+/* The west promotes its replica at revision 1, and the south at revision 2. */
+static void promote_in_two_regions(struct regions *r) {
     replicate(r);
     expect_ok(do_add(&r->east, &(struct call){.name = "a", .targets = {SOUTH}}));
     assert_int_equal(exchange(&r->east, &r->south), V(APPLIED));
@@ -179,10 +188,64 @@ static void test_two_survivors(void **state) {
     assert_int_equal(exchange(&r->east, &r->south), V(APPLIED));
     promote_a(&r->west, EAST);
     promote_a(&r->south, EAST);
+}
+
+/* Both regions are recorded, and the one with the higher revision comes first. */
+static void test_two_survivors(void **state) {
+    struct regions *r = *state;
+
+    promote_in_two_regions(r);
     assert_int_equal(exchange(&r->west, &r->east), V(APPLIED));
     expect_successor(&r->east, WEST, 1, KIT_NOW);
     assert_int_equal(exchange(&r->south, &r->east), V(APPLIED));
     expect_successor(&r->east, SOUTH, 2, KIT_NOW);
+    expect_successors(&r->east, SOUTH ", " WEST);
+    expect_ok(do_keep(&r->east, a_only));
+    expect_successors(&r->east, "");
+}
+
+static void test_one_survivor_at_a_former_level(void **state) {
+    struct regions *r = *state;
+
+    r->east.level = LEVEL_OF_SUCCESSORS - 1;
+    promote_in_two_regions(r);
+    assert_int_equal(exchange(&r->west, &r->east), V(APPLIED));
+    put(&r->east, "t3", "v3");
+    assert_int_equal(exchange(&r->east, &r->south), V(PROMOTED));
+    expect_successors(&r->east, WEST);
+    assert_int_equal(exchange(&r->south, &r->east), V(APPLIED));
+    expect_successors(&r->east, SOUTH);
+}
+
+/* A notice completes the record of its own region, also when that is not the first. */
+static void test_two_survivors_are_found_before_their_notices(void **state) {
+    struct regions *r = *state;
+
+    promote_in_two_regions(r);
+    put(&r->east, "t3", "v3");
+    assert_int_equal(exchange(&r->east, &r->west), V(PROMOTED));
+    assert_int_equal(exchange(&r->east, &r->south), V(PROMOTED));
+    expect_successors(&r->east, WEST ", " SOUTH);
+    assert_int_equal(exchange(&r->south, &r->east), V(APPLIED));
+    expect_successor(&r->east, SOUTH, 2, KIT_NOW);
+    expect_successors(&r->east, SOUTH ", " WEST);
+}
+
+/* The other survivor is still to be decided on, and a late notice does not undo the decision. */
+static void test_one_of_two_survivors_becomes_a_replica_again(void **state) {
+    struct regions *r = *state;
+    struct shipment notice;
+
+    promote_in_two_regions(r);
+    notice = ship(&r->south, EAST);
+    assert_int_equal(exchange(&r->west, &r->east), V(APPLIED));
+    assert_int_equal(exchange(&r->south, &r->east), V(APPLIED));
+    expect_ok(do_add(&r->east, &(struct call){.name = "a", .targets = {SOUTH}, .force = true}));
+    assert_int_equal(exchange(&r->east, &r->south), V(APPLIED));
+    expect_successor(&r->east, WEST, 1, KIT_NOW);
+    assert_int_equal(redeliver(&r->east, &notice), V(APPLIED));
+    expect_successors(&r->east, WEST);
+    shipment_free(&notice);
 }
 
 /* The survivor's secret goes back by force; a primary that still has replicas stands in the way. */
@@ -352,6 +415,11 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_learned_before_it_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(test_kept_is_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(test_two_survivors, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_one_survivor_at_a_former_level, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_two_survivors_are_found_before_their_notices, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_one_of_two_survivors_becomes_a_replica_again, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_overwritten_from_the_survivor, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_name_that_was_given, setup, teardown),
         cmocka_unit_test_setup_teardown(test_no_gifts_at_a_former_level, setup, teardown),

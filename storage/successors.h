@@ -1,0 +1,28 @@
+/* The regions that have promoted their replicas of a primary, as long as nobody has decided what
+ * becomes of the primary (replication/PROTOCOL.md, "Successors"). Pure; any thread.
+ *
+ * Secret.successor is the first successor, and its `others` are the rest. */
+#ifndef STORAGE_SUCCESSORS_H
+#define STORAGE_SUCCESSORS_H
+
+#include "base/limits.h"
+#include "storage/record.pb-c.h"
+
+#include <stddef.h>
+
+enum {
+    /* A region below this level records only the first successor of a secret. */
+    LEVEL_OF_SUCCESSORS = 8,
+    SUCCESSORS_MAX = LIMIT_PEERS,
+    SUCCESSORS_TEXT = LIMIT_REGION_NAME + 32,
+};
+
+size_t successors_count(const Redoubt__Secret *secret);
+/* `at` is less than the count. The result is borrowed from the secret. */
+Redoubt__Successor *successors_at(const Redoubt__Secret *secret, size_t at);
+/* The result is borrowed from the secret. NULL: `region` is not a successor. */
+Redoubt__Successor *successors_find(const Redoubt__Secret *secret, const char *region);
+/* Writes the regions' names for a message: "a, b and 3 more". The text is empty without any. */
+void successors_write(const Redoubt__Secret *secret, char out[SUCCESSORS_TEXT]);
+
+#endif

@@ -1,0 +1,146 @@
+"""A promotion among three regions: a broken link is not taken for a lost region, the former primary reports every region that promoted, and it
+does not rotate until somebody decides."""
+import json
+import subprocess
+import threading
+
+import pytest
+
+from cluster import Cluster, eventually, wait_in_sync
+from functions import Functions, Template
+from runbook import region_command, region_json
+
+EAST, WEST, EU = "us-east-1", "us-west-2", "eu-west-1"
+STEPS = ["createSecret", "setSecret", "testSecret", "finishSecret"]
+
+
+@pytest.fixture(scope="module")
+def functions():
+    with Functions() as one:
+        yield one
+
+
+@pytest.fixture(scope="module")
+def regions(functions):
+    with Cluster() as cluster:
+        for region in cluster.regions:
+            text = cluster.config(region).read_text().replace("[node]", "[node]\nfaults = true")
+            cluster.config(region).write_text(f"{text}\n[rotation]\nlambda_endpoint = {functions.url}\n")
+        cluster.start()
+        functions["rotate"] = Template(cluster.client(EAST, retries=5))
+        yield cluster
+
+
+def run(regions, at, *words):
+    """(exit status, output) of a command on a node of `at`."""
+    done = subprocess.run([regions.binary(at), *words, "--config", str(regions.config(at))], text=True, timeout=120,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    return done.returncode, done.stdout
+
+
+def create(regions, name, *replicas):
+    east = regions.client(EAST)
+    east.create_secret(Name=name, SecretString="first", AddReplicaRegions=[{"Region": region} for region in replicas])
+    wait_in_sync(east, name, replicas)
+    return east
+
+
+def promoted(regions, name):
+    """{region: changes that it missed}, as the former primary reports them."""
+    return {row["region"]: row["missed"] for row in region_json(regions, EAST, "rejoin")["secrets"] if row["name"] == name}
+
+
+def cut(regions, *pairs):
+    links = {}
+    for a, b in pairs:
+        for at, other in ((a, b), (b, a)):
+            links.setdefault(at, []).append({"region": other, "to": {"cut": True}, "from": {"cut": True}})
+    regions.spoil(links)
+
+
+def test_each_region_that_promoted_has_its_own_count_of_missed_changes(regions):
+    east = create(regions, "late", WEST, EU)
+    regions.client(EU).stop_replication_to_replica(SecretId="late")
+    east.put_secret_value(SecretId="late", SecretString="between the two promotions")
+    eventually(lambda: regions.client(WEST).get_secret_value(SecretId="late")["SecretString"] != "first", what="the write in the third region")
+    regions.client(WEST).stop_replication_to_replica(SecretId="late")
+    assert promoted(regions, "late") == {EU: 1, WEST: 0}
+    # Two rows are one secret.
+    assert ": 1." in region_command(regions, EAST, "rejoin", "--delete", "late")
+    assert promoted(regions, "late") == {}
+
+
+def test_rejoin_does_not_choose_between_regions_that_promoted(regions):
+    create(regions, "both", WEST, EU)
+    regions.client(WEST).stop_replication_to_replica(SecretId="both")
+    assert promoted(regions, "both") == {WEST: 0}
+    assert f"in {WEST}: redoubt region return {EAST}" in region_command(regions, EAST, "rejoin")
+    regions.client(EU).stop_replication_to_replica(SecretId="both")
+    listing = region_command(regions, EAST, "rejoin")
+    assert sorted(line.split()[2] for line in listing.splitlines() if line.split()[1:2] == ["both"]) == [EU, WEST]
+    assert f"in the survivor: redoubt region return {EAST}" in listing and f"Several regions have promoted: {WEST}, {EU}." in listing
+    assert "Kept as they are: 1." in region_command(regions, EAST, "rejoin", "--keep", "both")
+
+
+def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functions):
+    east = create(regions, "db", EU)
+    has_begun, is_promoted = threading.Event(), threading.Event()
+
+    def hold_the_first_step(_name, _event):
+        has_begun.set()
+        is_promoted.wait(60)
+    functions.trouble = hold_the_first_step
+    token = east.rotate_secret(SecretId="db", RotationLambdaARN=functions.arn("rotate"), RotationRules={"AutomaticallyAfterDays": 1})["VersionId"]
+    assert has_begun.wait(60)
+    regions.client(EU).stop_replication_to_replica(SecretId="db")
+    assert list(promoted(regions, "db")) == [EU]
+    is_promoted.set()
+    eventually(lambda: regions.metric(EAST, "redoubt_rotations_running") == 0, what="the end of the attempt")
+    assert functions.steps(token) == STEPS[:1]
+
+    with pytest.raises(east.exceptions.InvalidRequestException, match=f"paused because a replica of this secret was promoted in {EU}"):
+        east.rotate_secret(SecretId="db")
+    status, said = run(regions, EAST, "rotation", "run", "db")
+    assert status == 1 and f"promoted in {EU}" in said and "redoubt region rejoin" in said
+    said = run(regions, EAST, "rotation", "status", "db")[1]
+    assert f"paused: promoted in {EU}" in said and f"version {token} may be in use" in said
+    rows = json.loads(run(regions, EAST, "rotation", "status", "--failing", "--json")[1])["secrets"]
+    assert [(row["name"], row["state"], row["promoted_in"]) for row in rows] == [("db", "paused", EU)]
+    assert functions.steps(token) == STEPS[:1] and east.get_secret_value(SecretId="db")["SecretString"] == "first"
+
+    region_command(regions, EAST, "rejoin", "--keep", "db")
+    eventually(lambda: east.get_secret_value(SecretId="db")["VersionId"] == token, what="the rest of the rotation")
+    assert functions.steps(token) == STEPS[:1] + STEPS
+
+
+def advice_about_the_east(regions):
+    problems = json.loads(run(regions, WEST, "status", "--json")[1])["problems"]
+    return next(f"{row['what']} | {row['fix']}" for row in problems if row["region"] == EAST and row["what"].startswith("no answer"))
+
+
+def test_a_broken_link_is_not_a_lost_region(regions):
+    create(regions, "linked", WEST)
+    west = regions.client(WEST)
+    cut(regions, (EAST, WEST))
+    try:
+        said = region_command(regions, WEST, "promote", EAST, fails=True)
+        assert f"Region {EAST} is not lost: {EU} still reaches it" in said and "--force" in said
+        assert west.describe_secret(SecretId="linked")["PrimaryRegion"] == EAST
+        dry = region_json(regions, WEST, "promote", EAST, "--dry-run")
+        assert (dry["answers"], dry["reached_by"]) == (False, EU)
+        advice = eventually(lambda: f"{EU} reaches it" in (found := advice_about_the_east(regions)) and found, what="the witness in the status")
+        assert "region promote" not in advice
+    finally:
+        regions.spoil({})
+
+
+def test_a_dead_region_is_promoted_at_once(regions):
+    """The witness probes when it is asked, so that it does not report a region that it heard a moment ago. This test ends the east."""
+    create(regions, "orphaned", WEST)
+    regions.kill(EAST)
+    assert f"If the region is lost: redoubt region promote {EAST}" in advice_about_the_east(regions)
+    assert not {"reached_by", "unknown_witness"} & set(region_json(regions, WEST, "promote", EAST, "--dry-run"))
+    regions.kill(EU)
+    assert "may be the one that is cut off" in advice_about_the_east(regions)
+    said = region_command(regions, WEST, "promote", EAST)
+    assert f"{EU} could not say whether {EAST} is alive" in said and "standalone" in said
