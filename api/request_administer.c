@@ -65,11 +65,13 @@ static char *signer_of(const struct request *request) {
 /* False: no memory. */
 static bool fill(struct signed_ask *ask, const struct request *request) {
     const struct caller *caller = request->caller;
+    /* A federated user for whom a root vouches has no entry. */
+    const bool has_entry = caller->kind == CALLER_USER && caller->entry != NULL;
 
     memcpy(ask->request_id, request->id, sizeof(ask->request_id));
     (void)snprintf(ask->account, sizeof(ask->account), "%s", caller->account);
     (void)snprintf(ask->key_id, sizeof(ask->key_id), "%s", caller->access_key_id);
-    if (caller->kind == CALLER_USER && caller->entry != NULL) {
+    if (has_entry) {
         ask->entry = wipe_strdup(caller->entry);
         ask->entry_id = wipe_strdup(caller->user_id);
     }
@@ -77,7 +79,7 @@ static bool fill(struct signed_ask *ask, const struct request *request) {
     shape_encode(request->op->in, request->in, &ask->body);
     ask->signer = signer_of(request);
     return ask->signer != NULL && !ask->body.failed &&
-           (caller->kind != CALLER_USER || (ask->entry != NULL && ask->entry_id != NULL));
+           (!has_entry || (ask->entry != NULL && ask->entry_id != NULL));
 }
 
 enum step_result step_administer(struct request *request) {

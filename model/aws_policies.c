@@ -18,6 +18,12 @@ const struct aws_policy aws_policies[] = {
 };
 const size_t aws_policies_len = sizeof(aws_policies) / sizeof(aws_policies[0]);
 
+unsigned aws_policy_level(const struct aws_policy *policy) {
+    enum { LEVEL_OF_OWN_POLICIES = 8 };
+
+    return strncmp(policy->name, "Redoubt", strlen("Redoubt")) == 0 ? LEVEL_OF_OWN_POLICIES : 0;
+}
+
 const struct aws_policy *aws_policy_find(const char *arn) {
     static const char begin[] = "iam::aws:policy/";
     const char *rest = arn_behind_partition(arn);

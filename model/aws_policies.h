@@ -22,6 +22,9 @@ struct aws_policy {
 extern const struct aws_policy aws_policies[];
 extern const size_t aws_policies_len;
 
+/* The lowest region level at which every node knows the policy; 0: all releases know it. */
+unsigned aws_policy_level(const struct aws_policy *policy);
+
 /* NULL: `arn`, of any partition, is none of theirs. */
 const struct aws_policy *aws_policy_find(const char *arn);
 

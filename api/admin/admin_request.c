@@ -405,6 +405,11 @@ static void call_back(struct admin_request *admin) {
         admin_answer(admin, call->status, &call->response);
     } else if (call->code == ERR_BUSY) {
         fail_plainly(admin, ERR_BUSY);
+    } else if (call->is_unsent && admin->row->run == NULL) {
+        /* The request was for one particular node, so the leader cannot answer instead. */
+        admin_fail(admin, ERR_UNAVAILABLE,
+                   "The node that has the answer cannot be reached, or is no member of the region. "
+                   "Check it with: redoubt node list");
     } else if (call->is_unsent && admin->tries + 1 < TRIES) {
         admin_lead_again(admin); /* it is gone, and another one may lead soon */
     } else if (call->code == OK || call->is_unsent) {

@@ -51,6 +51,10 @@ static enum errc attach(struct op_context *context, const void *in_any, struct o
                        "Cannot exceed quota for PoliciesPer%s: %d", to.title,
                        LIMIT_ATTACHED_POLICIES);
     }
+    code = iam_check_policy_known(context, in->arn);
+    if (code != OK) {
+        return code;
+    }
     permissions->attached = iam_with_room(context, permissions->attached, permissions->n_attached);
     if (permissions->attached == NULL) {
         return op_no_memory(context);

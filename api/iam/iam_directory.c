@@ -2,6 +2,7 @@
 
 #include "api/operations/pending_changes.h"
 #include "cluster/state/commands/directory_level.h"
+#include "model/aws_policies.h"
 #include "model/partition.h"
 
 #include <stdio.h>
@@ -140,10 +141,7 @@ static bool makes_one(const struct iam_change *change) {
     return n_new > 0 && change->message.n_puts > 0 && change->message.n_deletes == 0;
 }
 
-/* Some kinds of entries are newer than some regions, which would go on without them. What is there
- * can change and go all the same: a right may have to be taken away now. */
-static enum errc check_level(struct op_context *context, const struct iam_change *change) {
-    const unsigned needed = directory_change_level(&change->message);
+static enum errc require_level(struct op_context *context, unsigned needed, bool in_all_regions) {
     char region[LIMIT_REGION_NAME + 1];
     unsigned level = 0;
     enum errc code;
@@ -156,14 +154,26 @@ static enum errc check_level(struct op_context *context, const struct iam_change
         return err_default(context->err, code);
     }
     (void)snprintf(region, sizeof(region), "%s", context->region);
-    if (level >= needed && (!makes_one(change) ||
-                            !peer_regions_find_below(context->regions, needed, region, &level))) {
+    if (level >= needed &&
+        (!in_all_regions || !peer_regions_find_below(context->regions, needed, region, &level))) {
         return OK;
     }
     return err_set(context->err, ERR_UNAVAILABLE,
                    "The region %s is at level %u, this needs %u in all regions. When all of its "
                    "nodes run this release: redoubt node raise-level",
                    region, level, needed);
+}
+
+/* Some kinds of entries are newer than some regions, which would go on without them. What is there
+ * can change and go all the same: a right may have to be taken away now. */
+static enum errc check_level(struct op_context *context, const struct iam_change *change) {
+    return require_level(context, directory_change_level(&change->message), makes_one(change));
+}
+
+enum errc iam_check_policy_known(struct op_context *context, const char *arn) {
+    const struct aws_policy *policy = aws_policy_find(arn);
+
+    return policy != NULL ? require_level(context, aws_policy_level(policy), true) : OK;
 }
 
 enum errc iam_propose(struct op_context *context, struct iam_change *change, const void *made,

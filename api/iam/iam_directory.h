@@ -38,6 +38,10 @@ MUSTCHECK enum errc iam_count_member(struct op_context *context, struct iam_chan
  * is of a kind that a region does not know yet. */
 MUSTCHECK enum errc iam_propose(struct op_context *context, struct iam_change *change,
                                 const void *made, struct op_command *ret);
+/* Call this before a managed policy is attached or becomes a boundary. A node that does not know a
+ * built-in policy refuses every request of whoever has it, so the result is ERR_UNAVAILABLE while a
+ * region may still have such nodes. */
+MUSTCHECK enum errc iam_check_policy_known(struct op_context *context, const char *arn);
 
 /* --- names --- */
 

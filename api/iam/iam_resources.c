@@ -273,6 +273,7 @@ enum errc iam_set_boundary(struct op_context *context, const struct iam_resource
     }
     if (arn != NULL && code == OK) {
         code = count_boundary(context, resource->change, arn, 1);
+        code = code == OK ? iam_check_policy_known(context, arn) : code;
     }
     resource->permissions->boundary = arn != NULL ? iam_arn_stored(context, arn) : NULL;
     return code;

@@ -357,6 +357,7 @@ static void everybody_has_some_policies(void **state) {
     const json_t *policies = json_object_get(reply, "Policies");
 
     assert_true(json_array_size(policies) >= 3);
+    bench_raise_level(bench);
     bench_do(bench, "CreateUser", USER("alice"));
     for (size_t i = 0; i < json_array_size(policies); i++) {
         char body[256];

@@ -1,0 +1,31 @@
+/* Former releases do not know RedoubtViewer and RedoubtOperator, so nobody gets these policies
+ * before the region's level is raised. */
+#include "tests/unit/api/secretsmanager/ops_bench.h"
+
+#define VIEWER "\"arn:aws:iam::aws:policy/RedoubtViewer\""
+#define ATTACH "{\"UserName\":\"ann\",\"PolicyArn\":" VIEWER "}"
+#define BOUND  "{\"UserName\":\"ann\",\"PermissionsBoundary\":" VIEWER "}"
+
+static void they_wait_for_the_level(void **state) {
+    struct bench *bench = *state;
+    char sentence[256];
+
+    (void)snprintf(sentence, sizeof(sentence),
+                   "The region " BENCH_REGION " is at level %u, this needs 8 in all regions. When "
+                   "all of its nodes run this release: redoubt node raise-level",
+                   command_levels.oldest);
+    bench_do(bench, "CreateUser", "{\"UserName\":\"ann\"}");
+    bench_refused(bench, "AttachUserPolicy", ATTACH, ERR_UNAVAILABLE, sentence);
+    bench_refused(bench, "PutUserPermissionsBoundary", BOUND, ERR_UNAVAILABLE, sentence);
+    bench_raise_level(bench);
+    bench_do(bench, "AttachUserPolicy", ATTACH);
+    bench_do(bench, "PutUserPermissionsBoundary", BOUND);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(they_wait_for_the_level, bench_setup, bench_teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
