@@ -142,10 +142,7 @@ static bool set_headers(struct attempt *attempt, const char *path, const struct 
 }
 
 static bool set_authorities(struct s3_client *client) {
-    return client->ca.len == 0 ||
-           (curl_easy_setopt(client->easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-            curl_easy_setopt(client->easy, CURLOPT_CAPATH, NULL) == CURLE_OK &&
-            curl_library_set_blob(client->easy, CURLOPT_CAINFO_BLOB, &client->ca));
+    return client->place.ca[0] == '\0' || curl_library_trust_only(client->easy, &client->ca);
 }
 
 static bool set_body(CURL *easy, const struct s3_call *call) {

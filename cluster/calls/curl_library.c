@@ -32,6 +32,8 @@ bool curl_library_set_up_call(CURL *easy, const char *url) {
            curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2L) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L) == CURLE_OK &&
+           /* Web application firewalls commonly refuse requests without a User-Agent. */
+           curl_easy_setopt(easy, CURLOPT_USERAGENT, "redoubt/" REDOUBT_VERSION) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_NOPROXY, "*") == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L) == CURLE_OK &&
@@ -59,6 +61,24 @@ enum errc curl_library_set_file(CURL *easy, CURLoption option, const char *path,
     }
     buf_fini(&pem);
     return code;
+}
+
+/* --- authorities --- */
+
+static bool distrust_system(CURL *easy) {
+    return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
+           curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK;
+}
+
+bool curl_library_trust_only(CURL *easy, const struct buf *pem) {
+    return distrust_system(easy) && curl_library_set_blob(easy, CURLOPT_CAINFO_BLOB, pem);
+}
+
+enum errc curl_library_trust_only_file(CURL *easy, const char *path, struct err *err) {
+    if (path != NULL && !distrust_system(easy)) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    return curl_library_set_file(easy, CURLOPT_CAINFO_BLOB, path, err);
 }
 
 /* --- names --- */

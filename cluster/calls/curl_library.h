@@ -25,6 +25,14 @@ MUSTCHECK bool curl_library_set_blob(CURL *easy, CURLoption option, const struct
 MUSTCHECK enum errc curl_library_set_file(CURL *easy, CURLoption option, const char *path,
                                           struct err *err);
 
+/* The handle trusts the certificates in `pem` and no others. Setting a CA file or blob alone is not
+ * enough, because libcurl would still search its built-in folder of the system's authorities. An
+ * empty `pem` trusts nobody. No other code may set these options (tests/lint/house.py). Borrows. */
+MUSTCHECK bool curl_library_trust_only(CURL *easy, const struct buf *pem);
+/* Reads the certificates from a file, as curl_library_set_file does. With `path` NULL the handle
+ * keeps the system's authorities. ERR_IO, ERR_CORRUPT. */
+MUSTCHECK enum errc curl_library_trust_only_file(CURL *easy, const char *path, struct err *err);
+
 /* Makes connections to `host` and `port` go to these addresses, so that libcurl looks nothing up:
  * its look-up has a thread that libcurl joins when the call ends, answered or not. `list` is owned
  * by the caller: this frees the former one, and the caller frees the last one after the handle. */

@@ -130,7 +130,7 @@ static enum errc set_authorities(CURL *easy, struct http_connections *kept, cons
     enum errc code = OK;
 
     if (path == NULL || kept == NULL) {
-        return curl_library_set_file(easy, CURLOPT_CAINFO_BLOB, path, err);
+        return curl_library_trust_only_file(easy, path, err);
     }
     if (strcmp(kept->ca_path, path) != 0 || now_ms > kept->ca_read_ms + CA_KEPT_MS) {
         buf_reset(&kept->ca);
@@ -138,7 +138,7 @@ static enum errc set_authorities(CURL *easy, struct http_connections *kept, cons
         (void)snprintf(kept->ca_path, sizeof(kept->ca_path), "%s", code == OK ? path : "");
         kept->ca_read_ms = now_ms;
     }
-    if (code == OK && !curl_library_set_blob(easy, CURLOPT_CAINFO_BLOB, &kept->ca)) {
+    if (code == OK && !curl_library_trust_only(easy, &kept->ca)) {
         code = err_default(err, ERR_NO_MEMORY);
     }
     return code;

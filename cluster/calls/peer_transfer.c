@@ -96,18 +96,15 @@ static bool transfer_set_identity(struct transfer *transfer, const struct transf
         return true;
     }
     transfer->identity = terms->identity_number;
-    return curl_library_set_blob(transfer->easy, CURLOPT_CAINFO_BLOB, &terms->identity->ca) &&
+    return curl_library_trust_only(transfer->easy, &terms->identity->ca) &&
            curl_library_set_blob(transfer->easy, CURLOPT_SSLCERT_BLOB, &terms->identity->cert) &&
            curl_library_set_blob(transfer->easy, CURLOPT_SSLKEY_BLOB, &terms->identity->key);
 }
 
 static bool transfer_set_security(CURL *easy) {
-    /* The built-in CA file and folder must go, or every public authority would be trusted besides
-       ours. No resumed sessions and no cached authorities: each new connection verifies anew, so
-       that changed certificates count at once. */
-    return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-           curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK &&
-           curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L) == CURLE_OK &&
+    /* No resumed sessions and no cached authorities: each new connection verifies anew, so that
+       changed certificates count at once. */
+    return curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L) == CURLE_OK &&

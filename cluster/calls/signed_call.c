@@ -12,7 +12,6 @@ static const char *lines_token(const struct sigv4_lines *lines) {
 
 enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,
                       struct http_answer *ret, struct err *err) {
-    static const char agent[] = "User-Agent: redoubt/" REDOUBT_VERSION;
     const bool is_form = call->target == NULL;
     char target[HEADER];
     struct sigv4_lines lines;
@@ -38,7 +37,6 @@ enum errc signed_call(const struct signed_call *call, const struct sigv4_signer 
     }
     const char *const headers[] = {is_form ? "Content-Type: application/x-www-form-urlencoded"
                                            : "Content-Type: application/x-amz-json-1.1",
-                                   agent,
                                    lines.date,
                                    lines.authorization,
                                    is_form ? lines_token(&lines) : target,

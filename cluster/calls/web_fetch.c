@@ -16,26 +16,6 @@ static size_t take(char *data, size_t size, size_t n, void *arg) {
     return out->failed ? 0 : size * n;
 }
 
-/* Instead of the system's. */
-static enum errc set_authorities(CURL *easy, const char *ca_path, struct err *err) {
-    if (ca_path == NULL) {
-        return OK;
-    }
-    return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-                   curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK
-               ? curl_library_set_file(easy, CURLOPT_CAINFO_BLOB, ca_path, err)
-               : err_default(err, ERR_NO_MEMORY);
-}
-
-/* One certificate, which need not be an authority's own root. */
-static enum errc set_anchor(CURL *easy, const struct buf *anchor, struct err *err) {
-    return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-                   curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK &&
-                   curl_library_set_blob(easy, CURLOPT_CAINFO_BLOB, anchor)
-               ? OK
-               : err_default(err, ERR_NO_MEMORY);
-}
-
 struct fetching {
     const struct web_place *place;
     bool only_looks; /* at the certificates, whoever vouches for them */
@@ -104,8 +84,11 @@ static enum errc get(const struct web_place *place, const struct buf *anchor,
         curl_easy_cleanup(easy);
         return err_default(err, ERR_NO_MEMORY);
     }
-    code =
-        anchor != NULL ? set_anchor(easy, anchor, err) : set_authorities(easy, place->ca_path, err);
+    if (anchor != NULL) {
+        code = curl_library_trust_only(easy, anchor) ? OK : err_default(err, ERR_NO_MEMORY);
+    } else {
+        code = curl_library_trust_only_file(easy, place->ca_path, err);
+    }
     if (code == OK) {
         code = perform(easy, place, false, is_cancelled, err);
     }

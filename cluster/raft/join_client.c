@@ -16,7 +16,7 @@ static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
 }
 
 static enum errc set_files(CURL *easy, const struct join_call *call, struct err *err) {
-    enum errc errc = curl_library_set_file(easy, CURLOPT_CAINFO_BLOB, call->ca_path, err);
+    enum errc errc = curl_library_trust_only_file(easy, call->ca_path, err);
 
     if (errc == OK) {
         errc = curl_library_set_file(easy, CURLOPT_SSLCERT_BLOB, call->cert_path, err);
@@ -28,9 +28,7 @@ static enum errc set_files(CURL *easy, const struct join_call *call, struct err 
 static bool set_security(CURL *easy, const struct join_call *call) {
     long verify = call->ca_path != NULL ? 1L : 0L;
 
-    return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
-           curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK &&
-           curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3) == CURLE_OK &&
+    return curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, verify) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2 * verify) == CURLE_OK;
 }

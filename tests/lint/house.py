@@ -153,7 +153,17 @@ def find_unguarded_json():
                 yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)[:-1]}: use model/json_guard"
 
 
+def find_own_authorities():
+    """A CA file that is given to libcurl directly adds to the system's authorities instead of replacing them."""
+    for path in sources():
+        if path != "cluster/calls/curl_library.c":
+            text = strip(read(path))
+            for match in re.finditer(r"\bCURLOPT_CA(?:INFO|PATH)\w*", text):
+                yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)}: use curl_library_trust_only"
+
+
 def check_banned():
+    yield from find_own_authorities()
     yield from find_direct_printing()
     yield from find_unguarded_json()
     pattern = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")

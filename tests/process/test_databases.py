@@ -14,6 +14,7 @@ import pytest
 
 from cluster import BINARY, eventually
 from databases import ADMIN, ADMIN_PASSWORD, free_port, kinds
+from test_authorities import another_authority, system_trusts
 from timing import within
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -36,10 +37,10 @@ def mysql_server(request):
         yield running
 
 
-def ask(server, act, address="127.0.0.1", ca=None, **secrets):
-    """Its answer to a task: the outcome's name, in small letters."""
+def ask(server, act, address="127.0.0.1", ca=None, begin=(), **secrets):
+    """Its answer to a task: the outcome's name, in small letters. `begin` is a command that starts the process."""
     task = {"act": ACTS.index(act), "address": address, "ca": str(ca or server.ca), **secrets}
-    done = subprocess.run([BINARY, "database-child"], input=json.dumps(task), env={"PATH": "/usr/bin", "LANG": "C.UTF-8"}, text=True,
+    done = subprocess.run([*begin, BINARY, "database-child"], input=json.dumps(task), env={"PATH": "/usr/bin", "LANG": "C.UTF-8"}, text=True,
                           capture_output=True, timeout=60)
     assert done.returncode == 0 and not done.stderr
     return OUTCOMES[json.loads(done.stdout)["outcome"]].lower()
@@ -214,6 +215,13 @@ def test_tls(server):
     assert ask(server, "log_in", next=secret | {"ssl": True}, ca="/etc/ssl/certs/ca-certificates.crt") == "no_tls"
     assert ask(server, "log_in", next=secret | {"host": "elsewhere.example"}) == "done"
     assert ask(server, "log_in", next=secret | {"ssl": False}) == "done"
+
+
+def test_given_authorities_replace_the_systems(server, tmp_path):
+    make(server, "app")
+    begin, secret = system_trusts(server.ca, tmp_path), server.secret("app", OLD) | {"ssl": True}
+    assert ask(server, "log_in", begin=begin, next=secret, ca="/etc/ssl/certs/ca-certificates.crt") == "done"
+    assert ask(server, "log_in", begin=begin, next=secret, ca=another_authority(tmp_path)) == "no_tls"
 
 
 def test_authorities_as_windows_saves_them(server, tmp_path):
