@@ -123,11 +123,17 @@ enum {
 
     LIMIT_PEM = 4 * 1024 * 1024, /* a file of certificates; the bundles of systems have 250 KB */
 
-    /* A provider of identities publishes a handful of keys, of a kilobyte each; or the file that
-     * lists the providers. */
-    LIMIT_WEB_KEYS = 256 * 1024,
+    /* Bytes of a provider's key set, whose keys may each carry a certificate chain, and of the file
+     * that lists the providers. */
+    LIMIT_WEB_KEYS = 1024 * 1024,
+    LIMIT_WEB_KEY_COUNT = 200, /* AWS takes 100 RSA keys and 100 EC keys */
     LIMIT_WEB_FETCH_MS = 10 * 1000,
     LIMIT_WEB_REFRESH_S = 300,
+    /* The keys of a provider that was created through IAM verify nothing if the last attempt to
+     * fetch them is older than this. */
+    LIMIT_WEB_STALE_S = 2 * LIMIT_WEB_REFRESH_S,
+    /* Such keys are refreshed for this long after the provider's last token, and then dropped. */
+    LIMIT_WEB_IDLE_S = 24 * 3600,
     /* Between fetches for tokens that name an unknown key: anybody can send one. */
     LIMIT_WEB_ASK_MS = 10 * 1000,
     LIMIT_WEB_TOKEN = 20000, /* the service's */

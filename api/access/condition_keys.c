@@ -2,6 +2,7 @@
 
 #include "api/access/grant_request.h"
 #include "api/access/kms_key.h"
+#include "api/access/web_conditions.h"
 #include "base/iso_time.h"
 #include "model/function_arn.h"
 #include "model/partition.h"
@@ -654,7 +655,8 @@ void condition_keys_tell(struct op_context *context, const struct access_questio
     const struct text_map *encryption = condition_encryption(question);
     const size_t room = ARRAY_LEN(facts) + ARRAY_LEN(members) + context->caller->n_tags +
                         2 * question->target.n_tags + tags_looked_at(question) + 1 +
-                        question->n_more + (encryption != NULL ? encryption->n + 1 : 0);
+                        WEB_SESSION_CONDITIONS + question->n_more +
+                        (encryption != NULL ? encryption->n + 1 : 0);
     struct writer writer = {.arena = context->arena,
                             .keys = arena_alloc(context->arena, room * sizeof(struct policy_key)),
                             .values = arena_alloc(context->arena, room * sizeof(const char *))};
@@ -676,5 +678,9 @@ void condition_keys_tell(struct op_context *context, const struct access_questio
     put_request_tags(&writer, question);
     put_encryption(&writer, question);
     put_known_tags(&writer, &subject);
+    if (context->caller->claims.subject != NULL) {
+        writer.n +=
+            web_conditions_of_session(context->caller, writer.arena, &writer.keys[writer.n]);
+    }
     *ret = (struct condition_keys){.items = writer.keys, .n = writer.n};
 }

@@ -230,6 +230,10 @@ static enum errc fill_session(const struct search *search, const Redoubt__Sessio
     caller->issued_ms = session->issued_ms;
     caller->expires_ms = session->expires_ms;
     caller->provider = session->provider;
+    caller->claims = (struct caller_claims){.subject = session->web_subject,
+                                            .audience = session->web_audience,
+                                            .methods = (const char *const *)session->web_methods,
+                                            .n_methods = session->n_web_methods};
     caller->source_identity = session->source_identity;
     if (session->entry == NULL) {
         fill_root(search, session->account);

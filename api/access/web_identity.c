@@ -38,6 +38,7 @@ struct provider {
     size_t n_audiences;
     char place[PLACE_MAX + 1];   /* of the keys: a path or a URL */
     char ca[PLACE_MAX + 1];      /* of its server; empty: the system's authorities */
+    char bearer[PLACE_MAX + 1];  /* the file with the token for its server; empty: none */
     char sign_in[PLACE_MAX + 1]; /* where people sign in; empty: they do not */
     char role[PLACE_MAX + 1];    /* that they get then */
     struct web_keys *keys;       /* owned; NULL: not yet read. Guarded by the providers' lock */
@@ -103,6 +104,7 @@ static bool read_audiences(const json_t *list, struct provider *provider) {
 static enum errc read_provider(const json_t *json, const char *path, struct provider *provider,
                                struct err *err) {
     const json_t *ca = json_object_get(json, "ca");
+    const json_t *bearer = json_object_get(json, "bearer_token_file");
     const json_t *sign_in = json_object_get(json, "sign_in");
 
     if (!copy_text(json_object_get(json, "issuer"), provider->issuer, ISSUER_MAX) ||
@@ -116,6 +118,12 @@ static enum errc read_provider(const json_t *json, const char *path, struct prov
                        "%s: a provider needs \"issuer\" (https://...), \"account\" (12 digits), "
                        "\"audiences\" (a list of texts) and \"keys\" (a file or an https URL)",
                        path);
+    }
+    if (bearer != NULL &&
+        (!copy_place(bearer, path, provider->bearer) || !is_url(provider->place))) {
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s: \"bearer_token_file\" must name a file, and needs an https URL in \"keys\"", path);
     }
     if (sign_in != NULL &&
         (!copy_text(sign_in, provider->sign_in, PLACE_MAX) || !is_url(provider->sign_in) ||
@@ -178,15 +186,45 @@ static enum errc read_keys(const struct provider *provider, struct web_keys **re
     return code;
 }
 
-static enum errc fetch_keys(const struct provider *provider, const atomic_bool *is_cancelled,
-                            struct web_keys **ret, struct err *err) {
-    const struct web_place place = {.url = provider->place,
-                                    .ca_path = provider->ca[0] != '\0' ? provider->ca : NULL};
-    struct buf text;
+/* The file is read for each fetch, because Kubernetes replaces its tokens every hour. Any mode is
+ * accepted, because Kubernetes mounts them readable for all. The caller releases *ret, also after
+ * an error. It stays empty if the provider has no such file. */
+static enum errc read_bearer_token(const struct provider *provider, struct secret *ret,
+                                   struct err *err) {
+    size_t len = 0;
     enum errc code;
 
+    if (provider->bearer[0] == '\0') {
+        return OK;
+    }
+    code = key_file_read(provider->bearer, KEY_FILE_PUBLIC, LIMIT_WEB_TOKEN, ret, err);
+    if (code != OK) {
+        return code;
+    }
+    while (len < ret->len && ret->data[len] > ' ' && ret->data[len] <= '~') {
+        len++;
+    }
+    if (len == 0 || len + strspn((const char *)ret->data + len, " \t\r\n") != ret->len) {
+        return err_set(err, ERR_CORRUPT,
+                       "%s must hold one bearer token, on one line and without spaces",
+                       provider->bearer);
+    }
+    ret->data[len] = '\0';
+    return OK;
+}
+
+static enum errc fetch_keys(const struct provider *provider, const atomic_bool *is_cancelled,
+                            struct web_keys **ret, struct err *err) {
+    struct secret token = {NULL, 0};
+    enum errc code = read_bearer_token(provider, &token, err);
+    const struct web_place place = {.url = provider->place,
+                                    .ca_path = provider->ca[0] != '\0' ? provider->ca : NULL,
+                                    .bearer_token = (const char *)token.data};
+    struct buf text;
+
     buf_init(&text, LIMIT_WEB_KEYS);
-    code = web_fetch(&place, is_cancelled, &text, err);
+    code = code == OK ? web_fetch(&place, is_cancelled, &text, err) : code;
+    secret_fini(&token);
     if (code == OK) {
         code = web_keys_read(text.data, text.len, ret, err);
     }
@@ -194,6 +232,7 @@ static enum errc fetch_keys(const struct provider *provider, const atomic_bool *
     return code;
 }
 
+/* A key set without usable keys is reported as an error, but it does replace the former keys. */
 static enum errc refresh(struct web_providers *providers, struct provider *provider,
                          const atomic_bool *is_cancelled, struct err *err) {
     struct web_keys *keys = NULL;
@@ -204,13 +243,14 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     if (code != OK) {
         return code;
     }
+    code = web_keys_count(keys) > 0 ? OK : err_set(err, ERR_CORRUPT, WEB_KEYS_NONE);
     CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
     former = provider->keys;
     provider->keys = keys;
     atomic_store(&provider->is_read, false); /* whoever finds these keys knows that they came */
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
     web_keys_free(former);
-    return OK;
+    return code;
 }
 
 static bool is_set(const atomic_bool *flag) {
@@ -262,6 +302,22 @@ static bool are_on_their_way(struct web_providers *providers, struct provider *p
 
 /* --- life --- */
 
+/* Reads the local files that a provider names, so that a mistake shows at start. */
+static enum errc read_files(struct web_providers *providers, struct provider *provider,
+                            struct err *err) {
+    struct secret token = {NULL, 0};
+    struct err why;
+    enum errc code;
+
+    if (is_url(provider->place)) {
+        code = read_bearer_token(provider, &token, err);
+        secret_fini(&token);
+        return code;
+    }
+    code = refresh(providers, provider, NULL, &why);
+    return code == OK ? OK : err_set(err, code, "%s: %s", provider->place, why.message);
+}
+
 enum errc web_providers_load(const char *path, struct web_providers **ret, struct err *err) {
     struct web_providers *providers = calloc(1, sizeof(*providers));
     json_t *json = NULL;
@@ -284,13 +340,7 @@ enum errc web_providers_load(const char *path, struct web_providers **ret, struc
         code = read_providers(json, path, providers, err);
     }
     for (size_t i = 0; code == OK && i < providers->n; i++) {
-        if (!is_url(providers->items[i].place)) {
-            struct err why;
-            code = refresh(providers, &providers->items[i], NULL, &why);
-            code = code == OK
-                       ? OK
-                       : err_set(err, code, "%s: %s", providers->items[i].place, why.message);
-        }
+        code = read_files(providers, &providers->items[i], err);
     }
     json_decref(json);
     secret_fini(&text);
@@ -399,7 +449,6 @@ static bool is_signed_by(const struct web_keys *keys, const struct proof *proof)
     const char *algorithm = json_string_value(json_object_get(head, "alg"));
     const json_t *id = json_object_get(head, "kid");
     uint8_t signature[SIGNATURE_MAX + 3];
-    const struct jwt_key *key;
     size_t len;
 
     if (keys == NULL || algorithm == NULL || json_object_get(head, "crit") != NULL ||
@@ -407,9 +456,13 @@ static bool is_signed_by(const struct web_keys *keys, const struct proof *proof)
         !base64url_decode(parts->signature, parts->signature_len, signature, &len)) {
         return false;
     }
-    key = web_keys_find(keys, json_string_value(id), algorithm);
-    return key != NULL && jwt_key_signed(key, parts->head, parts->head_len + 1 + parts->claims_len,
-                                         signature, len);
+    return web_keys_verify(
+        keys, &(struct web_signature){.id = json_string_value(id),
+                                      .algorithm = algorithm,
+                                      .text = parts->head,
+                                      .text_len = parts->head_len + 1 + parts->claims_len,
+                                      .bytes = signature,
+                                      .len = len});
 }
 
 /* --- claims --- */
@@ -443,6 +496,28 @@ static const char *find_audience(const struct believed *believed, const json_t *
         }
     }
     return NULL;
+}
+
+/* As in AWS, the authorized party ("azp") takes the place of the audience if the token names one:
+ * the token was issued to that client, whatever else "aud" lists. */
+static enum errc check_audience(const struct believed *believed, const json_t *claims,
+                                const char **ret, struct err *err) {
+    const json_t *audiences = json_object_get(claims, "aud");
+    const json_t *party = json_object_get(claims, "azp");
+    const bool has_party = party != NULL && !json_is_null(party) &&
+                           (!json_is_string(party) || json_string_length(party) > 0);
+    const char *listed = find_audience(believed, audiences);
+
+    if (!has_party) {
+        *ret = listed;
+    } else if (is_believed(believed, party) &&
+               (json_is_string(audiences) || json_array_size(audiences) > 0)) {
+        *ret = json_string_value(party);
+    } else if (listed != NULL) {
+        return invalid(err, "Incorrect token audience: the token has the claim azp, which counts "
+                            "instead of aud. Add its value to the provider's client IDs.");
+    }
+    return *ret != NULL ? OK : invalid(err, "Incorrect token audience");
 }
 
 /* Seconds since 1970; false: absent or no number. */
@@ -486,12 +561,12 @@ static enum errc check_times(const json_t *claims, int64_t now_s, struct err *er
 static enum errc check_claims(const struct believed *believed, const json_t *claims, int64_t now_s,
                               struct arena *arena, struct web_identity *ret, struct err *err) {
     const char *subject = json_string_value(json_object_get(claims, "sub"));
-    const char *audience = find_audience(believed, json_object_get(claims, "aud"));
+    const char *audience = NULL;
     const char *issuer = arena_strdup(arena, believed->issuer + sizeof(HTTPS) - 1);
-    enum errc code;
+    enum errc code = check_audience(believed, claims, &audience, err);
 
-    if (audience == NULL) {
-        return invalid(err, "Incorrect token audience");
+    if (code != OK) {
+        return code;
     }
     if (subject == NULL || subject[0] == '\0') {
         return invalid(err, "Missing a required claim: sub");
@@ -505,6 +580,9 @@ static enum errc check_claims(const struct believed *believed, const json_t *cla
                                  .issuer = issuer,
                                  .subject = arena_strdup(arena, subject),
                                  .audience = arena_strdup(arena, audience)};
+    if (!arena->failed) {
+        web_conditions_of_token(issuer, claims, ret->audience, arena, &ret->conditions);
+    }
     return arena->failed ? err_default(err, ERR_NO_MEMORY)
                          : web_claims_read(claims, arena, &ret->claims, err);
 }

@@ -9,6 +9,7 @@
  *
  * `keys` is a file with the provider's key set, beside that one, or an https URL of it; then `ca`
  * may name a file of the authorities that the URL's server is believed by, instead of the system's.
+ * "bearer_token_file" names a file with a token that is sent to that URL, and nowhere else.
  * People sign in to the console at "sign_in", the provider's authorization endpoint, and become
  * "role"; the first audience is the client's id there.
  *
@@ -19,6 +20,7 @@
 #define API_ACCESS_WEB_IDENTITY_H
 
 #include "api/access/web_claims.h"
+#include "api/access/web_conditions.h"
 #include "api/access/web_issuers.h"
 #include "base/arena.h"
 #include "base/buf.h"
@@ -55,8 +57,9 @@ struct web_identity {
     const char *provider; /* ARN */
     const char *issuer;   /* without https://: what condition keys begin with */
     const char *subject;
-    const char *audience;
+    const char *audience;     /* the claim "azp" if the token has one, else our entry of "aud" */
     struct web_claims claims; /* of the session */
+    struct web_conditions conditions;
 };
 
 /* The signature, by a key of the provider that `account` believes, by the file or by the directory

@@ -3,6 +3,7 @@
 #include "api/access/web_hosts.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/world.h"
 #include "cluster/calls/web_fetch.h"
 #include "model/json_guard.h"
 
@@ -20,15 +21,16 @@ struct owner {
     char url[URL_MAX + 1];           /* without https:// */
     char thumbprints[THUMBPRINTS_MAX][THUMBPRINT + 1];
     size_t n_thumbprints;
+    int64_t created_ms; /* distinguishes a provider from a deleted one with the same URL */
 };
 
 struct slot {
     struct owner owner;
     struct web_keys *keys; /* owned; NULL: none yet */
     int64_t used_ms;
-    int64_t asked_ms; /* when they were wanted last */
+    int64_t asked_ms;   /* when they were wanted last */
+    int64_t fetched_ms; /* when the last attempt to fetch them ended, successful or not */
     bool is_wanted;
-    bool is_used; /* since the last time that all were fetched */
     bool is_read; /* by the refresh that runs now; the slot stays whose it is */
 };
 
@@ -139,18 +141,32 @@ static enum errc fetch_keys(const char *hosts, const struct owner *owner,
     return code;
 }
 
+/* A clock that was set back must not make old keys look fresh, so both directions count. */
+static bool is_further_than(int64_t then_ms, int64_t now_ms, int64_t seconds) {
+    return llabs(now_ms - then_ms) > seconds * 1000;
+}
+
+/* Keys that are no longer refreshed must go: the provider might withdraw one unnoticed. */
+static void drop_if_idle(struct slot *slot, int64_t now_ms) {
+    if (!slot->is_wanted && is_further_than(slot->used_ms, now_ms, LIMIT_WEB_IDLE_S)) {
+        web_keys_free(slot->keys);
+        *slot = (struct slot){.keys = NULL};
+    }
+}
+
 /* The next that is to be fetched, from `*at` on. */
 static bool take_next(struct web_issuers *issuers, bool all, size_t *at, struct owner *ret) {
+    const int64_t now_ms = world_wall_ms(world_system());
     bool found = false;
 
     lock(issuers);
     for (; *at < SLOTS && !found; (*at)++) {
         struct slot *slot = &issuers->slots[*at];
-        found = slot->is_wanted || (all && slot->is_used);
+        drop_if_idle(slot, now_ms);
+        found = slot->is_wanted || (all && slot->keys != NULL);
         if (found) {
             slot->is_read = true;
             slot->is_wanted = false;
-            slot->is_used = slot->is_used && !all;
             *ret = slot->owner;
         }
     }
@@ -158,7 +174,7 @@ static bool take_next(struct web_issuers *issuers, bool all, size_t *at, struct 
     return found;
 }
 
-/* Keys that cannot be had leave the former ones in force. */
+/* A failed fetch leaves the former keys in force. A key set without usable keys replaces them. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping) {
     struct owner owner;
 
@@ -170,11 +186,15 @@ void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_boo
         struct err err;
         enum errc code = fetch_keys(issuers->hosts, &owner, is_stopping, &keys, &err);
 
+        if (code == OK && web_keys_count(keys) == 0) {
+            code = err_set(&err, ERR_CORRUPT, WEB_KEYS_NONE);
+        }
         lock(issuers);
-        if (code == OK) {
+        if (keys != NULL) {
             former = slot->keys;
             slot->keys = keys;
         }
+        slot->fetched_ms = world_wall_ms(world_system());
         slot->is_read = false;
         unlock(issuers);
         web_keys_free(former);
@@ -202,12 +222,16 @@ static bool describe(const Redoubt__OpenIdProvider *provider, struct owner *ret)
                        provider->thumbprints[i]);
     }
     ret->n_thumbprints = provider->n_thumbprints;
+    ret->created_ms = provider->created_ms;
     return true;
 }
 
-static bool is_same(const struct owner *a, const struct owner *b) {
-    bool same = strcmp(a->account, b->account) == 0 && strcmp(a->url, b->url) == 0 &&
-                a->n_thumbprints == b->n_thumbprints;
+static bool has_same_name(const struct owner *a, const struct owner *b) {
+    return strcmp(a->account, b->account) == 0 && strcmp(a->url, b->url) == 0;
+}
+
+static bool has_same_trust(const struct owner *a, const struct owner *b) {
+    bool same = a->created_ms == b->created_ms && a->n_thumbprints == b->n_thumbprints;
 
     for (size_t i = 0; same && i < a->n_thumbprints; i++) {
         same = strcmp(a->thumbprints[i], b->thumbprints[i]) == 0;
@@ -215,24 +239,30 @@ static bool is_same(const struct owner *a, const struct owner *b) {
     return same;
 }
 
-/* Its slot, or the one that was used least lately; NULL: all are being fetched. */
+/* Gives the slot to `owner`, without keys. NULL: the slot's keys are being fetched. */
+static struct slot *reassign(struct slot *slot, const struct owner *owner) {
+    if (slot == NULL || slot->is_read) {
+        return NULL;
+    }
+    web_keys_free(slot->keys);
+    *slot = (struct slot){.owner = *owner};
+    return slot;
+}
+
+/* The provider's slot, or else the least recently used one. NULL: it is busy; try again. */
 static struct slot *slot_of(struct web_issuers *issuers, const struct owner *owner) {
     struct slot *oldest = NULL;
 
     for (size_t i = 0; i < SLOTS; i++) {
         struct slot *slot = &issuers->slots[i];
-        if (is_same(&slot->owner, owner)) {
-            return slot;
+        if (has_same_name(&slot->owner, owner)) {
+            return has_same_trust(&slot->owner, owner) ? slot : reassign(slot, owner);
         }
         if (!slot->is_read && (oldest == NULL || slot->used_ms < oldest->used_ms)) {
             oldest = slot;
         }
     }
-    if (oldest != NULL) {
-        web_keys_free(oldest->keys);
-        *oldest = (struct slot){.owner = *owner};
-    }
-    return oldest;
+    return reassign(oldest, owner);
 }
 
 /* False: they were fetched for such a token a moment ago. */
@@ -256,6 +286,7 @@ enum errc web_issuers_ask(struct web_issuers *issuers, const Redoubt__OpenIdProv
     char url[sizeof("https://") + URL_MAX];
     enum errc code = ERR_INVALID_IDENTITY_TOKEN;
     struct owner owner;
+    const struct web_keys *keys = NULL;
     struct slot *slot;
     bool is_public;
 
@@ -270,12 +301,12 @@ enum errc web_issuers_ask(struct web_issuers *issuers, const Redoubt__OpenIdProv
     slot = slot_of(issuers, &owner);
     if (slot != NULL) {
         slot->used_ms = now_ms;
-        slot->is_used = true;
+        keys = is_further_than(slot->fetched_ms, now_ms, LIMIT_WEB_STALE_S) ? NULL : slot->keys;
     }
-    if (slot != NULL && slot->keys != NULL && ask(arg, slot->keys)) {
+    if (keys != NULL && ask(arg, keys)) {
         code = OK;
     } else if (slot == NULL ||
-               ((slot->keys == NULL || (key_id != NULL && !web_keys_know(slot->keys, key_id))) &&
+               ((keys == NULL || (key_id != NULL && !web_keys_know(keys, key_id))) &&
                 are_coming(issuers, slot, now_ms))) {
         code = ERR_IDP_COMMUNICATION;
     }

@@ -2,9 +2,12 @@
  * discovery document (OpenID Connect Discovery 1.0) says where they are.
  *
  * A provider's keys are fetched when the first token asks for them, from hosts that the operator
- * allows (web_hosts.h), and again as long as tokens come. Each account has its own, so that
- * nobody's thumbprints vouch for another. Of many providers those that were asked for last are
- * kept. Any thread. */
+ * allows (web_hosts.h). They are refreshed until no token has come for LIMIT_WEB_IDLE_S, and then
+ * dropped. They verify nothing if the last attempt to fetch them is older than LIMIT_WEB_STALE_S,
+ * or if the provider was created again or got other thumbprints.
+ *
+ * Each account has its own, so that nobody's thumbprints vouch for another. Of many providers those
+ * that were asked for last are kept. Any thread. */
 #ifndef API_ACCESS_WEB_ISSUERS_H
 #define API_ACCESS_WEB_ISSUERS_H
 
@@ -20,7 +23,8 @@ struct web_issuers *web_issuers_new(const char *hosts);
 void web_issuers_free(struct web_issuers *issuers); /* NULL is fine */
 /* Before any question: called when keys are wanted. */
 void web_issuers_on_wanted(struct web_issuers *issuers, void (*wake)(void *arg), void *arg);
-/* Fetches what is wanted, or with `all` all keys that are in use. On one thread, which may wait. */
+/* Fetches the keys that are wanted, or with `all` the keys of all providers that are not idle. On
+ * one thread, which may wait. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping);
 
 /* Do the provider's keys say yes? `key_id`: of the token, which may be of a newer one; NULL: none.

@@ -1,13 +1,19 @@
 #include "api/access/web_keys.h"
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "model/json_guard.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { KEYS_MAX = 32, ID_MAX = 256 };
+enum {
+    ID_MAX = 256,
+    /* Different keys may share an id (RFC 7517, 4.5). Anybody can send a token, so only this many
+     * of them are tried. */
+    TRIES_MAX = 4,
+};
 
 static const char *const rsa_algorithms[] = {"RS256", "RS384", "RS512"};
 
@@ -18,8 +24,8 @@ struct row {
 };
 
 struct web_keys {
-    struct row rows[KEYS_MAX * ARRAY_LEN(rsa_algorithms)];
     size_t n;
+    struct row rows[];
 };
 
 static const char *text_of(const json_t *key, const char *member) {
@@ -87,37 +93,61 @@ static enum errc read_key(const json_t *json, struct web_keys *keys) {
     return strcmp(type, "EC") == 0 ? read_ec(json, id, keys) : ERR_CRYPTO;
 }
 
+static bool is_repeated(const json_t *key, const json_t *const *earlier, size_t n) {
+    static const char *const members[] = {"kid", "kty", "alg", "n", "e", "crv", "x", "y"};
+    bool is_same = false;
+
+    for (size_t i = 0; i < n && !is_same; i++) {
+        is_same = true;
+        for (size_t k = 0; k < ARRAY_LEN(members) && is_same; k++) {
+            is_same = strcmp(text_of(key, members[k]), text_of(earlier[i], members[k])) == 0;
+        }
+    }
+    return is_same;
+}
+
 static enum errc read_keys(const json_t *list, struct web_keys *keys, struct err *err) {
-    size_t used = 0;
+    const json_t *used[LIMIT_WEB_KEY_COUNT];
+    size_t n_used = 0;
 
     for (size_t i = 0; i < json_array_size(list); i++) {
-        enum errc code;
-        if (used == KEYS_MAX) {
-            return err_set(err, ERR_CORRUPT, "the key set has more than %d keys", KEYS_MAX);
-        }
-        code = read_key(json_array_get(list, i), keys);
+        const json_t *key = json_array_get(list, i);
+        const enum errc code = is_repeated(key, used, n_used) ? ERR_CRYPTO : read_key(key, keys);
         if (code == ERR_NO_MEMORY) {
             return err_default(err, code);
         }
-        used += code == OK ? 1 : 0;
+        if (code == OK && n_used == LIMIT_WEB_KEY_COUNT) {
+            return err_set(err, ERR_CORRUPT, "the key set has more than %d keys",
+                           LIMIT_WEB_KEY_COUNT);
+        }
+        if (code == OK) {
+            used[n_used++] = key;
+        }
     }
-    return used > 0 ? OK
-                    : err_set(err, ERR_CORRUPT,
-                              "it is no key set (JWKS), or has no key for RS256, RS384, RS512, "
-                              "ES256, ES384 or ES512");
+    return OK;
+}
+
+/* Has room for the first key above the limit, because only reading a key shows that it counts. */
+static struct web_keys *keys_new(size_t listed) {
+    const size_t n = listed <= LIMIT_WEB_KEY_COUNT ? listed : LIMIT_WEB_KEY_COUNT + 1;
+
+    return calloc(1, sizeof(struct web_keys) + n * ARRAY_LEN(rsa_algorithms) * sizeof(struct row));
 }
 
 enum errc web_keys_read(const void *text, size_t len, struct web_keys **ret, struct err *err) {
-    struct web_keys *keys = calloc(1, sizeof(*keys));
-    json_t *json;
+    json_t *json =
+        json_is_modest(text, len) ? json_guard_load(text, len, JSON_REJECT_DUPLICATES, NULL) : NULL;
+    const json_t *list = json_object_get(json, "keys");
+    struct web_keys *keys = keys_new(json_array_size(list));
     enum errc code;
 
     if (keys == NULL) {
-        return err_default(err, ERR_NO_MEMORY);
+        code = err_default(err, ERR_NO_MEMORY);
+    } else if (!json_is_array(list)) {
+        code = err_set(err, ERR_CORRUPT, "it is no key set (JWKS)");
+    } else {
+        code = read_keys(list, keys, err);
     }
-    json =
-        json_is_modest(text, len) ? json_guard_load(text, len, JSON_REJECT_DUPLICATES, NULL) : NULL;
-    code = read_keys(json_object_get(json, "keys"), keys, err);
     json_decref(json);
     if (code != OK) {
         web_keys_free(keys);
@@ -147,20 +177,25 @@ bool web_keys_know(const struct web_keys *keys, const char *id) {
     return false;
 }
 
-const struct jwt_key *web_keys_find(const struct web_keys *keys, const char *id,
-                                    const char *algorithm) {
-    const struct jwt_key *found = NULL;
+bool web_keys_verify(const struct web_keys *keys, const struct web_signature *signature) {
+    const struct jwt_key *found[TRIES_MAX];
+    size_t n = 0;
 
-    for (size_t i = 0; i < keys->n; i++) {
+    for (size_t i = 0; i < keys->n && n < TRIES_MAX; i++) {
         const struct row *row = &keys->rows[i];
-        if (strcmp(jwt_key_algorithm(row->key), algorithm) != 0 ||
-            (id != NULL && strcmp(row->id, id) != 0)) {
-            continue;
+        if (strcmp(jwt_key_algorithm(row->key), signature->algorithm) == 0 &&
+            (signature->id == NULL || strcmp(row->id, signature->id) == 0)) {
+            found[n++] = row->key;
         }
-        if (found != NULL) {
-            return NULL; /* not the only one: the token has to say which */
-        }
-        found = row->key;
     }
-    return found;
+    if (signature->id == NULL && n > 1) {
+        return false; /* the token has to name its key (OpenID Connect Core 10.1) */
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (jwt_key_signed(found[i], signature->text, signature->text_len, signature->bytes,
+                           signature->len)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -19,6 +19,14 @@ struct caller_tag {
     const char *value;
 };
 
+/* The claims of a web identity token that stay with its session. */
+struct caller_claims {
+    const char *subject; /* NULL: the session has no such claims */
+    const char *audience;
+    const char *const *methods; /* of authentication: the claim "amr" */
+    size_t n_methods;
+};
+
 struct caller {
     enum caller_kind kind;
     const char *access_key_id;
@@ -45,6 +53,7 @@ struct caller {
     const char *issuer_id;               /* with a session's name: the user's or role's own... */
     const char *issuer_arn;              /* ... id and ARN; NULL: none */
     const char *provider;                /* that vouched for a web identity; NULL: none */
+    struct caller_claims claims;         /* of that web identity */
     const char *const *session_policies; /* documents that narrow the session */
     size_t n_session_policies;
     const struct caller_tag *tags; /* of the user or role and the session */

@@ -58,20 +58,19 @@ static void put(struct condition_keys *keys, const char *name, const char *const
 static struct condition_keys keys_of(struct op_context *context,
                                      const struct web_identity *identity) {
     static const char *const answers[] = {"false", "true"};
-    enum { OTHERS = 7 };
+    enum { OTHERS = 5 };
     const struct web_claims *claims = &identity->claims;
     const struct sts_tags *tags = &claims->tags;
     struct arena *arena = context->arena;
     const char **names = arena_alloc(arena, (tags->n + 1) * sizeof(*names));
-    struct condition_keys keys = {.items =
-                                      arena_alloc(arena, (tags->n + OTHERS) * sizeof(*keys.items))};
+    struct condition_keys keys = {
+        .items =
+            arena_alloc(arena, (tags->n + identity->conditions.n + OTHERS) * sizeof(*keys.items))};
 
     if (names == NULL || keys.items == NULL) {
         return keys;
     }
     put(&keys, "aws:FederatedProvider", &identity->provider, 1);
-    put(&keys, arena_printf(arena, "%s:aud", identity->issuer), &identity->audience, 1);
-    put(&keys, arena_printf(arena, "%s:sub", identity->issuer), &identity->subject, 1);
     put(&keys, "sts:RoleAuthorizedByIdp", &answers[claims->roles.present ? 1 : 0], 1);
     put(&keys, "sts:SourceIdentity", &claims->source_identity,
         claims->source_identity != NULL ? 1 : 0);
@@ -81,6 +80,9 @@ static struct condition_keys keys_of(struct op_context *context,
         put(&keys, arena_printf(arena, "aws:RequestTag/%s", names[i]), &tags->items[i].value, 1);
     }
     put(&keys, "aws:TagKeys", names, tags->n);
+    for (size_t i = 0; i < identity->conditions.n; i++) {
+        keys.items[keys.n++] = identity->conditions.keys[i];
+    }
     return keys;
 }
 
@@ -173,6 +175,10 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     }
     session.name = op_lend(in->session_name);
     session.provider = op_lend(identity->provider);
+    session.web_subject = op_lend(identity->subject);
+    session.web_audience = op_lend(identity->audience);
+    session.web_methods = (char **)(uintptr_t)identity->conditions.methods;
+    session.n_web_methods = identity->conditions.n_methods;
     session.source_identity = op_lend(identity->claims.source_identity);
     code = sts_issue(context, &session, seconds, &issued);
     if (code == OK) {

@@ -34,6 +34,12 @@ static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_so
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
+static bool set_bearer_token(CURL *easy, const char *token) {
+    return token == NULL ||
+           (curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER) == CURLE_OK &&
+            curl_easy_setopt(easy, CURLOPT_XOAUTH2_BEARER, token) == CURLE_OK);
+}
+
 static bool set_up(CURL *easy, struct fetching *fetching, char *error) {
     return curl_library_set_up_call(easy, fetching->place->url) &&
            curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
@@ -80,7 +86,8 @@ static enum errc get(const struct web_place *place, const struct buf *anchor,
     enum errc code;
 
     if (easy == NULL || curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take) != CURLE_OK ||
-        curl_easy_setopt(easy, CURLOPT_WRITEDATA, out) != CURLE_OK) {
+        curl_easy_setopt(easy, CURLOPT_WRITEDATA, out) != CURLE_OK ||
+        !set_bearer_token(easy, place->bearer_token)) {
         curl_easy_cleanup(easy);
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -162,6 +169,7 @@ enum errc web_fetch(const struct web_place *place, const atomic_bool *is_cancell
     struct buf anchor;
     enum errc code;
 
+    CHECK(place->bearer_token == NULL || place->n_thumbprints == 0);
     if (curl_library_setup() != CURLE_OK) {
         return err_default(err, ERR_NO_MEMORY);
     }

@@ -1,4 +1,4 @@
-/* Small public documents from an https server whose certificate somebody vouches for. Waits; for
+/* Small documents from an https server whose certificate somebody vouches for. Waits; for
  * threads that may. */
 #ifndef CLUSTER_CALLS_WEB_FETCH_H
 #define CLUSTER_CALLS_WEB_FETCH_H
@@ -18,6 +18,9 @@ struct web_place {
      * of these in the chain that it shows does. */
     char *const *thumbprints;
     size_t n_thumbprints;
+    /* Sent as "Authorization: Bearer"; NULL: none. Never together with thumbprints, which users of
+     * the API choose. */
+    const char *bearer_token;
     bool is_public; /* only addresses that everybody can reach are called (outbound.h) */
 };
 

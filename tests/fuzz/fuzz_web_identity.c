@@ -1,5 +1,5 @@
 /* What comes from identity providers, or says so: a token that nobody signed is believed by nobody,
- * a key set is refused or has keys that can be asked, and claims are refused or say what a session
+ * a key set is refused or verifies no arbitrary bytes, and claims are refused or say what a session
  * can have. */
 #include "api/access/web_identity.h"
 #include "api/access/web_keys.h"
@@ -11,15 +11,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void check_keys(const uint8_t *data, size_t size) {
     struct web_keys *keys = NULL;
-    const struct jwt_key *key;
+    struct web_signature signature = {.algorithm = "RS256",
+                                      .text = data,
+                                      .text_len = size,
+                                      .bytes = data,
+                                      .len = size < 256 ? size : 256};
 
     if (web_keys_read(data, size, &keys, NULL) != OK) {
         return;
     }
-    CHECK(web_keys_count(keys) > 0);
-    key = web_keys_find(keys, NULL, "RS256");
-    CHECK(key == NULL || !jwt_key_signed(key, data, size, data, size < 256 ? size : 256));
-    CHECK(web_keys_find(keys, NULL, "none") == NULL);
+    CHECK(!web_keys_verify(keys, &signature));
+    signature.algorithm = "none";
+    CHECK(!web_keys_verify(keys, &signature));
     web_keys_free(keys);
 }
 
@@ -33,6 +36,11 @@ static void check_claims(const uint8_t *data, size_t size, struct arena *arena) 
             CHECK(claims.tags.items[i].key[0] != '\0' && claims.tags.items[i].value != NULL);
         }
         CHECK(claims.tags.n <= 50 && (claims.roles.present || web_claims_admit(&claims, "")));
+    }
+    if (json_is_object(json)) {
+        struct web_conditions conditions;
+        web_conditions_of_token("sts", json, "app", arena, &conditions);
+        CHECK(conditions.n <= 2); /* nothing but sts:aud and sts:sub */
     }
     json_decref(json);
 }

@@ -101,6 +101,7 @@ class Issuer:
                         "-out", str(folder / "cert"), "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"],
                        check=True, capture_output=True, timeout=60)
         self.documents, self.asked = {}, []
+        self.redirects, self.headers = {}, {}  # by path; the headers are those of the last request
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(folder / "cert", folder / "key")
         issuer = self
@@ -108,8 +109,11 @@ class Issuer:
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 issuer.asked.append(self.path)
+                issuer.headers[self.path] = self.headers
                 text = json.dumps(issuer.documents.get(self.path, {})).encode()
-                self.send_response(200 if self.path in issuer.documents else 404)
+                self.send_response(200 if self.path in issuer.documents else 302 if self.path in issuer.redirects else 404)
+                if self.path in issuer.redirects:
+                    self.send_header("Location", issuer.redirects[self.path])
                 self.send_header("Content-Length", str(len(text)))
                 self.end_headers()
                 self.wfile.write(text)

@@ -328,6 +328,12 @@ static void test_claims(void **state) {
         {CLAIMS(",\"aud\":\"sts.amazonaws.com.evil\"" TIMES), ERR_INVALID_IDENTITY_TOKEN,
          "Incorrect token audience"},
         {CLAIMS(",\"aud\":[]" TIMES), ERR_INVALID_IDENTITY_TOKEN, "Incorrect token audience"},
+        {CLAIMS(",\"aud\":\"account\",\"azp\":\"redoubt\"" TIMES), OK, ""},
+        {CLAIMS(AUD ",\"azp\":\"\"" TIMES), OK, ""},
+        {CLAIMS(AUD ",\"azp\":\"other\"" TIMES), ERR_INVALID_IDENTITY_TOKEN, "claim azp"},
+        {CLAIMS(AUD ",\"azp\":[\"redoubt\"]" TIMES), ERR_INVALID_IDENTITY_TOKEN, "claim azp"},
+        {CLAIMS(",\"azp\":\"redoubt\"" TIMES), ERR_INVALID_IDENTITY_TOKEN,
+         "Incorrect token audience"},
         {CLAIMS(AUD ",\"iat\":1768480240"), ERR_INVALID_IDENTITY_TOKEN,
          "Missing a required claim: exp"},
         {CLAIMS(AUD ",\"exp\":1768483845"), ERR_INVALID_IDENTITY_TOKEN,
@@ -392,10 +398,64 @@ static void test_refresh(void **state) {
     web_providers_refresh(providers, false, NULL);
     token = token_of(RS, GOOD, other_rsa);
     assert_int_equal(check_for(ACCOUNT, token, &err), OK);
-    write_file(keys_path, "{\"keys\":[]}");
+    write_file(keys_path, "{\"error\":\"maintenance\"}");
     web_providers_refresh(providers, false, NULL);
     assert_int_equal(check_for(ACCOUNT, token, &err), OK);
     assert_refused(token_of(RS, GOOD, rsa), ERR_INVALID_IDENTITY_TOKEN, NO_KEY);
+}
+
+static void test_the_last_key_can_be_withdrawn(void **state) {
+    struct err err;
+
+    assert_int_equal(check_for(ACCOUNT, token_of(RS, GOOD, other_rsa), &err), OK);
+    write_file(keys_path, "{\"keys\":[]}");
+    web_providers_refresh(providers, false, NULL);
+    assert_refused(token_of(RS, GOOD, other_rsa), ERR_INVALID_IDENTITY_TOKEN, NO_KEY);
+}
+
+static void test_repeated_keys(void **state) {
+    EVP_PKEY *const listed[] = {p256, rsa, p256, rsa, other_rsa};
+    char keys[TOKEN_MAX] = "{\"keys\":[";
+    struct err err;
+
+    for (size_t i = 0; i < ARRAY_LEN(listed); i++) {
+        append_jwk(keys, listed[i], "r1");
+        append(keys, i + 1 < ARRAY_LEN(listed) ? "," : "]}");
+    }
+    write_file(keys_path, keys);
+    web_providers_refresh(providers, false, NULL);
+    assert_int_equal(check_for(ACCOUNT, token_of(RS, GOOD, rsa), &err), OK);
+    assert_int_equal(check_for(ACCOUNT, token_of(RS, GOOD, other_rsa), &err), OK);
+    assert_int_equal(check_for(ACCOUNT, token_of("{\"alg\":\"ES256\"}", GOOD, p256), &err), OK);
+}
+
+/* Reads a set of `n` keys that each serve three algorithms, followed by one that is of no use. */
+static enum errc read_many(size_t n, struct web_keys **ret) {
+    struct buf text;
+    enum errc code;
+
+    buf_init(&text, LIMIT_WEB_KEYS);
+    buf_append_str(&text, "{\"keys\":[");
+    for (size_t i = 0; i < n; i++) {
+        char key[TOKEN_MAX] = "", id[32];
+        (void)snprintf(id, sizeof(id), "k%zu", i);
+        append_jwk_for(key, rsa, id, NULL);
+        buf_printf(&text, "%s,", key);
+    }
+    buf_append_str(&text, "{\"kty\":\"oct\"}]}");
+    assert_false(text.failed);
+    code = web_keys_read(text.data, text.len, ret, NULL);
+    buf_fini(&text);
+    return code;
+}
+
+static void test_many_keys(void **state) {
+    struct web_keys *keys = NULL;
+
+    assert_int_equal(read_many(201, &keys), ERR_CORRUPT);
+    assert_int_equal(read_many(200, &keys), OK);
+    assert_true(web_keys_know(keys, "k0") && web_keys_know(keys, "k199"));
+    web_keys_free(keys);
 }
 
 static void count(void *arg) {
@@ -502,6 +562,10 @@ static void test_session_claims(void **state) {
     arena_fini(&arena);
 }
 
+#define WITH_BEARER(keys, file)                                                                    \
+    "{\"providers\":[{\"issuer\":\"https://id.example.com\",\"account\":\"123456789012\",\n"       \
+    "\"audiences\":[\"a\"],\"keys\":\"" keys "\",\"bearer_token_file\":\"" file "\"}]}"
+
 static void test_bad_files(void **state) {
     static const char *const texts[] = {
         "",
@@ -515,7 +579,12 @@ static void test_bad_files(void **state) {
         "{\"providers\":[{\"issuer\":\"https://id.example.com\",\"account\":\"123456789012\","
         "\"audiences\":[],\"keys\":\"keys.json\"}]}",
         "{\"providers\":[{\"issuer\":\"https://id.example.com\",\"account\":\"123456789012\","
-        "\"audiences\":[\"a\"],\"keys\":\"nothing.json\"}]}"};
+        "\"audiences\":[\"a\"],\"keys\":\"nothing.json\"}]}",
+        "{\"providers\":[{\"issuer\":\"https://id.example.com\",\"account\":\"123456789012\","
+        "\"audiences\":[\"a\"],\"keys\":\"bad.json\"}],\"keys\":[]}", /* an empty key set */
+        WITH_BEARER("keys.json", "keys.json"),
+        WITH_BEARER("https://id.example.com/keys", "missing"),
+        WITH_BEARER("https://id.example.com/keys", "bad.json") /* a token of two lines */};
     char bad[160];
 
     (void)snprintf(bad, sizeof(bad), "%s/bad.json", folder);
@@ -530,6 +599,14 @@ static void test_bad_files(void **state) {
     assert_int_equal(unlink(bad), 0);
 }
 
+static void assert_no_usable_key(const char *text) {
+    struct web_keys *keys = NULL;
+
+    assert_int_equal(web_keys_read(text, strlen(text), &keys, NULL), OK);
+    assert_int_equal(web_keys_count(keys), 0);
+    web_keys_free(keys);
+}
+
 /* Too weak, too large, no point of the curve, not numbers. */
 static void test_bad_keys(void **state) {
     static const char *const texts[] = {
@@ -541,15 +618,14 @@ static void test_bad_keys(void **state) {
         "{\"keys\":[{\"kty\":\"oct\",\"k\":\"AQAB\"}]}"};
     EVP_PKEY *weak = EVP_RSA_gen(1024);
     char keys[TOKEN_MAX] = "{\"keys\":[";
-    struct web_keys *none = NULL;
 
     assert_non_null(weak);
     append_jwk(keys, weak, "w");
     append(keys, "]}");
     EVP_PKEY_free(weak);
-    assert_int_equal(web_keys_read(keys, strlen(keys), &none, NULL), ERR_CORRUPT);
+    assert_no_usable_key(keys);
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
-        assert_int_equal(web_keys_read(texts[i], strlen(texts[i]), &none, NULL), ERR_CORRUPT);
+        assert_no_usable_key(texts[i]);
     }
 }
 
@@ -563,6 +639,9 @@ int main(void) {
         cmocka_unit_test(test_bad_files),
         cmocka_unit_test(test_bad_keys),
         cmocka_unit_test(test_refresh),
+        cmocka_unit_test(test_the_last_key_can_be_withdrawn),
+        cmocka_unit_test(test_repeated_keys),
+        cmocka_unit_test(test_many_keys),
         cmocka_unit_test(test_new_keys_are_wanted_at_once),
         cmocka_unit_test(test_a_regular_read_answers_a_question),
         cmocka_unit_test(test_session_claims),

@@ -1,0 +1,36 @@
+/* The condition keys that come from the claims of a web identity token. Each is named ISSUER:CLAIM,
+ * with the issuer's URL without https://.
+ *
+ * The mapping is that of the IAM User Guide, "Available keys for AWS OIDC federation". Unlike AWS,
+ * a trust policy also sees all other claims that are scalars or lists. A claim is left out if its
+ * key could be mistaken for another one: a key of a service, of another provider, or of the
+ * mapping. Pure, any thread. */
+#ifndef API_ACCESS_WEB_CONDITIONS_H
+#define API_ACCESS_WEB_CONDITIONS_H
+
+#include "api/operations/caller.h"
+#include "base/arena.h"
+#include "model/policy_request.h"
+
+#include <jansson.h>
+
+struct web_conditions {
+    struct policy_key *keys; /* for the role's trust policy */
+    size_t n;
+    const char *const *methods; /* the claim "amr", which stays with the session */
+    size_t n_methods;
+};
+
+/* `claims` are those of a verified token, and `audience` is the value of ISSUER:aud. The result
+ * lives in the arena and borrows `audience`. Without memory the arena has failed. */
+void web_conditions_of_token(const char *issuer, const json_t *claims, const char *audience,
+                             struct arena *arena, struct web_conditions *ret);
+
+enum { WEB_SESSION_CONDITIONS = 3 };
+
+/* Writes the keys that every request of a web identity's session has (sub, aud and amr), and
+ * returns their number. They borrow from `caller`. Without memory the arena has failed. */
+size_t web_conditions_of_session(const struct caller *caller, struct arena *arena,
+                                 struct policy_key ret[WEB_SESSION_CONDITIONS]);
+
+#endif
