@@ -354,7 +354,7 @@ static const struct subcommand subcommands[] = {
     {"export", "secrets",
      "[NAME|PATTERN]... " SERVER
      " (--to aws|URL [--region NAME] [--profile NAME] [--role ARN] [--replace] | --out FILE "
-     "(--passphrase FILE|- | --public-key FILE) | --as plain-env|plain-json)",
+     "(--passphrase FILE|- | --public-key FILE) | --as plain-env|plain-json) [--without-policies]",
      "Write secrets to AWS Secrets Manager or another deployment, to a sealed file, or as plain "
      "text to a program behind a pipe",
      export_secrets_cli},

@@ -27,6 +27,7 @@ struct moved_secret {
     /* The place knows a name and a value, and nothing else: what a secret of that name has besides
      * stays as it is. */
     bool is_plain;
+    bool is_policy_unknown;     /* the place refused to show the resource policy; `note` says why */
     Redoubt__Secret *record;    /* owned; without a suffix where the place has none */
     struct moved_value *values; /* owned */
     size_t n_values;

@@ -4,12 +4,14 @@
 
 #include "base/locked.h"
 #include "base/print.h"
+#include "cluster/state/commands/secret_ops.h"
 #include "crypto/sigv4/credentials.h"
 #include "server/cli/export_plain.h"
 #include "server/cli/progress.h"
 #include "server/cli/server_place.h"
 #include "server/cli/signed_client.h"
 #include "server/cli/typed.h"
+#include "transfer/aws/service_policy.h"
 #include "transfer/aws/service_source.h"
 #include "transfer/files/sealed_file.h"
 #include "transfer/moved_item.h"
@@ -19,14 +21,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GROUP = 16, URL_MOST = 512, OUTPUT_MOST = 4 * 1024 * 1024 };
+enum { GROUP = 16, URL_MOST = 512, OUTPUT_MOST = 64 * 1024 * 1024 };
 
 struct export_cli {
     const char *place; /* --config or --endpoint */
     const char *to, *region, *profile, *role;
     const char *out, *passphrase, *public_key;
     const char *as;
-    const char *replace;
+    const char *replace, *without_policies;
     char **words;
     size_t n_words;
     /* Where from. */
@@ -39,6 +41,7 @@ struct export_cli {
     struct service_client *client;
     struct sealed_file *file;
     struct plain_output plain;
+    struct buf text; /* plain text that has not been printed yet */
     /* What came of it. */
     uint64_t n_done, n_same, n_failed;
 };
@@ -109,9 +112,61 @@ static enum errc open_file(struct export_cli *cli, struct err *err) {
 
 /* --- one secret --- */
 
-static enum errc send(struct export_cli *cli, struct moved_secret *secret, struct err *err) {
-    struct replica_write write = {
-        .client = cli->client, .region = cli->config->region, .is_copy = true};
+static void warn_about(const struct moved_secret *secret, const char *message) {
+    progress_clear();
+    print(stderr, "redoubt: %s: %s\n", secret->record->name, message);
+}
+
+struct sending {
+    struct export_cli *cli;
+    struct moved_secret *secret;
+};
+
+static enum errc copy_policy(const struct sending *sending, bool may_write, bool *ret_was_same,
+                             struct err *err) {
+    const struct policy_copy copy = {.client = sending->cli->client,
+                                     .original = sending->secret,
+                                     .region = sending->cli->config->region,
+                                     .may_write = may_write};
+    const enum errc code = service_policy_copy(&copy, ret_was_same, err);
+
+    if (code != OK && !service_ends_all(code)) {
+        moved_secret_refuse(sending->secret,
+                            "Its resource policy cannot be set at the destination, so no value was "
+                            "written. Correct the cause, or use --without-policies. %.350s",
+                            err->message);
+    }
+    return code;
+}
+
+static enum errc protect(void *sending, struct err *err) {
+    bool was_same = false;
+
+    return copy_policy(sending, true, &was_same, err);
+}
+
+/* The destination has the secret's versions already. Its policy may still differ, for example
+ * because former releases exported none. */
+static enum errc check_policy(const struct sending *sending, bool *ret_was_same, struct err *err) {
+    const bool may_write = sending->cli->replace != NULL;
+    const enum errc code = copy_policy(sending, may_write, ret_was_same, err);
+
+    if (code == OK && !*ret_was_same && !may_write) {
+        moved_secret_refuse(sending->secret, "The destination has the secret, but not its resource "
+                                             "policy. Use --replace to set the policy.");
+    }
+    return service_ends_all(code) ? code : OK;
+}
+
+static enum errc send(struct export_cli *cli, struct moved_secret *secret, bool *ret_was_same,
+                      struct err *err) {
+    const bool has_policy = secret->record->policy != NULL;
+    struct sending sending = {.cli = cli, .secret = secret};
+    struct replica_write write = {.client = cli->client,
+                                  .region = cli->config->region,
+                                  .is_copy = true,
+                                  .protect = has_policy ? protect : NULL,
+                                  .arg = &sending};
     struct moved_item moved;
     Redoubt__ItemVerdict verdict;
     enum errc code = ERR_NO_MEMORY;
@@ -126,43 +181,76 @@ static enum errc send(struct export_cli *cli, struct moved_secret *secret, struc
     }
     moved_item_fini(&moved);
     if (code == OK && verdict.verdict == REDOUBT__VERDICT__VERDICT_STALE) {
-        cli->n_same++;
-        cli->n_done--;
+        *ret_was_same = true;
+        code = has_policy ? check_policy(&sending, ret_was_same, err) : OK;
     } else if (code == OK && verdict.verdict == REDOUBT__VERDICT__VERDICT_NAME_TAKEN) {
         moved_secret_refuse(secret, "Another secret has its name there. To overwrite it: "
                                     "--replace");
     } else if (code == OK && verdict.verdict != REDOUBT__VERDICT__VERDICT_APPLIED) {
         moved_secret_refuse(secret, "The service does not take it: %.300s", err->message);
+    } else if (code == OK && kms_key_or_default(secret->record->kms_key_id) != NULL) {
+        warn_about(secret,
+                   "Its KMS key is not exported. A new copy has the destination's default key.");
     }
     return code;
+}
+
+/* Without its policy a secret has lost its Denies, so it is exported only on request. */
+static void decide_on_policy(const struct export_cli *cli, struct moved_secret *secret) {
+    if (cli->without_policies == NULL && secret->is_policy_unknown) {
+        moved_secret_refuse(secret,
+                            "It is not exported. Allow secretsmanager:GetResourcePolicy, or use "
+                            "--without-policies. %.400s",
+                            secret->note);
+    } else if (cli->without_policies != NULL && secret->is_policy_unknown) {
+        warn_about(secret, "Its resource policy cannot be read. If it has one, that is left out.");
+    } else if (cli->without_policies != NULL && secret->record->policy != NULL) {
+        warn_about(secret, "Its resource policy is left out.");
+        free(secret->record->policy);
+        secret->record->policy = NULL;
+    }
+}
+
+static enum errc print_text(struct export_cli *cli, struct err *err) {
+    const bool is_printed = print_bytes(stdout, cli->text.data, cli->text.len);
+
+    buf_reset(&cli->text);
+    return is_printed ? OK : err_set(err, ERR_IO, "not all of it could be written");
+}
+
+/* Variables are held back until all secrets are known, because a later secret may collide with an
+ * earlier one, and the program behind the pipe does not see the exit status. */
+static enum errc put_plain(struct export_cli *cli, struct moved_secret *secret, struct err *err) {
+    const bool is_written = plain_write(&cli->plain, secret, &cli->text);
+
+    if (cli->text.failed) {
+        return err_set(err, ERR_LIMIT_EXCEEDED,
+                       "the variables need more than %d MiB, or more memory than is free: choose "
+                       "fewer secrets",
+                       OUTPUT_MOST / (1024 * 1024));
+    }
+    return is_written && cli->plain.format == PLAIN_JSON ? print_text(cli, err) : OK;
 }
 
 static enum errc put(struct export_cli *cli, struct moved_secret *secret, struct err *err) {
-    struct buf text;
+    bool was_same = false;
     enum errc code = OK;
 
-    cli->n_done++;
-    if (cli->client != NULL) {
-        code = send(cli, secret, err);
-    } else if (cli->file != NULL) {
-        code = sealed_file_add(cli->file, secret, err);
-    } else {
-        buf_init(&text, OUTPUT_MOST);
-        if (plain_write(&cli->plain, secret, &text) && !print_bytes(stdout, text.data, text.len)) {
-            code = err_set(err, ERR_IO, "not all of it could be written");
-        }
-        buf_fini(&text);
+    if (cli->as != NULL) {
+        code = put_plain(cli, secret, err);
+    } else if (secret->problem[0] == '\0') {
+        decide_on_policy(cli, secret);
     }
-    if (code == OK && secret->problem[0] != '\0') {
-        cli->n_done--;
+    if (cli->client != NULL && secret->problem[0] == '\0') {
+        code = send(cli, secret, &was_same, err);
+    } else if (cli->file != NULL && secret->problem[0] == '\0') {
+        code = sealed_file_add(cli->file, secret, err);
+    }
+    if (code == OK && secret->problem[0] == '\0') {
+        cli->n_same += was_same ? 1 : 0;
+        cli->n_done += was_same ? 0 : 1;
     }
     return code;
-}
-
-static void tell_problem(struct export_cli *cli, const struct moved_secret *secret) {
-    progress_clear();
-    print(stderr, "redoubt: %s: %s\n", secret->record->name, secret->problem);
-    cli->n_failed++;
 }
 
 /* --- all of them --- */
@@ -184,11 +272,12 @@ static enum errc run_group(struct export_cli *cli, bool *ret_is_over, struct err
         code = cli->source->fill(cli->source, group, n, err);
     }
     for (size_t i = 0; i < n; i++) {
-        if (code == OK && group[i]->problem[0] == '\0') {
+        if (code == OK) {
             code = put(cli, group[i], err);
         }
         if (code == OK && group[i]->problem[0] != '\0') {
-            tell_problem(cli, group[i]);
+            warn_about(group[i], group[i]->problem);
+            cli->n_failed++;
         }
         moved_secret_free(group[i]);
     }
@@ -211,6 +300,13 @@ static enum errc run_all(struct export_cli *cli, struct err *err) {
         print(stdout, "\n}\n");
     }
     progress_clear();
+    if (code == OK && cli->plain.has_collision) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "nothing was printed, because several secrets would set the same variable: "
+                       "choose other secrets, or use --as plain-json");
+    } else if (code == OK && cli->text.len > 0) {
+        code = print_text(cli, err);
+    }
     if (code == OK && cli->file != NULL) {
         code = sealed_file_close(cli->file, err);
         cli->file = NULL;
@@ -222,6 +318,7 @@ static int run(struct export_cli *cli) {
     struct err err;
     enum errc code = cli->as != NULL ? plain_check_output(&err) : OK;
 
+    buf_init(&cli->text, OUTPUT_MOST);
     if (code == OK) {
         code = open_source(cli, &err);
     }
@@ -242,6 +339,7 @@ static int run(struct export_cli *cli) {
     if (cli->file != NULL) {
         sealed_file_discard(cli->file);
     }
+    buf_fini(&cli->text);
     plain_output_fini(&cli->plain);
     source_free(cli->source);
     service_client_free(cli->client);
@@ -283,6 +381,7 @@ int export_secrets_cli(const char *name, int argc, char **argv) {
         {"public-key", &cli.public_key, OPTION_FREE},
         {"as", &cli.as, OPTION_FREE},
         {"replace", &cli.replace, OPTION_FLAG},
+        {"without-policies", &cli.without_policies, OPTION_FLAG},
     };
 
     (void)name;

@@ -3,6 +3,7 @@
 #include "api/protocol/json_text.h"
 #include "base/check.h"
 #include "cluster/state/commands/secret_ops.h"
+#include "server/cli/env_names.h"
 
 #include <search.h>
 #include <stdio.h>
@@ -33,23 +34,26 @@ static const struct moved_value *current_of(const struct moved_secret *secret) {
 }
 
 /* "app/db-password" is APP_DB_PASSWORD. */
-static void write_variable(struct buf *out, const char *name) {
+static void variable_of(const char *name, char out[LIMIT_NAME + 2]) {
+    size_t len = 0;
+
     if (name[0] >= '0' && name[0] <= '9') {
-        buf_append_u8(out, '_');
+        out[len++] = '_';
     }
-    for (const char *at = name; *at != '\0'; at++) {
+    for (const char *at = name; *at != '\0' && len <= LIMIT_NAME; at++) {
         const bool is_small = *at >= 'a' && *at <= 'z';
         const bool is_kept = (*at >= 'A' && *at <= 'Z') || (*at >= '0' && *at <= '9');
-        buf_append_u8(out, (uint8_t)(is_small ? *at - 'a' + 'A' : is_kept ? *at : '_'));
+        out[len++] = (char)(is_small ? *at - 'a' + 'A' : is_kept ? *at : '_');
     }
+    out[len] = '\0';
 }
 
-/* Shells, dotenv and Docker agree on what is between single quotes, but for backslashes of which
- * one stands before another or the end; and on what is between double ones where nothing in there
- * means something to any of them. */
+/* Shells, dotenv and Docker Compose agree on what is between single quotes, but for backslashes of
+ * which one stands before another or the end; and on what is between double ones where nothing in
+ * there means something to any of them. */
 static bool can_be_quoted(const char *text, size_t len, char quote) {
     for (size_t i = 0; i < len; i++) {
-        if (text[i] == '\0' || (quote == '"' && strchr("\"$\\`\n\r!", text[i]) != NULL) ||
+        if ((quote == '"' && strchr("\"$\\`!", text[i]) != NULL) ||
             (text[i] == '\\' && (i + 1 == len || text[i + 1] == '\\'))) {
             return false;
         }
@@ -57,19 +61,56 @@ static bool can_be_quoted(const char *text, size_t len, char quote) {
     return true;
 }
 
-static bool write_value(struct buf *out, const struct secret *value) {
-    const char *text = (const char *)value->data;
+/* Docker ends a variable at a line break even between quotes, and reads the next line as another
+ * variable. Other readers also end lines at further control characters, and at U+0085, U+2028 and
+ * U+2029. */
+static bool is_one_line(const char *text, size_t len) {
+    static const char *const separators[] = {"\xC2\x85", "\xE2\x80\xA8", "\xE2\x80\xA9"};
+
+    for (size_t i = 0; i < len; i++) {
+        if ((uint8_t)text[i] < ' ' && text[i] != '\t') {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < ARRAY_LEN(separators); i++) {
+        if (memmem(text, len, separators[i], strlen(separators[i])) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* python-dotenv replaces ${NAME} with another variable, even between single quotes. */
+static bool has_reference(const char *text, size_t len) {
+    const char *start = memmem(text, len, "${", 2);
+
+    return start != NULL && memchr(start, '}', len - (size_t)(start - text)) != NULL;
+}
+
+static void write_line(struct moved_secret *secret, const char *variable,
+                       const struct secret *value, struct buf *out) {
+    const char *text = value->len > 0 ? (const char *)value->data : "";
     const char quote = memchr(text, '\'', value->len) != NULL ? '"' : '\'';
 
-    if (!can_be_quoted(text, value->len, quote)) {
-        return false;
+    if (env_name_is_reserved(variable)) {
+        moved_secret_refuse(secret,
+                            "It would set %.200s, which controls how programs run or connect. Give "
+                            "the secret another name, or use --as plain-json.",
+                            variable);
+    } else if (!is_one_line(text, value->len)) {
+        moved_secret_refuse(secret, "Its value has a line break or a control character, which "
+                                    "could set another variable. Use --as plain-json.");
+    } else if (has_reference(text, value->len)) {
+        moved_secret_refuse(secret, "Its value contains ${...}, which some programs replace with "
+                                    "another variable. Use --as plain-json.");
+    } else if (!can_be_quoted(text, value->len, quote)) {
+        moved_secret_refuse(secret, "Programs read its quotes or backslashes in different ways "
+                                    "in such a file: use --as plain-json.");
+    } else {
+        buf_printf(out, "%s=%c", variable, quote);
+        buf_append(out, text, value->len);
+        buf_printf(out, "%c\n", quote);
     }
-    buf_append_u8(out, '=');
-    buf_append_u8(out, (uint8_t)quote);
-    buf_append(out, text, value->len);
-    buf_append_u8(out, (uint8_t)quote);
-    buf_append_u8(out, '\n');
-    return true;
 }
 
 /* --- variables, each once --- */
@@ -78,19 +119,25 @@ static int compare_names(const void *a, const void *b) {
     return strcmp(a, b);
 }
 
-/* False: it is there already. */
-static bool take_variable(struct plain_output *output, const char *name) {
-    char *copy = strdup(name);
+/* An entry of the tree is the variable's name and the secret's name, each with its NUL. */
+static void claim_variable(struct plain_output *output, struct moved_secret *secret,
+                           const char *variable) {
+    const size_t variable_size = strlen(variable) + 1, name_size = strlen(secret->record->name) + 1;
+    char *entry = malloc(variable_size + name_size);
     char *const *found;
 
-    CHECK(copy != NULL);
-    found = tsearch(copy, &output->variables, compare_names);
+    CHECK(entry != NULL);
+    memcpy(entry, variable, variable_size);
+    memcpy(entry + variable_size, secret->record->name, name_size);
+    found = tsearch(entry, &output->variables, compare_names);
     CHECK(found != NULL);
-    if (*found != copy) {
-        free(copy);
-        return false;
+    if (*found != entry) {
+        free(entry);
+        output->has_collision = true;
+        secret->problem[0] = '\0'; /* the collision stops the export, so it is the one to report */
+        moved_secret_refuse(secret, "This secret and %.200s would both set %.200s.",
+                            *found + variable_size, variable);
     }
-    return true;
 }
 
 void plain_output_fini(struct plain_output *output) {
@@ -111,27 +158,23 @@ static void write_member(struct plain_output *output, const char *name, const st
 bool plain_write(struct plain_output *output, struct moved_secret *secret, struct buf *out) {
     const struct moved_value *value = current_of(secret);
     const char *name = secret->record->name;
-    struct buf variable;
+    char variable[LIMIT_NAME + 2];
 
-    buf_init(&variable, LIMIT_SECRET_ID + 2);
-    write_variable(&variable, name);
-    buf_append_u8(&variable, '\0');
+    variable_of(name, variable);
+    if (output->format == PLAIN_ENV) {
+        claim_variable(output, secret, variable);
+    }
+    if (secret->problem[0] != '\0') {
+        return false;
+    }
     if (value == NULL || value->kind != REDOUBT__VALUE_KIND__VALUE_STRING) {
         moved_secret_refuse(secret, value == NULL ? "It has no current value."
                                                   : "Its value is binary, and no text.");
     } else if (output->format == PLAIN_JSON) {
         write_member(output, name, &value->plain, out);
     } else {
-        buf_append_str(out, (const char *)variable.data);
-        if (!write_value(out, &value->plain)) {
-            moved_secret_refuse(secret, "Programs read its quotes or backslashes in different ways "
-                                        "in such a file: use --as plain-json.");
-        } else if (!take_variable(output, (const char *)variable.data)) {
-            moved_secret_refuse(secret, "Another secret is %s already: use --as plain-json.",
-                                (const char *)variable.data);
-        }
+        write_line(secret, variable, &value->plain, out);
     }
-    buf_fini(&variable);
     output->has_begun = output->has_begun || secret->problem[0] == '\0';
     return secret->problem[0] == '\0';
 }

@@ -224,6 +224,9 @@ static enum errc fill(struct running *running, const size_t *places, size_t n, s
     *ret_n = 0;
     for (size_t i = 0; i < n; i++) {
         running->secrets[places[i]] = group[i];
+        if (group[i]->is_policy_unknown) { /* it would arrive without its Denies, or lose them */
+            moved_secret_refuse(group[i], "%s", group[i]->note);
+        }
         if (code == OK && group[i]->problem[0] != '\0') {
             decide(running, places[i]);
         } else {

@@ -173,7 +173,8 @@ static enum errc read_policy(struct filling *filling) {
                    : err_default(filling->err, ERR_NO_MEMORY);
         json_decref(answer);
     } else if (!service_ends_all(code)) {
-        moved_secret_note(filling->secret, "Its resource policy cannot be read: %.200s",
+        filling->secret->is_policy_unknown = true;
+        moved_secret_note(filling->secret, "Its resource policy cannot be read: %.350s",
                           filling->err->message);
         code = OK;
     }

@@ -368,9 +368,12 @@ static enum errc meet_others(struct writing *writing) {
 /* --- making it --- */
 
 /* A call makes it, and there is nothing to be added. */
-static bool is_single(const Redoubt__Secret *target) {
-    return target->n_versions == 0 ||
-           (target->n_versions == 1 && target->versions[0]->n_stages == 1);
+static bool is_single(const struct writing *writing) {
+    const Redoubt__Secret *target = &writing->target;
+
+    return writing->write->protect == NULL &&
+           (target->n_versions == 0 ||
+            (target->n_versions == 1 && target->versions[0]->n_stages == 1));
 }
 
 /* The mark says from the first moment on whose it is. A copy has it until it is whole. */
@@ -378,7 +381,7 @@ static json_t *first_tags(const struct writing *writing) {
     json_t *tags = json_array();
     char text[REPLICA_MARK];
 
-    if (!writing->write->is_copy || !is_single(&writing->target)) {
+    if (!writing->write->is_copy || !is_single(writing)) {
         write_mark(writing, 0, "", text);
         (void)json_array_append_new(tags,
                                     json_pack("{s:s,s:s}", "Key", REPLICA_TAG, "Value", text));
@@ -395,7 +398,9 @@ static json_t *first_tags(const struct writing *writing) {
 
 static enum errc create(struct writing *writing, Redoubt__ItemVerdict *ret) {
     const Redoubt__WireItem *item = writing->item;
-    const Redoubt__Version *current = version_labelled(&writing->target, STAGE_CURRENT);
+    /* A secret that has to be protected first is created without a value. */
+    const Redoubt__Version *current =
+        writing->write->protect == NULL ? version_labelled(&writing->target, STAGE_CURRENT) : NULL;
     const char *key = kms_key_or_default(item->kms_key_id);
     const char *description = writing->target.description;
     const char *member = NULL;
@@ -614,8 +619,16 @@ static bool make_target(struct writing *writing) {
 
 typedef enum errc step_fn(struct writing *writing);
 
+static enum errc protect(struct writing *writing) {
+    const struct replica_write *write = writing->write;
+    const enum errc code = write->protect != NULL ? write->protect(write->arg, writing->err) : OK;
+
+    return code == OK ? OK : judge_error(writing, "PutResourcePolicy", code);
+}
+
 static enum errc make_equal(struct writing *writing) {
-    static step_fn *const steps[] = {put_versions, move_labels, change_description, change_tags};
+    static step_fn *const steps[] = {protect, put_versions, move_labels, change_description,
+                                     change_tags};
     enum errc code = OK;
 
     if (writing->there->record->has_deletion_ms) {

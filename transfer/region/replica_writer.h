@@ -17,6 +17,10 @@ struct replica_write {
     const Redoubt__WireItem *item;
     bool was_there; /* the service has had the replica by this link before */
     bool is_copy;   /* no replica, but a secret of its own from then on: it gets no mark */
+    /* Optional. It is called when the secret exists in the service and before any value is written
+     * to it, possibly twice. If it fails, no value is written. */
+    enum errc (*protect)(void *arg, struct err *err);
+    void *arg;
 };
 
 /* *ret is a verdict; of a copy STALE says that it is there already, and NAME_TAKEN that another

@@ -1,0 +1,26 @@
+/* Gives the copy of a secret in another service the resource policy of its original.
+ *
+ * The copy has another ARN. A statement that selects the original by its ARN is changed to select
+ * the copy, because a Deny would otherwise have no effect. One thread; it waits. */
+#ifndef TRANSFER_AWS_SERVICE_POLICY_H
+#define TRANSFER_AWS_SERVICE_POLICY_H
+
+#include "transfer/aws/service_client.h"
+#include "transfer/moved_secret.h"
+
+/* All members are borrowed. */
+struct policy_copy {
+    struct service_client *client; /* for the destination */
+    const struct moved_secret
+        *original;      /* it has a policy, and its name exists at the destination */
+    const char *region; /* of the original */
+    bool may_write;     /* false: only compare the policies */
+};
+
+/* Sets *ret_was_same to whether the copy had the policy already. The service's errors are passed
+ * on. ERR_MALFORMED_POLICY_DOCUMENT also means that the policy names the original's account
+ * although the copy belongs to another one. A public policy is refused with ERR_PUBLIC_POLICY. */
+MUSTCHECK enum errc service_policy_copy(const struct policy_copy *copy, bool *ret_was_same,
+                                        struct err *err);
+
+#endif
