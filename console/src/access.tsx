@@ -1,6 +1,7 @@
 // Users, groups, roles, keys and policies of the account, and the check of a permission.
 import { useState } from "preact/hooks";
 import { query } from "./aws";
+import { useConfirm } from "./confirm";
 import { useCall, useSession } from "./session";
 import { Badge, Card, CopyButton, Decide, Dialog, Empty, ErrorBox, Loading, Moment, pretty, useAct, useAsked } from "./ui";
 
@@ -27,7 +28,11 @@ type Kind = "User" | "Group" | "Role";
 const nameOf = (one: Principal): string => one.UserName ?? one.GroupName ?? one.RoleName ?? "";
 const kindOf = (one: Principal): Kind => one.UserName !== undefined ? "User" : one.GroupName !== undefined ? "Group" : "Role";
 
-const DOCUMENT = JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Action: "secretsmanager:GetSecretValue", Resource: "*" }] }, null, 2);
+/** The template allows nothing until somebody enters a secret's name. The question marks stand for the six characters at the end of its ARN. */
+const template = (partition: string, account: string): string => JSON.stringify({
+  Version: "2012-10-17",
+  Statement: [{ Effect: "Allow", Action: "secretsmanager:GetSecretValue", Resource: `arn:${partition}:secretsmanager:*:${account}:secret:SECRET-NAME-??????` }],
+}, null, 2);
 const ACTIONS = ["GetSecretValue", "PutSecretValue", "CreateSecret", "DeleteSecret", "RotateSecret", "ListSecrets"].map((name) => `secretsmanager:${name}`);
 
 const plain = (document: string | undefined): string => pretty(decodeURIComponent(document ?? ""));
@@ -121,12 +126,38 @@ function Why({ name, arn }: { name: string; arn: string }) {
 
 /* --- one user or role --- */
 
+/** A list and a button. Choosing alone does nothing, because an arrow key changes the choice of a closed list. */
+function Picker({ label, verb, options, busy, onPick }: {
+  label: string; verb: string; options: readonly { value: string; name: string }[]; busy: boolean; onPick: (value: string) => void;
+}) {
+  const [wanted, setWanted] = useState("");
+  const chosen = options.some(({ value }) => value === wanted) ? wanted : "";
+  return options.length === 0 ? null : (
+    <>
+      <select aria-label={label} value={chosen} onChange={(e) => setWanted(e.currentTarget.value)}>
+        <option value="">{label}…</option>{options.map(({ value, name }) => <option key={value} value={value}>{name}</option>)}
+      </select>
+      <button class="small" disabled={busy || chosen === ""} onClick={() => { onPick(chosen); setWanted(""); }}>{verb}</button>
+    </>
+  );
+}
+
 function Keys({ user }: { user: string }) {
   const iam = useIam();
   const keys = useAsked(() => all<AccessKey>(iam, "ListAccessKeys", "AccessKeyMetadata", { UserName: user }), [user]);
   const [made, setMade] = useState<AccessKey | null>(null);
   const act = useAct(keys.again);
-  const change = (key: AccessKey) => void act.run(() => iam("UpdateAccessKey", { UserName: user, AccessKeyId: key.AccessKeyId, Status: key.Status === "Active" ? "Inactive" : "Active" }));
+  const { confirm, dialog } = useConfirm(keys.again);
+  const change = ({ AccessKeyId, Status }: AccessKey) => confirm({
+    ...(Status === "Active"
+      ? { title: `Deactivate ${AccessKeyId}?`, label: "Deactivate", effect: "Programs that use this key are refused until you activate it again." }
+      : { title: `Activate ${AccessKeyId}?`, label: "Activate", effect: `Everybody who has this key can act as ${user} again.` }),
+    act: () => iam("UpdateAccessKey", { UserName: user, AccessKeyId, Status: Status === "Active" ? "Inactive" : "Active" }),
+  });
+  const remove = ({ AccessKeyId }: AccessKey) => confirm({
+    title: `Delete ${AccessKeyId}?`, label: "Delete", effect: "Programs that use this key are refused from now on. The key cannot be restored.",
+    act: () => iam("DeleteAccessKey", { UserName: user, AccessKeyId }),
+  });
   return (
     <>
       <h3>Access keys</h3>
@@ -135,11 +166,12 @@ function Keys({ user }: { user: string }) {
         {keys.value?.map((key) => (
           <li key={key.AccessKeyId} class="row"><code>{key.AccessKeyId}</code><Badge tone={key.Status === "Active" ? "good" : "plain"}>{key.Status}</Badge>
             <span class="quiet"><Moment at={key.CreateDate} /></span>
-            <button class="small" disabled={act.busy} onClick={() => change(key)}>{key.Status === "Active" ? "Deactivate" : "Activate"}</button>
-            <button class="small" disabled={act.busy} onClick={() => void act.run(() => iam("DeleteAccessKey", { UserName: user, AccessKeyId: key.AccessKeyId }))}>Delete</button></li>
+            <button class="small" disabled={act.busy} onClick={() => change(key)}>{key.Status === "Active" ? "Deactivate…" : "Activate…"}</button>
+            <button class="small" disabled={act.busy} onClick={() => remove(key)}>Delete…</button></li>
         ))}
       </ul>
       <button class="small" disabled={act.busy} onClick={() => void act.run(async () => setMade((await iam<{ AccessKey: AccessKey }>("CreateAccessKey", { UserName: user })).AccessKey))}>New key</button>
+      {dialog}
       {made !== null && (
         <Dialog title="The new key" onClose={() => setMade(null)}>
           <p>Copy the secret access key now. Redoubt does not show it again.</p>
@@ -158,7 +190,11 @@ function Members({ group, users }: { group: string; users: readonly Principal[] 
   const members = useAsked(() => all<Principal>(iam, "GetGroup", "Users", { GroupName: group }), [group]);
   const act = useAct(members.again);
   const left = users.filter((user) => members.value?.every((member) => member.Arn !== user.Arn) === true);
-  const change = (action: string, user: string) => void act.run(() => iam(action, { GroupName: group, UserName: user }));
+  const { confirm, dialog } = useConfirm(members.again);
+  const remove = (user: string) => confirm({
+    title: `Remove ${user} from ${group}?`, label: "Remove", effect: `What the group's policies allow or deny no longer applies to ${user}.`,
+    act: () => iam("RemoveUserFromGroup", { GroupName: group, UserName: user }),
+  });
   return (
     <>
       <h3>Users</h3>
@@ -166,15 +202,15 @@ function Members({ group, users }: { group: string; users: readonly Principal[] 
       <ul class="plain">
         {members.value?.map((member) => (
           <li key={member.Arn} class="row"><code>{nameOf(member)}</code>
-            <button class="small" disabled={act.busy} aria-label={`Take ${nameOf(member)} out`} onClick={() => change("RemoveUserFromGroup", nameOf(member))}>✕</button></li>
+            <button class="small" disabled={act.busy} aria-label={`Take ${nameOf(member)} out`} onClick={() => remove(nameOf(member))}>✕</button></li>
         ))}
         {members.value?.length === 0 && <li class="quiet">None yet.</li>}
       </ul>
-      {left.length > 0 && (
-        <select aria-label="Add a user" value="" onChange={(e) => change("AddUserToGroup", e.currentTarget.value)}>
-          <option value="" disabled>Add…</option>{left.map((user) => <option key={user.Arn} value={nameOf(user)}>{nameOf(user)}</option>)}
-        </select>
-      )}
+      <p class="row">
+        <Picker label="Add a user" verb="Add" options={left.map((user) => ({ value: nameOf(user), name: nameOf(user) }))} busy={act.busy}
+          onPick={(user) => void act.run(() => iam("AddUserToGroup", { GroupName: group, UserName: user }))} />
+      </p>
+      {dialog}
     </>
   );
 }
@@ -194,18 +230,33 @@ function Groups({ user }: { user: string }) {
 
 function OwnPolicy({ kind, name, policy, onClose }: { kind: Kind; name: string; policy: string; onClose: (changed: boolean) => void }) {
   const iam = useIam();
+  const { arn, account } = useSession();
   const [called, setCalled] = useState(policy);
-  const [text, setText] = useState<string | null>(policy === "" ? DOCUMENT : null);
+  const [text, setText] = useState<string | null>(policy === "" ? template(arn.split(":")[1] ?? "aws", account) : null);
+  const read = async () => (await iam<{ PolicyDocument: string }>(`Get${kind}Policy`, { [`${kind}Name`]: name, PolicyName: called })).PolicyDocument;
   const before = useAsked(async () => {
-    if (policy !== "") {
-      setText(plain((await iam<{ PolicyDocument: string }>(`Get${kind}Policy`, { [`${kind}Name`]: name, PolicyName: policy })).PolicyDocument));
+    const document = policy === "" ? null : await read();
+    if (document !== null) {
+      setText(plain(document));
     }
-    return true;
+    return document;
   }, []);
+  // IAM has no conditional write, and its Put replaces a policy of the same name, so the state is read again just before.
+  const checkUnchanged = async () => {
+    if (policy === "") {
+      const names = await all<string>(iam, `List${kind}Policies`, "PolicyNames", { [`${kind}Name`]: name });
+      if (names.some((other) => other.toLowerCase() === called.toLowerCase())) {
+        throw new Error(`${name} has a policy named ${called} already. Enter another name.`);
+      }
+    } else if (await read() !== before.value) {
+      throw new Error("Somebody else changed the policy in the meantime. Your change was not applied. Open the policy again to see the newer one.");
+    }
+  };
   const { busy, error, run } = useAct();
   const submit = (event: Event) => {
     event.preventDefault();
     void run(async () => {
+      await checkUnchanged();
       await iam(`Put${kind}Policy`, { [`${kind}Name`]: name, PolicyName: called, PolicyDocument: text ?? "" });
       onClose(true);
     });
@@ -231,12 +282,12 @@ function Person({ kind, one, users, policies, onGone }: {
   const own = useAsked(() => all<string>(iam, `List${kind}Policies`, "PolicyNames", who), [name]);
   const attached = useAsked(() => all<{ PolicyName: string; PolicyArn: string }>(iam, `ListAttached${kind}Policies`, "AttachedPolicies", who), [name]);
   const [open, setOpen] = useState<string | null>(null);
-  const [isDeleting, setIsDeleting] = useState(false);
-  const act = useAct(() => { own.again(); attached.again(); });
+  const refresh = () => { own.again(); attached.again(); };
+  const act = useAct(refresh);
+  const { confirm, dialog } = useConfirm(refresh);
   const left = policies.filter((policy) => attached.value?.every((has) => has.PolicyArn !== policy.Arn) === true);
-  const remove = () => act.run(async () => {
-    for (const policy of own.value ?? []) await iam(`Delete${kind}Policy`, { ...who, PolicyName: policy });
-    for (const policy of attached.value ?? []) await iam(`Detach${kind}Policy`, { ...who, PolicyArn: policy.PolicyArn });
+  // Keys and memberships go before the policies, so that a deletion which fails half-way leaves no user without a Deny.
+  const remove = async () => {
     if (kind === "User") {
       for (const key of await all<AccessKey>(iam, "ListAccessKeys", "AccessKeyMetadata", who)) await iam("DeleteAccessKey", { ...who, AccessKeyId: key.AccessKeyId });
       for (const group of await all<Principal>(iam, "ListGroupsForUser", "Groups", who)) await iam("RemoveUserFromGroup", { ...who, GroupName: nameOf(group) });
@@ -244,44 +295,50 @@ function Person({ kind, one, users, policies, onGone }: {
     if (kind === "Group") {
       for (const user of await all<Principal>(iam, "GetGroup", "Users", who)) await iam("RemoveUserFromGroup", { ...who, UserName: nameOf(user) });
     }
+    for (const policy of own.value ?? []) await iam(`Delete${kind}Policy`, { ...who, PolicyName: policy });
+    for (const policy of attached.value ?? []) await iam(`Detach${kind}Policy`, { ...who, PolicyArn: policy.PolicyArn });
     await iam(`Delete${kind}`, who);
     onGone();
+  };
+  const askToDelete = () => confirm({
+    title: `Delete ${name}?`, label: "Delete", act: remove,
+    effect: kind === "Group" ? "Its own policies are deleted, too. Its users stay." : "Its access keys and own policies are deleted, too.",
+  });
+  const removePolicy = (policy: string) => confirm({
+    title: `Remove the policy ${policy}?`, label: "Remove", effect: `What the policy allows or denies no longer applies to ${name}. The policy cannot be restored.`,
+    act: () => iam(`Delete${kind}Policy`, { ...who, PolicyName: policy }),
+  });
+  const detach = (policy: string, arn: string) => confirm({
+    title: `Detach the policy ${policy}?`, label: "Detach", effect: `What the policy allows or denies no longer applies to ${name}.`,
+    act: () => iam(`Detach${kind}Policy`, { ...who, PolicyArn: arn }),
   });
   return (
-    <Card title={name} action={<button class="small" onClick={() => setIsDeleting(true)}>Delete</button>}>
+    <Card title={name} action={<button class="small" onClick={askToDelete}>Delete</button>}>
       <p><code>{one.Arn}</code> <CopyButton text={() => one.Arn} /></p>
       <ErrorBox error={own.error ?? attached.error ?? act.error} />
       <h3>Policies</h3>
       <ul class="plain">
         {own.value?.map((policy) => (
           <li key={policy} class="row"><button class="small" onClick={() => setOpen(policy)}>{policy}</button><span class="quiet">inline</span>
-            <button class="small" disabled={act.busy} aria-label={`Remove ${policy}`} onClick={() => void act.run(() => iam(`Delete${kind}Policy`, { ...who, PolicyName: policy }))}>✕</button></li>
+            <button class="small" disabled={act.busy} aria-label={`Remove ${policy}`} onClick={() => removePolicy(policy)}>✕</button></li>
         ))}
         {attached.value?.map((policy) => (
           <li key={policy.PolicyArn} class="row"><code>{policy.PolicyName}</code><span class="quiet">attached</span>
-            <button class="small" disabled={act.busy} aria-label={`Detach ${policy.PolicyName}`} onClick={() => void act.run(() => iam(`Detach${kind}Policy`, { ...who, PolicyArn: policy.PolicyArn }))}>✕</button></li>
+            <button class="small" disabled={act.busy} aria-label={`Detach ${policy.PolicyName}`} onClick={() => detach(policy.PolicyName, policy.PolicyArn)}>✕</button></li>
         ))}
         {own.value?.length === 0 && attached.value?.length === 0 && <li class="quiet">None: {name} may do nothing yet.</li>}
       </ul>
       <p class="row">
         <button class="small" onClick={() => setOpen("")}>New policy</button>
-        {left.length > 0 && (
-          <select aria-label="Attach a policy" value="" onChange={(e) => { const arn = e.currentTarget.value; void act.run(() => iam(`Attach${kind}Policy`, { ...who, PolicyArn: arn })); }}>
-            <option value="" disabled>Attach…</option>{left.map((policy) => <option key={policy.Arn} value={policy.Arn}>{policy.PolicyName}</option>)}
-          </select>
-        )}
+        <Picker label="Attach a policy" verb="Attach" options={left.map((policy) => ({ value: policy.Arn, name: policy.PolicyName }))} busy={act.busy}
+          onPick={(arn) => void act.run(() => iam(`Attach${kind}Policy`, { ...who, PolicyArn: arn }))} />
       </p>
       {kind !== "Group" && <Why name={name} arn={one.Arn} />}
       {kind === "User" && <><Groups user={name} /><Keys user={name} /></>}
       {kind === "Group" && <Members group={name} users={users} />}
       {kind === "Role" && <><h3>Trust policy</h3><pre tabIndex={0}>{plain(one.AssumeRolePolicyDocument)}</pre></>}
       {open !== null && <OwnPolicy kind={kind} name={name} policy={open} onClose={(changed) => { setOpen(null); if (changed) own.again(); }} />}
-      {isDeleting && (
-        <Dialog title={`Delete ${name}?`} onClose={() => setIsDeleting(false)}>
-          <p>{kind === "Group" ? "Its own policies are deleted, too. Its users stay." : "Its access keys and own policies are deleted, too."}</p>
-          <form onSubmit={(event) => { event.preventDefault(); void remove(); }}><Decide label="Delete" isGrave busy={act.busy} onClose={() => setIsDeleting(false)} /></form>
-        </Dialog>
-      )}
+      {dialog}
     </Card>
   );
 }

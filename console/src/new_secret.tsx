@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { useRegions } from "./regions";
 import { useCall, useSession } from "./session";
 import { Decide, Dialog, ErrorBox, useAct } from "./ui";
-import { ValueForm } from "./value";
+import { ValueForm } from "./value_form";
 
 export function NewSecret({ onClose }: { onClose: (arn?: string) => void }) {
   const call = useCall();
@@ -30,7 +30,7 @@ export function NewSecret({ onClose }: { onClose: (arn?: string) => void }) {
       <form onSubmit={submit}>
         <label>Name<input required maxLength={512} spellcheck={false} placeholder="app/db" value={name} onInput={(e) => setName(e.currentTarget.value)} /></label>
         <label>Description<input maxLength={2048} value={description} onInput={(e) => setDescription(e.currentTarget.value)} /></label>
-        <ValueForm text={value} onChange={setValue} />
+        <ValueForm initial="" onChange={setValue} />
         {others.length > 0 && (
           <fieldset>
             <legend>Replicas</legend>

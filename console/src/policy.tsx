@@ -1,22 +1,39 @@
 // A secret's own policy, looked at while it is typed.
 import { useEffect, useState } from "preact/hooks";
+import { useConfirm } from "./confirm";
 import { useCall } from "./session";
 import { Badge, Card, ErrorBox, pretty, sentence, useAct, useAsked } from "./ui";
 
 const TYPING_MS = 400;
-const EXAMPLE = JSON.stringify({
-  Version: "2012-10-17",
-  Statement: [{ Effect: "Allow", Principal: { AWS: "arn:aws:iam::111122223333:user/alice" }, Action: "secretsmanager:GetSecretValue", Resource: "*" }],
-}, null, 2);
+
+/** The template names this secret in every region, because replicas get the policy too. It cannot be saved until it names a user who exists. */
+function template(arn: string): string {
+  const [, partition = "", service = "", , account = "", ...name] = arn.split(":");
+  return JSON.stringify({
+    Version: "2012-10-17",
+    Statement: [{
+      Effect: "Allow", Principal: { AWS: `arn:${partition}:iam::${account}:user/USER-NAME` }, Action: "secretsmanager:GetSecretValue",
+      Resource: `arn:${partition}:${service}:*:${account}:${name.join(":")}`,
+    }],
+  }, null, 2);
+}
+
+/** The API has no conditional write of a policy, so the policy is read again just before it is replaced. */
+async function checkUnchanged(call: ReturnType<typeof useCall>, id: string, seen: string): Promise<void> {
+  if (((await call<{ ResourcePolicy?: string }>("secretsmanager.GetResourcePolicy", { SecretId: id })).ResourcePolicy ?? "") !== seen) {
+    throw new Error("Somebody else changed the policy in the meantime. Your change was not applied. Cancel to see the newer policy.");
+  }
+}
 
 interface Verdict {
   PolicyValidationPassed: boolean;
   ValidationErrors?: { CheckName?: string; ErrorMessage?: string }[];
 }
 
-function Editor({ id, before, onClose }: { id: string; before: string; onClose: (changed: boolean) => void }) {
+function Editor({ id, before, onClose }: { id: string; before: string; onClose: () => void }) {
   const call = useCall();
-  const [text, setText] = useState(before === "" ? EXAMPLE : pretty(before));
+  const [seen] = useState(before);
+  const [text, setText] = useState(before === "" ? template(id) : pretty(before));
   const [verdict, setVerdict] = useState<Verdict | null>(null);
   const [fault, setFault] = useState<unknown>(null);
   const { busy, error, run } = useAct();
@@ -33,8 +50,9 @@ function Editor({ id, before, onClose }: { id: string; before: string; onClose: 
     };
   }, [text]);
   const save = () => run(async () => {
+    await checkUnchanged(call, id, seen);
     await call("secretsmanager.PutResourcePolicy", { SecretId: id, ResourcePolicy: text, BlockPublicPolicy: true });
-    onClose(true);
+    onClose();
   });
   return (
     <>
@@ -46,7 +64,7 @@ function Editor({ id, before, onClose }: { id: string; before: string; onClose: 
       </div>
       <ErrorBox error={error} />
       <p class="row"><button class="primary" disabled={busy || verdict?.PolicyValidationPassed !== true} onClick={() => void save()}>Save</button>
-        <button onClick={() => onClose(false)}>Cancel</button></p>
+        <button onClick={onClose}>Cancel</button></p>
     </>
   );
 }
@@ -55,19 +73,27 @@ export function Policy({ id }: { id: string }) {
   const call = useCall();
   const { value, error, again } = useAsked((signal) => call<{ ResourcePolicy?: string }>("secretsmanager.GetResourcePolicy", { SecretId: id }, { signal }), [id]);
   const [isOpen, setIsOpen] = useState(false);
-  const act = useAct(again);
+  const { confirm, dialog } = useConfirm(again);
   const policy = value?.ResourcePolicy ?? "";
+  const remove = () => confirm({
+    title: "Remove the policy?", label: "Remove", effect: "The policy cannot be restored. People whom it denies may gain access, and people whom it allows may lose it.",
+    act: async () => {
+      await checkUnchanged(call, id, policy);
+      await call("secretsmanager.DeleteResourcePolicy", { SecretId: id });
+    },
+  });
 
   return (
     <Card title="Policy">
-      <ErrorBox error={error ?? act.error} again={again} />
-      {isOpen ? <Editor id={id} before={policy} onClose={(changed) => { setIsOpen(false); if (changed) again(); }} /> : (
+      <ErrorBox error={error} again={again} />
+      {isOpen ? <Editor id={id} before={policy} onClose={() => { setIsOpen(false); again(); }} /> : value !== null && (
         <>
           {policy === "" ? <p class="quiet">None. The policies of users and roles decide alone.</p> : <pre tabIndex={0}>{pretty(policy)}</pre>}
           <p class="row"><button onClick={() => setIsOpen(true)}>{policy === "" ? "Write one…" : "Change…"}</button>
-            {policy !== "" && <button disabled={act.busy} onClick={() => void act.run(() => call("secretsmanager.DeleteResourcePolicy", { SecretId: id }))}>Remove</button>}</p>
+            {policy !== "" && <button onClick={remove}>Remove…</button>}</p>
         </>
       )}
+      {dialog}
     </Card>
   );
 }

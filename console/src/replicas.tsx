@@ -1,5 +1,6 @@
 // Where a secret is replicated, and how far each replica is.
 import { useState } from "preact/hooks";
+import { useConfirm } from "./confirm";
 import { useRegions } from "./regions";
 import type { Description } from "./secret";
 import { useCall, useSession } from "./session";
@@ -56,6 +57,12 @@ export function Replicas({ secret, isReplica, onChange }: { secret: Description;
   const isBehind = replicas.some((replica) => replica.Status !== "InSync");
   const lag = useAsked(async (signal) => (isBehind ? call<Lag>("redoubt.ListReplicas", { secret: secret.ARN }, { signal }) : { links: [] }), [secret.ARN, isBehind], 1000);
   const add = (name: string) => void run(() => call("secretsmanager.ReplicateSecretToRegions", { SecretId: secret.ARN, AddReplicaRegions: [{ Region: name }] }));
+  const { confirm, dialog } = useConfirm(onChange);
+  const remove = (name: string) => confirm({
+    title: `Remove the replica in ${name}?`, label: "Remove",
+    effect: `The replica is deleted. Applications can no longer read ${secret.Name} in ${name}.`,
+    act: () => call("secretsmanager.RemoveRegionsFromReplication", { SecretId: secret.ARN, RemoveReplicaRegions: [name] }),
+  });
   const target = chosen === "" ? left[0] : chosen;
 
   if (isReplica) {
@@ -87,7 +94,7 @@ export function Replicas({ secret, isReplica, onChange }: { secret: Description;
                     <td class="actions">
                       {replica.Status === "Failed" && <><button class="small" disabled={busy} onClick={() => add(replica.Region)}>Retry</button>{" "}</>}
                       <button class="small" disabled={busy} aria-label={`Remove the replica in ${replica.Region}`}
-                        onClick={() => void run(() => call("secretsmanager.RemoveRegionsFromReplication", { SecretId: secret.ARN, RemoveReplicaRegions: [replica.Region] }))}>Remove</button>
+                        onClick={() => remove(replica.Region)}>Remove…</button>
                     </td>
                   </tr>
                 );
@@ -102,6 +109,7 @@ export function Replicas({ secret, isReplica, onChange }: { secret: Description;
           <button class="small" disabled={busy} onClick={() => { add(target); setChosen(""); }}>Add a replica</button>
         </p>
       )}
+      {dialog}
     </Card>
   );
 }

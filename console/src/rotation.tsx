@@ -1,5 +1,6 @@
 // The rotation of a secret: what changes it, when, and now.
 import { useState } from "preact/hooks";
+import { useConfirm } from "./confirm";
 import type { Description } from "./secret";
 import { useCall } from "./session";
 import { Badge, Card, Decide, Dialog, ErrorBox, Moment, useAct, useAsked } from "./ui";
@@ -14,13 +15,15 @@ function Configure({ secret, onClose }: { secret: Description; onClose: (changed
   const call = useCall();
   const [way, setWay] = useState(secret.RotationLambdaARN ?? "redoubt-single-user");
   const [schedule, setSchedule] = useState(secret.RotationRules?.ScheduleExpression ?? `rate(${secret.RotationRules?.AutomaticallyAfterDays ?? 30} days)`);
+  const [length, setLength] = useState(secret.RotationRules?.Duration ?? "");
   const [isNow, setIsNow] = useState(true);
   const { busy, error, run } = useAct();
   const submit = (event: Event) => {
     event.preventDefault();
     void run(async () => {
       await call("secretsmanager.RotateSecret", {
-        SecretId: secret.ARN, RotationLambdaARN: way, RotationRules: { ScheduleExpression: schedule }, RotateImmediately: isNow, ClientRequestToken: crypto.randomUUID(),
+        SecretId: secret.ARN, RotationLambdaARN: way, RotateImmediately: isNow, ClientRequestToken: crypto.randomUUID(),
+        RotationRules: { ScheduleExpression: schedule, ...(length === "" ? {} : { Duration: length }) },
       });
       onClose(true);
     });
@@ -32,6 +35,7 @@ function Configure({ secret, onClose }: { secret: Description; onClose: (changed
         <datalist id="ways"><option value="redoubt-single-user" /><option value="redoubt-alternating-users" /></datalist>
         <p class="quiet">The ARN or name of a function, or a built-in one for PostgreSQL, MySQL and MariaDB.</p>
         <label>Schedule<input required spellcheck={false} value={schedule} onInput={(e) => setSchedule(e.currentTarget.value)} /></label>
+        <label>Length of the window, optional<input spellcheck={false} placeholder="3h" value={length} onInput={(e) => setLength(e.currentTarget.value)} /></label>
         <label class="check"><input type="checkbox" checked={isNow} onChange={(e) => setIsNow(e.currentTarget.checked)} /> Rotate now, too</label>
         <ErrorBox error={error} />
         <Decide label="Save" busy={busy} onClose={() => onClose(false)} />
@@ -43,17 +47,24 @@ function Configure({ secret, onClose }: { secret: Description; onClose: (changed
 export function Rotation({ secret, isReplica, onChange }: { secret: Description; isReplica: boolean; onChange: () => void }) {
   const call = useCall();
   const [isOpen, setIsOpen] = useState(false);
-  const { busy, error, run } = useAct(onChange);
+  const { confirm, dialog } = useConfirm(onChange);
   const isPending = Object.values(secret.VersionIdsToStages ?? {}).some((labels) => labels.includes("AWSPENDING") && !labels.includes("AWSCURRENT"));
   const rules = secret.RotationRules;
   // DescribeSecret has no member for a paused rotation. A user who may not list rotations gets the reason from "Rotate now".
   const rotates = secret.RotationEnabled === true && !isReplica;
   const listed = useAsked(async (signal) => (rotates ? call<{ secrets: { state: string; promoted_in?: string }[] }>("redoubt.ListRotations", { secret: secret.ARN }, { signal }) : { secrets: [] }), [secret.ARN, rotates]);
   const paused = listed.value?.secrets.find((row) => row.state === "paused");
+  const rotate = () => confirm({
+    title: `Rotate ${secret.Name} now?`, label: "Rotate", effect: "The secret gets a new value. Applications that keep using the current one may be locked out.",
+    act: () => call("secretsmanager.RotateSecret", { SecretId: secret.ARN, ClientRequestToken: crypto.randomUUID() }),
+  });
+  const turnOff = () => confirm({
+    title: "Turn off the rotation?", label: "Turn off", effect: "The secret no longer rotates. A rotation that is running is cancelled, and may be left half done.",
+    act: () => call("secretsmanager.CancelRotateSecret", { SecretId: secret.ARN }),
+  });
 
   return (
     <Card title="Rotation">
-      <ErrorBox error={error} />
       {secret.RotationEnabled !== true ? <p class="quiet">{isReplica ? `The secret rotates in ${secret.PrimaryRegion}.` : "Off."}</p> : (
         <dl>
           <dt>Function</dt><dd><code>{secret.RotationLambdaARN}</code></dd>
@@ -69,14 +80,15 @@ export function Rotation({ secret, isReplica, onChange }: { secret: Description;
         <p class="row">
           {secret.RotationEnabled === true && (
             <>
-              <button disabled={busy} onClick={() => void run(() => call("secretsmanager.RotateSecret", { SecretId: secret.ARN, ClientRequestToken: crypto.randomUUID() }))}>Rotate now</button>
-              <button disabled={busy} onClick={() => void run(() => call("secretsmanager.CancelRotateSecret", { SecretId: secret.ARN }))}>Turn off</button>
+              <button onClick={rotate}>Rotate now…</button>
+              <button onClick={turnOff}>Turn off…</button>
             </>
           )}
           <button onClick={() => setIsOpen(true)}>{secret.RotationEnabled === true ? "Change…" : "Set up…"}</button>
         </p>
       )}
       {isOpen && <Configure secret={secret} onClose={(changed) => { setIsOpen(false); if (changed) onChange(); }} />}
+      {dialog}
     </Card>
   );
 }

@@ -1,12 +1,15 @@
 // One secret, whole.
 import { useState } from "preact/hooks";
+import { useConfirm } from "./confirm";
+import { makeCurrent } from "./current_version";
+import { NewValue } from "./new_value";
 import { Policy } from "./policy";
 import { Replicas, type Replica } from "./replicas";
 import { Rotation, type RotationRules } from "./rotation";
 import type { Tag } from "./secrets";
 import { useCall, useSession } from "./session";
 import { Badge, Card, CopyButton, Decide, Dialog, ErrorBox, Loading, Moment, useAct, useAsked } from "./ui";
-import { ValueCard, ValueForm } from "./value";
+import { ValueCard } from "./value";
 
 export interface Description {
   ARN: string;
@@ -30,33 +33,6 @@ export interface Description {
 
 const LOOK_MS = 2000;
 
-function NewValue({ secret, onClose }: { secret: Description; onClose: (changed: boolean) => void }) {
-  const call = useCall();
-  const [text, setText] = useState("");
-  const { busy, error, run } = useAct();
-  const begin = () => run(async () => {
-    const now = await call<{ SecretString?: string }>("secretsmanager.GetSecretValue", { SecretId: secret.ARN });
-    setText(now.SecretString ?? "");
-  });
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await call("secretsmanager.PutSecretValue", { SecretId: secret.ARN, SecretString: text, ClientRequestToken: crypto.randomUUID() });
-      onClose(true);
-    });
-  };
-  return (
-    <Dialog title="New value" onClose={() => onClose(false)}>
-      <form onSubmit={submit}>
-        {text === "" && <button type="button" class="small" onClick={() => void begin()}>Start from the current value</button>}
-        <ValueForm key={text === "" ? "empty" : "begun"} text={text} onChange={setText} />
-        <ErrorBox error={error} />
-        <Decide label="Save" busy={busy} disabled={text === ""} onClose={() => onClose(false)} />
-      </form>
-    </Dialog>
-  );
-}
-
 interface Version {
   VersionId: string;
   VersionStages?: string[];
@@ -72,14 +48,16 @@ function Versions({ secret, onChange }: { secret: Description; onChange: () => v
     (signal) => call<{ Versions: Version[] }>("secretsmanager.ListSecretVersionIds", { SecretId: secret.ARN, IncludeDeprecated: true, MaxResults: 100 }, { signal }),
     [secret.ARN, labels]);
   const [open, setOpen] = useState<string | null>(null);
-  const act = useAct(onChange);
+  const { confirm, dialog } = useConfirm(onChange);
   const current = value?.Versions.find((version) => version.VersionStages?.includes("AWSCURRENT"))?.VersionId;
-  const restore = (id: string) => void act.run(() => call("secretsmanager.UpdateSecretVersionStage", {
-    SecretId: secret.ARN, VersionStage: "AWSCURRENT", MoveToVersionId: id, ...(current === undefined ? {} : { RemoveFromVersionId: current }),
-  }));
+  const restore = (id: string) => confirm({
+    title: "Make this version current?", label: "Make current",
+    effect: `Applications that read ${secret.Name} get the value of the version ${id} from now on. A database or service that checks the value is not changed.`,
+    act: () => makeCurrent(call, secret.ARN, current, id),
+  });
   return (
     <Card title="Versions">
-      <ErrorBox error={error ?? act.error} again={again} />
+      <ErrorBox error={error} again={again} />
       {value === null && error === null && <Loading what="Looking" />}
       <ol class="timeline">
         {value?.Versions.slice().sort((a, b) => (b.CreatedDate ?? 0) - (a.CreatedDate ?? 0)).map((version) => (
@@ -90,12 +68,13 @@ function Versions({ secret, onChange }: { secret: Description; onChange: () => v
               <code class="quiet grow">{version.VersionId}</code>
               <button class="small" aria-expanded={open === version.VersionId} onClick={() => setOpen(open === version.VersionId ? null : version.VersionId)}>Value</button>
               {version.VersionId !== current && secret.DeletedDate === undefined &&
-                <button class="small" disabled={act.busy} onClick={() => restore(version.VersionId)}>Make current</button>}
+                <button class="small" onClick={() => restore(version.VersionId)}>Make current…</button>}
             </div>
             {open === version.VersionId && <ValueCard id={secret.ARN} version={version.VersionId} region={region} />}
           </li>
         ))}
       </ol>
+      {dialog}
     </Card>
   );
 }
@@ -105,18 +84,31 @@ function Tags({ secret, onChange }: { secret: Description; onChange: () => void 
   const [key, setKey] = useState("");
   const [value, setValue] = useState("");
   const { busy, error, run } = useAct(onChange);
+  const { confirm, dialog } = useConfirm(onChange);
+  const effect = "Policies that depend on the tag may then allow or deny other people.";
+  const put = async () => {
+    await call("secretsmanager.TagResource", { SecretId: secret.ARN, Tags: [{ Key: key, Value: value }] });
+    setKey("");
+    setValue("");
+  };
   const add = (event: Event) => {
     event.preventDefault();
-    void run(() => call("secretsmanager.TagResource", { SecretId: secret.ARN, Tags: [{ Key: key, Value: value }] }))
-      .then((done) => { if (done) { setKey(""); setValue(""); } });
+    const before = secret.Tags?.find((tag) => tag.Key === key && tag.Value !== value);
+    if (before === undefined) {
+      void run(put);
+    } else {
+      confirm({ title: `Replace the tag ${key} = ${before.Value}?`, effect, label: "Replace", act: put });
+    }
   };
+  const remove = (tag: Tag) => confirm({
+    title: `Remove the tag ${tag.Key}?`, effect, label: "Remove", act: () => call("secretsmanager.UntagResource", { SecretId: secret.ARN, TagKeys: [tag.Key] }),
+  });
   return (
     <Card title="Tags">
       <ul class="plain tags">
         {(secret.Tags ?? []).map((tag) => (
           <li key={tag.Key}><code>{tag.Key} = {tag.Value}</code>
-            <button class="small" aria-label={`Remove the tag ${tag.Key}`} disabled={busy}
-              onClick={() => void run(() => call("secretsmanager.UntagResource", { SecretId: secret.ARN, TagKeys: [tag.Key] }))}>✕</button></li>
+            <button class="small" aria-label={`Remove the tag ${tag.Key}`} onClick={() => remove(tag)}>✕</button></li>
         ))}
         {(secret.Tags ?? []).length === 0 && <li class="quiet">No tags. Policies and searches can use tags.</li>}
       </ul>
@@ -126,6 +118,7 @@ function Tags({ secret, onChange }: { secret: Description; onChange: () => void 
         <input maxLength={256} aria-label="Its value" placeholder="payments" value={value} onInput={(e) => setValue(e.currentTarget.value)} />
         <button class="small" disabled={busy}>Add</button>
       </form>
+      {dialog}
     </Card>
   );
 }

@@ -52,14 +52,17 @@ def place(tmp_path_factory):
         with urllib.request.urlopen(f"{dev.endpoint(EAST)}/console/") as page:
             assert b'<div id="app">' in page.read(), "this program was built without its console: npm was not there, or reached no registry"
         rotator["rotate"] = functions.JsonTemplate(lambda: dev.client(WEST))
+        rotator["idle"] = lambda event, context: None
         config = str(dev.folder / EAST / "redoubt.conf")
         key = make_people(config)
         PICTURES.mkdir(parents=True, exist_ok=True)
         yield {"REDOUBT": BINARY, "CONFIG": config, "PICTURES": str(PICTURES), "CHROMIUM": shutil.which("chromium") or "chromium",
-               "READER_ID": key[0], "READER_SECRET": key[1], "PROVIDER_KEY": str(provider.key)}, dev
+               "READER_ID": key[0], "READER_SECRET": key[1], "PROVIDER_KEY": str(provider.key),
+               "API_URL": dev.endpoint(EAST), "API_REGION": EAST, "API_ID": dev.env()["AWS_ACCESS_KEY_ID"],
+               "API_SECRET": dev.env()["AWS_SECRET_ACCESS_KEY"]}, dev
 
 
-@pytest.mark.parametrize("scenario", ["job", "looks", "guards", "reader", "provider", "why"])
+@pytest.mark.parametrize("scenario", ["job", "looks", "guards", "reader", "provider", "why", "editor", "clicks"])
 def test_in_a_browser(place, scenario):
     folder, _ = installed_client("browser")
     done = subprocess.run(["node", "console.mjs", scenario], cwd=folder, env={**os.environ, **place[0]}, stdout=subprocess.PIPE,

@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
+import { clicking, editing } from "./safety.mjs";
 
 const { REDOUBT, CONFIG, PICTURES, CHROMIUM } = process.env;
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -86,7 +87,6 @@ async function job() {
   await page.getByRole("link", { name: "app/db" }).click();
   await page.getByRole("button", { name: "New value" }).click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByRole("button", { name: "Start from the current value" }).click();
   await dialog.getByLabel("Value of password").fill("second");
   await dialog.getByRole("button", { name: "Save" }).click();
   await card(page, "Replicas").getByRole("row", { name: "eu-west-1" }).getByText("InProgress").waitFor();
@@ -269,6 +269,16 @@ async function why() {
   assert.equal(await reader.getByText(/^statement/).count(), 0);
 }
 
+/** Runs every step on a page of its own, and reports all that fail. */
+const steps = (all) => async () => {
+  expected = (text) => /status of (400|403)/.test(text);
+  for (const [name, step] of Object.entries(all)) {
+    const page = await newPage();
+    await signIn(page);
+    await step(page).then(() => page.context().close(), (error) => troubles.push(`${name}: ${error.stack}`));
+  }
+};
+
 /** For bench/console.py: milliseconds until each thing is there, the median of a few turns. */
 async function paint() {
   const page = await newPage();
@@ -297,7 +307,7 @@ async function watch() {
 
 let status = 0;
 try {
-  await { job, looks, guards, reader, provider, why, paint, watch }[process.argv[2]]();
+  await { job, looks, guards, reader, provider, why, editor: steps(editing), clicks: steps(clicking), paint, watch }[process.argv[2]]();
   assert.deepEqual(troubles, []);
   console.log("ok");
 } catch (error) {
