@@ -16,4 +16,5 @@ void signed_ask_fini(struct signed_ask *ask) {
     wipe_free(ask->entry);
     wipe_free(ask->entry_id);
     buf_fini(&ask->body);
+    buf_fini(&ask->forward);
 }

@@ -3,6 +3,7 @@
 #ifndef API_ADMINISTRATION_H
 #define API_ADMINISTRATION_H
 
+#include "api/forward.h"
 #include "api/http/http_server.h"
 #include "api/operations/op.h"
 #include "base/buf.h"
@@ -23,6 +24,10 @@ struct signed_ask {
     bool is_temporary;
     char *signer; /* owned (wipe_free): who asked, and from where, as members of an audit record */
     struct buf body; /* owned: what was asked, a JSON object */
+    /* The request as it was signed, and the path under which the identities' home takes it. Both
+     * are set only if administration.goes_home is true for the operation. */
+    struct buf forward; /* owned */
+    char forward_path[FORWARD_PATH];
 };
 
 void signed_ask_fini(struct signed_ask *ask);
@@ -38,6 +43,8 @@ struct administration {
     enum errc (*check_secrets)(struct op_context *context, const struct service *service, void *in);
     /* Answers the exchange, now or later. Takes what is owned in `ask`. */
     void (*begin)(struct exchange *exchange, const struct service *service, struct signed_ask *ask);
+    /* Whether the operation can change identities, which happens in their home region. */
+    bool (*goes_home)(const struct op *op);
 };
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "api/forward.h"
 #include "api/health.h"
+#include "api/node_trust.h"
 #include "api/peer_status.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/xml_reply.h"
@@ -248,7 +249,10 @@ void request_start(struct exchange *exchange, const struct service *service, enu
                                             .late = request_late,
                                             .fini = request_fini,
                                             .limit_ms = LIMIT_REQUEST_MS};
-    struct request *request = waiter_new(sizeof(*request), &kind, exchange, service);
+    /* A node says when it took the request and from which address, and policies depend on both. */
+    const bool is_admitted = from != FROM_NODE || node_trust_admit(exchange, service);
+    struct request *request =
+        is_admitted ? waiter_new(sizeof(*request), &kind, exchange, service) : NULL;
 
     if (request == NULL) {
         if (forwarded != NULL) {

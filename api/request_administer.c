@@ -77,8 +77,13 @@ static bool fill(struct signed_ask *ask, const struct request *request) {
     }
     buf_init(&ask->body, LIMIT_HTTP_BODY);
     shape_encode(request->op->in, request->in, &ask->body);
+    if (request->service->administration->goes_home(request->op)) {
+        buf_init(&ask->forward, LIMIT_PEER_BODY);
+        forward_write(&ask->forward, request->http);
+        forward_path_write(&request->origin, false, ask->forward_path);
+    }
     ask->signer = signer_of(request);
-    return ask->signer != NULL && !ask->body.failed &&
+    return ask->signer != NULL && !ask->body.failed && !ask->forward.failed &&
            (!has_entry || (ask->entry != NULL && ask->entry_id != NULL));
 }
 

@@ -102,6 +102,17 @@ static bool changes_identities(const struct request *request) {
            request->from == FROM_CLIENT;
 }
 
+/* An administrator's change of identities is signed for the region that has authorized it first and
+ * now forwards it. The home accepts that scope, and decides the request by its own rules. */
+static bool is_sent_home(const struct request *request, const struct sigv4_claim *claim) {
+    const struct administration *administration = request->service->administration;
+
+    return request->from == FROM_REGION && request->op->administration != NULL &&
+           request->service->identity_home != NULL && administration != NULL &&
+           administration->goes_home(request->op) &&
+           strcmp(claim->region, exchange_peer_region(request->waiter.exchange)) == 0;
+}
+
 /* Without the root key nobody can be told from anybody else, nor anything be done for them. Another
  * node may lead by the time that a node which forwards looks again. */
 static enum errc check_unsealed(const struct request *request) {
@@ -148,7 +159,7 @@ enum step_result step_authenticate(struct request *request) {
         return request_fail(request, code);
     }
     request_audit_claim(request, claim.access_key_id);
-    if (aws_services[request->wire.service].is_regional) {
+    if (aws_services[request->wire.service].is_regional && !is_sent_home(request, &claim)) {
         code = authenticate_region(&rules, &claim, &forward, &request->err);
     }
     if (code != OK) {

@@ -31,6 +31,7 @@ struct root {
     uint8_t origin_key[KEYRING_KEY]; /* of the region's origin */
     uint8_t own_key[KEYRING_KEY];    /* of the server's own secrets */
     uint8_t backup_key[KEYRING_KEY];
+    uint8_t node_key[KEYRING_KEY]; /* authenticates calls between nodes */
 };
 
 struct keyring {
@@ -178,6 +179,7 @@ static void root_derive(const uint8_t key[KEYRING_KEY], struct root *ret) {
     digest_hkdf(key, KEYRING_KEY, "redoubt wrap origin", ret->origin_key);
     digest_hkdf(key, KEYRING_KEY, "redoubt own secrets", ret->own_key);
     digest_hkdf(key, KEYRING_KEY, "redoubt backups", ret->backup_key);
+    digest_hkdf(key, KEYRING_KEY, "redoubt node proofs", ret->node_key);
 }
 
 static struct gcm_binding origin_aad(const struct keyring *keyring) {
@@ -270,6 +272,19 @@ enum errc keyring_backup_key(struct keyring *keyring, const uint8_t *id,
         if (ret_id != NULL) {
             memcpy(ret_id, root.id, KEYRING_ROOT_ID);
         }
+    }
+    wipe(&root, sizeof(root));
+    return errc;
+}
+
+enum errc keyring_node_key(struct keyring *keyring, const uint8_t *id,
+                           uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]) {
+    struct root root;
+    enum errc errc = take_root(keyring, id, &root);
+
+    if (errc == OK) {
+        memcpy(out, root.node_key, KEYRING_KEY);
+        memcpy(ret_id, root.id, KEYRING_ROOT_ID);
     }
     wipe(&root, sizeof(root));
     return errc;
@@ -604,24 +619,5 @@ enum errc keyring_open_own(struct keyring *keyring, const char *what, const char
                                len - KEYRING_ROOT_ID, ret);
     }
     wipe(&root, sizeof(root));
-    return errc;
-}
-
-enum errc keyring_seal_own_again(struct keyring *keyring, const char *what, const char *id,
-                                 const uint8_t *sealed, size_t len, struct buf *out) {
-    uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];
-    struct secret value = {NULL, 0};
-    size_t in_force;
-    enum errc errc;
-
-    if (keyring_roots(keyring, ids, &in_force) > 0 && len >= KEYRING_OWN_OVERHEAD &&
-        memcmp(sealed, ids[in_force], KEYRING_ROOT_ID) == 0) {
-        return OK;
-    }
-    errc = keyring_open_own(keyring, what, id, sealed, len, &value);
-    if (errc == OK) {
-        errc = keyring_seal_own(keyring, what, id, &value, out);
-    }
-    secret_fini(&value);
     return errc;
 }

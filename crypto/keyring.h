@@ -127,6 +127,11 @@ MUSTCHECK enum errc keyring_token_key(struct keyring *keyring, uint8_t out[32]);
 MUSTCHECK enum errc keyring_backup_key(struct keyring *keyring, const uint8_t *id,
                                        uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]);
 
+/* The key with which nodes prove to each other that they have the root key of this id (NULL: the
+ * one in force). The caller wipes it. ERR_CRYPTO if the keyring lacks that root key; ERR_SEALED. */
+MUSTCHECK enum errc keyring_node_key(struct keyring *keyring, const uint8_t *id,
+                                     uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]);
+
 /* Small secrets of this server itself (of access keys, for session tokens) at rest: under a key
  * derived from the root key in force, whose id comes first, then nonce, ciphertext, tag. Bound to
  * the region, to `what` they are and to whose. Appends. */
@@ -136,11 +141,5 @@ MUSTCHECK enum errc keyring_seal_own(struct keyring *keyring, const char *what, 
 /* ERR_CRYPTO when anything does not match. *ret is owned by the caller (secret_fini). */
 MUSTCHECK enum errc keyring_open_own(struct keyring *keyring, const char *what, const char *id,
                                      const uint8_t *sealed, size_t len, struct secret *ret);
-
-/* The same secret under the root key in force, appended; nothing where it lies under that already.
- * ERR_CRYPTO: no root key that the keyring has opens it. */
-MUSTCHECK enum errc keyring_seal_own_again(struct keyring *keyring, const char *what,
-                                           const char *id, const uint8_t *sealed, size_t len,
-                                           struct buf *out);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "storage/directory_seal.h"
 #include "storage/lives.h"
 
 #include <stdio.h>
@@ -121,8 +122,7 @@ static enum errc write_entry(const struct directory_eyes *eyes,
 
     lend(entry, level, &open);
     if (directory_secret(put, &own) && own.sealed->len > 0) {
-        code = keyring_open_own(eyes->keyring, own.what, own.id, own.sealed->data, own.sealed->len,
-                                &secret);
+        code = directory_secret_open(eyes->keyring, put, &secret);
         *own.sealed = (ProtobufCBinaryData){.data = secret.data, .len = secret.len};
     }
     if (code == OK) {
@@ -417,8 +417,8 @@ void directory_answer_fini(struct directory_answer *answer) {
 }
 
 /* Under our own root key from here on. */
-static enum errc seal_again(struct keyring *keyring, struct directory_answer *answer,
-                            Redoubt__DirectoryEntry *entry) {
+static enum errc seal_again(struct keyring *keyring, unsigned level,
+                            struct directory_answer *answer, Redoubt__DirectoryEntry *entry) {
     ProtobufCAllocator *allocator = &answer->memory.allocator;
     struct secret open = {.data = NULL};
     struct directory_secret own;
@@ -431,7 +431,7 @@ static enum errc seal_again(struct keyring *keyring, struct directory_answer *an
     }
     open = (struct secret){.data = own.sealed->data, .len = own.sealed->len}; /* borrowed */
     buf_init(&sealed, LIMIT_DIRECTORY_ENTRY);
-    code = keyring_seal_own(keyring, own.what, own.id, &open, &sealed);
+    code = directory_secret_seal(keyring, level, entry, &open, &sealed);
     data = code == OK ? allocator->alloc(allocator->allocator_data, sealed.len) : NULL;
     if (data != NULL) {
         memcpy(data, sealed.data, sealed.len);
@@ -507,7 +507,8 @@ enum errc directory_answer_take(const struct directory_eyes *eyes, const Redoubt
     Redoubt__DirectoryCopy copy = REDOUBT__DIRECTORY_COPY__INIT;
     Redoubt__DirectoryPlace to = *page->to;
     struct sweep sweep = {.copy = &copy};
-    enum errc code = OK;
+    unsigned level = 0;
+    enum errc code = view_level(eyes->view, &level);
 
     *ret = NULL;
     if (place == NULL && !page->anew) {
@@ -523,7 +524,7 @@ enum errc directory_answer_take(const struct directory_eyes *eyes, const Redoubt
     copy.deletes = page->deletes;
     copy.n_deletes = page->n_deletes;
     for (size_t i = 0; code == OK && i < page->n_puts; i++) {
-        code = seal_again(eyes->keyring, answer, page->puts[i]);
+        code = seal_again(eyes->keyring, level, answer, page->puts[i]);
     }
     if (code == OK && (page->anew || place->after != NULL)) {
         code = sweep_range(eyes, page->anew ? "" : place->after, &sweep);

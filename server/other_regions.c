@@ -3,6 +3,7 @@
 #include "base/world.h"
 #include "replication/shipper.h"
 #include "server/certificates.h"
+#include "server/config/node_identity.h"
 
 static enum errc made(const void *part, struct err *err) {
     return part != NULL ? OK : err_default(err, ERR_NO_MEMORY);
@@ -10,15 +11,19 @@ static enum errc made(const void *part, struct err *err) {
 
 static enum errc open_client(struct service *service, const struct config *config,
                              struct err *err) {
-    const struct peer_client_options client = {
+    struct peer_client_options client = {
         .tls = certificates_peer_files(config),
         .peers = config->peers,
         .n_peers = config->n_peers,
         .own_region = config->region,
         .faults = service->faults,
+        .keyring = service->keyring,
     };
-    enum errc code = peer_client_new(&client, &service->peers, err);
+    enum errc code = node_identity_load(config->data, &client.own_node, err);
 
+    if (code == OK) {
+        code = peer_client_new(&client, &service->peers, err);
+    }
     if (code == OK) {
         service->regions = peer_client_regions(service->peers);
         service->board = ship_board_new();

@@ -5,6 +5,7 @@
 #include "crypto/digest.h"
 #include "model/partition.h"
 #include "storage/directory.h"
+#include "storage/directory_seal.h"
 
 #include <string.h>
 #include <strings.h>
@@ -157,8 +158,7 @@ static enum errc long_term_key(const struct search *search, const Redoubt__Direc
     if (signing_cache_find(signers->cache, &owner, search->claim, ret_key)) {
         return OK;
     }
-    code = keyring_open_own(signers->keyring, "access key", key->id, key->secret.data,
-                            key->secret.len, &secret);
+    code = directory_secret_open(signers->keyring, entry, &secret);
     if (code == OK) {
         signing_cache_derive(signers->cache, &owner, &secret, search->claim, ret_key);
     }

@@ -55,6 +55,24 @@ static void write_node(struct buf *out, const struct admin_request *admin) {
     buf_printf(out, "{\"type\":\"Node\",\"principalId\":\"%016" PRIx64 "\"}", admin->ask.id);
 }
 
+/* Names the region and the node that passed the request on. */
+static void write_route(struct buf *out, const struct admin_request *admin) {
+    const char *region = admin->event.from_region;
+
+    if (region == NULL && admin->from_node == 0) {
+        return;
+    }
+    buf_append_str(out, ",\"additionalEventData\":{");
+    if (region != NULL) {
+        json_text_behind(out, "\"askedInRegion\":", region, strlen(region));
+    }
+    if (admin->from_node != 0) {
+        buf_printf(out, "%s\"askedAtNode\":\"%016" PRIx64 "\"", region != NULL ? "," : "",
+                   admin->from_node);
+    }
+    buf_append_u8(out, '}');
+}
+
 static void write_who(struct buf *out, const struct admin_request *admin) {
     if (admin->ask.signer != NULL) {
         buf_append_str(out, admin->ask.signer);
@@ -71,10 +89,7 @@ static void write_who(struct buf *out, const struct admin_request *admin) {
         }
         json_text_behind(out, ",\"sourceIPAddress\":", admin->ask.by, remote_len(admin));
     }
-    if (admin->from_node != 0) {
-        buf_printf(out, ",\"additionalEventData\":{\"askedAtNode\":\"%016" PRIx64 "\"}",
-                   admin->from_node);
-    }
+    write_route(out, admin);
 }
 
 /* ---- What ---- */

@@ -13,13 +13,14 @@ struct op;
 
 /* What a row knows better than the request tells it; all zero: nothing. */
 struct admin_event {
-    bool is_nothing;     /* it changes nothing, and is not told */
-    const struct op *op; /* that it is, of another service; static */
-    const char *account; /* whose things it is about; borrowed for the admin request's life */
-    struct buf who;      /* owned: userIdentity, a JSON object */
-    struct buf asked;    /* owned: a JSON object */
-    struct buf done;     /* owned: JSON objects, each with a newline; an event for each */
-    struct buf events;   /* owned: whole events of the service that came of it, likewise */
+    bool is_nothing;         /* it changes nothing, and is not told */
+    const struct op *op;     /* that it is, of another service; static */
+    const char *account;     /* whose things it is about; borrowed for the admin request's life */
+    const char *from_region; /* where the administrator asked, if in another region; borrowed */
+    struct buf who;          /* owned: userIdentity, a JSON object */
+    struct buf asked;        /* owned: a JSON object */
+    struct buf done;         /* owned: JSON objects, each with a newline; an event for each */
+    struct buf events;       /* owned: whole events of the service that came of it, likewise */
 };
 void admin_event_fini(struct admin_event *event);
 

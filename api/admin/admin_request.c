@@ -1,5 +1,6 @@
 #include "api/admin/admin_request.h"
 
+#include "api/admin/join_endpoint.h"
 #include "api/admin/signed_answer.h"
 #include "api/admin/watched_reads.h"
 #include "api/response.h"
@@ -7,6 +8,7 @@
 #include "base/log.h"
 #include "base/wipe.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -393,6 +395,10 @@ bool admin_reply_called(struct admin_request *admin) {
     return true;
 }
 
+void admin_reply_forwarded(struct admin_request *admin) {
+    signed_relay(waiter_end(&admin->waiter), &admin->from, &admin->call->response);
+}
+
 static void call_back(struct admin_request *admin) {
     const struct peer_call *call = admin->call;
     bool is_json = has_answer(call);
@@ -496,10 +502,43 @@ void admin_lead(struct admin_request *admin) {
                admin->is_forwarded ? world_mono_ms(admin->service->world) : 0);
 }
 
+/* A sealed node may read, so that its administrator can find out what is wrong. It may pass on a
+ * join, which the token authorizes, and it may rejoin itself. It may not change anything else, or
+ * name the signer of a request for the audit trail. */
+static bool needs_root_key(const struct admin_request *admin) {
+    const struct admin_row *row = admin->row;
+
+    if (admin->ask.signer != NULL) {
+        return true;
+    }
+    if (strcmp(row->path, REJOIN_PATH) == 0) {
+        return admin->ask.id != admin->from_node;
+    }
+    return strcmp(row->path, JOIN_PATH) != 0 &&
+           (row->event != NULL || (row->op != NULL && row->op->class == OP_WRITE));
+}
+
+static void refuse_node(struct admin_request *admin) {
+    wipe_free(admin->ask.signer);
+    admin->ask.signer = NULL;
+    if (admin->trust == NODE_UNVERIFIABLE) {
+        /* A sealed leader hands over, so the asking node looks for the leader again. */
+        admin_fail(admin, ERR_NOT_LEADER, "%s", errc_sentence(ERR_SEALED));
+        return;
+    }
+    /* A node that wants to rejoin asks another member after ERR_UNAVAILABLE. */
+    admin_fail(admin, admin->row->is_local ? ERR_ACCESS_DENIED : ERR_UNAVAILABLE,
+               "Node %016" PRIx64 " is sealed, so the leader takes no change from it. Unseal that "
+               "node (redoubt key unseal), or run the command on the leader or an unsealed node.",
+               admin->from_node);
+}
+
 static void admin_first(struct waiter *waiter) {
     struct admin_request *admin = admin_of(waiter);
 
-    if (admin->row->needs_id && admin->ask.id == 0) {
+    if (admin->trust != NODE_TRUSTED && needs_root_key(admin)) {
+        refuse_node(admin);
+    } else if (admin->row->needs_id && admin->ask.id == 0) {
         admin_fail(admin, ERR_MALFORMED, "id: of which node?");
     } else if (admin->row->look != NULL) {
         admin->row->look(admin);
@@ -540,6 +579,7 @@ void admin_begin(struct exchange *exchange, const struct service *service,
     if (admin != NULL) {
         admin->is_forwarded = is_forwarded;
         admin->from_node = is_forwarded ? exchange_peer_node(exchange) : 0;
+        admin->trust = is_forwarded ? node_trust_of(exchange, service) : NODE_TRUSTED;
         waiter_start(&admin->waiter, admin_first);
     }
 }

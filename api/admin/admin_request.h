@@ -14,6 +14,7 @@
 #include "api/admin/admin_record.h"
 #include "api/admin/admin_wire.h"
 #include "api/administration.h"
+#include "api/node_trust.h"
 #include "api/request.h"
 #include "api/waiter.h"
 
@@ -54,6 +55,7 @@ struct admin_request {
     admin_fn *then; /* and goes on with this */
     bool is_forwarded;
     uint64_t from_node;     /* that was asked; 0: this one */
+    enum node_trust trust;  /* in that node */
     struct signed_ask from; /* what a signed request is answered by; without `op`: it was none, or
                                another node was asked */
     struct admin_ask ask;
@@ -121,6 +123,14 @@ void admin_lead_again(struct admin_request *admin);
 /* The answer in admin->call goes to the client as it came. False: it is no answer of a listener
  * like this one, and nothing was done. */
 MUSTCHECK bool admin_reply_called(struct admin_request *admin);
+/* Gives the client of a signed request the response in admin->call, which another region has made
+ * for that request. */
+void admin_reply_forwarded(struct admin_request *admin);
+/* Whether ask->how has this whole word. Spaces or commas separate its words. */
+bool admin_how_has(const struct admin_ask *ask, const char *word);
+/* Refuses the request and returns false if ask.how has a word that is not among `words`, which are
+ * separated by spaces. */
+MUSTCHECK bool admin_needs_how(struct admin_request *admin, const char *words);
 /* This node's root keys, with admin->ask.typed; `then` looks at admin->root. */
 void admin_root(struct admin_request *admin, enum root_ask_kind kind, admin_fn *then);
 /* Whether a rotation function can be called, that of ask.account; `then` looks at

@@ -9,6 +9,7 @@
 #include "api/response.h"
 #include "model/secret_id.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,6 +61,15 @@ static void reply_page(struct admin_request *admin) {
     buf_fini(&body);
 }
 
+/* The audit record says how many replicas are sent again or removed. */
+static void reply_healed(struct admin_request *admin) {
+    const struct comparison *comparison = admin->work;
+
+    buf_init(&admin->event.done, LIMIT_ADMIN_BODY);
+    buf_printf(&admin->event.done, "{\"renewed\":%" PRIu64 "}\n", comparison->renewed);
+    reply_page(admin);
+}
+
 static void heal(struct admin_request *admin) {
     struct comparison *comparison = admin->work;
     struct renewal *renewal = malloc(sizeof(*renewal));
@@ -69,12 +79,12 @@ static void heal(struct admin_request *admin) {
         return;
     }
     compare_renewal(&comparison->found, admin->ask.region, world_wall_ms(admin->service->world),
-                    compare_how(&admin->ask, COMPARE_ORPHANS), renewal);
+                    admin_how_has(&admin->ask, COMPARE_ORPHANS), renewal);
     comparison->renewed = renewal->command.n_items;
     if (comparison->renewed == 0) {
-        reply_page(admin);
+        reply_healed(admin);
     } else {
-        admin_propose(admin, COMMAND_LINKS_RENEW, &renewal->command.base, reply_page);
+        admin_propose(admin, COMMAND_LINKS_RENEW, &renewal->command.base, reply_healed);
     }
     free(renewal);
 }
@@ -82,7 +92,7 @@ static void heal(struct admin_request *admin) {
 static void gather(struct admin_request *admin);
 
 static void conclude(struct admin_request *admin) {
-    if (compare_how(&admin->ask, COMPARE_HEAL)) {
+    if (admin_how_has(&admin->ask, COMPARE_HEAL)) {
         heal(admin);
     } else {
         reply_page(admin);
@@ -168,6 +178,9 @@ static bool ask_is_good(struct admin_request *admin, struct name_place *ret_afte
     const struct service *service = admin->service;
     const char *region = admin->ask.region;
 
+    if (!admin_needs_how(admin, COMPARE_WORDS)) {
+        return false;
+    }
     if (strcmp(region, service->region) == 0 || !region_name_is_valid(region) ||
         !peer_regions_know(service->regions, region)) {
         admin_fail(admin, ERR_INVALID_PARAMETER, "Region %s is no other region known here.",
@@ -182,7 +195,7 @@ static bool ask_is_good(struct admin_request *admin, struct name_place *ret_afte
 }
 
 void compare_run(struct admin_request *admin) {
-    const bool with_values = compare_how(&admin->ask, COMPARE_VALUES);
+    const bool with_values = admin_how_has(&admin->ask, COMPARE_VALUES);
     struct comparison *comparison;
     uint8_t salt[COMPARE_SALT];
     struct name_place after;
@@ -191,6 +204,7 @@ void compare_run(struct admin_request *admin) {
         admin->work_free(admin->work);
         admin->work = NULL;
     }
+    admin->event.is_nothing = !admin_how_has(&admin->ask, COMPARE_HEAL);
     if (!ask_is_good(admin, &after)) {
         return;
     }
@@ -252,6 +266,6 @@ void compare_page_handle(struct exchange *exchange, const struct service *servic
     }
     (void)snprintf(ask.region, sizeof(ask.region), "%s", exchange_peer_region(exchange));
     (void)snprintf(ask.how, sizeof(ask.how), "%s",
-                   compare_how(&ask, COMPARE_VALUES) ? COMPARE_VALUES : "");
+                   admin_how_has(&ask, COMPARE_VALUES) ? COMPARE_VALUES : "");
     admin_begin(exchange, service, &row, &ask, false);
 }

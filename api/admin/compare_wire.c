@@ -7,19 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool compare_how(const struct admin_ask *ask, const char *word) {
-    size_t len = strlen(word);
-
-    for (const char *at = ask->how; *at != '\0'; at += strspn(at, " ")) {
-        size_t n = strcspn(at, " ");
-        if (n == len && memcmp(at, word, len) == 0) {
-            return true;
-        }
-        at += n;
-    }
-    return false;
-}
-
 void compare_place_write(const struct name_place *place, char out[FAILOVER_NEXT_TEXT + 1]) {
     (void)snprintf(out, FAILOVER_NEXT_TEXT + 1, "%s%s%s", place->account,
                    place->account[0] != '\0' ? "/" : "", place->name);

@@ -11,7 +11,7 @@
 #define COMPARE_VALUES  "values"  /* values are opened and compared too */
 #define COMPARE_HEAL    "heal"    /* what can be made good is sent again */
 #define COMPARE_ORPHANS "orphans" /* with it: replicas that no link knows are removed */
-bool compare_how(const struct admin_ask *ask, const char *word);
+#define COMPARE_WORDS   COMPARE_VALUES " " COMPARE_HEAL " " COMPARE_ORPHANS
 
 /* admin_ask.after: "ACCOUNT/NAME", the secret behind which a piece begins; "" is before the first.
  */

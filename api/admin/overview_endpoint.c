@@ -325,10 +325,10 @@ void overview_read(struct admin_request *admin) {
     const struct node_status *status = admin_look(admin);
     struct gathering *gathering = status != NULL ? gathering_of(admin) : NULL;
 
-    if (gathering == NULL) {
+    if (gathering == NULL || !admin_needs_how(admin, OVERVIEW_HERE)) {
         return;
     }
-    if (strcmp(admin->ask.how, OVERVIEW_HERE) != 0) {
+    if (!admin_how_has(&admin->ask, OVERVIEW_HERE)) {
         peer_regions_each(admin->service->regions, ask_peer, gathering);
     }
     if (status->leader != 0 && status->leader != status->id) {

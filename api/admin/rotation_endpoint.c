@@ -182,7 +182,7 @@ static bool fill_page(struct admin_request *admin, const struct view *view,
     struct walk walk = {.view = view,
                         .page = page,
                         .account = ask->account,
-                        .only_failing = strcmp(ask->how, ROTATION_HOW_FAILING) == 0,
+                        .only_failing = admin_how_has(ask, ROTATION_HOW_FAILING),
                         .now_ms = now_of(admin)};
     struct due after;
     enum errc code;
@@ -232,7 +232,9 @@ static void show_status(struct admin_request *admin) {
 }
 
 void rotation_status_read(struct admin_request *admin) {
-    admin_read(admin, show_status);
+    if (admin_needs_how(admin, ROTATION_HOW_FAILING)) {
+        admin_read(admin, show_status);
+    }
 }
 
 /* --- now --- */

@@ -112,10 +112,6 @@ static enum errc read_document(const struct admin_request *admin, struct restore
 
 /* --- what is done --- */
 
-static bool is_asked(const struct admin_request *admin, const char *word) {
-    return strstr(admin->ask.how, word) != NULL;
-}
-
 static int64_t now_of(const struct service *service) {
     return service->clock != NULL ? region_clock_date_ms(service->clock)
                                   : world_wall_ms(service->world);
@@ -260,8 +256,8 @@ static enum errc plan_turn(struct admin_request *admin, bool *ret_is_done, struc
         .world = service->world,
         .regions = service->regions,
         .now_ms = now_of(service),
-        .is_dry_run = is_asked(admin, SECRET_RESTORE_DRY_RUN),
-        .takes_namesake = is_asked(admin, SECRET_RESTORE_NAMESAKE),
+        .is_dry_run = admin_how_has(&admin->ask, SECRET_RESTORE_DRY_RUN),
+        .takes_namesake = admin_how_has(&admin->ask, SECRET_RESTORE_NAMESAKE),
         .forces_links = admin->ask.force,
     };
     enum errc code = OK;
@@ -334,7 +330,10 @@ void secret_restore_run(struct admin_request *admin) {
     }
     admin->work = work;
     admin->work_free = work_free;
-    admin->event.is_nothing = is_asked(admin, SECRET_RESTORE_DRY_RUN);
+    admin->event.is_nothing = admin_how_has(&admin->ask, SECRET_RESTORE_DRY_RUN);
+    if (!admin_needs_how(admin, SECRET_RESTORE_DRY_RUN " " SECRET_RESTORE_NAMESAKE)) {
+        return;
+    }
     if (!account_is_valid(admin->ask.account) || read_document(admin, work) != OK) {
         admin_fail(admin, ERR_MALFORMED,
                    "document: secrets of the account, as redoubt backup "

@@ -73,3 +73,12 @@ void signed_answer(struct exchange *exchange, const struct service *service,
     }
     send_error(exchange, service, from, code_of_api(admin_error_code(status, word)), word, reason);
 }
+
+void signed_relay(struct exchange *exchange, const struct signed_ask *from,
+                  const struct buf *response) {
+    if (from->is_raw) {
+        response_send_raw(exchange, response->data, response->len);
+    } else {
+        exchange_reply_raw(exchange, response->data, response->len);
+    }
+}

@@ -13,5 +13,8 @@ void signed_answer(struct exchange *exchange, const struct service *service,
                    const struct signed_ask *from, int status, const struct buf *body);
 void signed_refuse(struct exchange *exchange, const struct service *service,
                    const struct signed_ask *from, enum errc code, const char *reason);
+/* `response` is a whole HTTP response that another region has made for the request. */
+void signed_relay(struct exchange *exchange, const struct signed_ask *from,
+                  const struct buf *response);
 
 #endif

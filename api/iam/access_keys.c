@@ -2,6 +2,7 @@
  * CreateAccessKey; afterwards it is there sealed, to check signatures. */
 #include "api/iam/iam_resources.h"
 #include "crypto/digest.h"
+#include "storage/directory_seal.h"
 
 #include <string.h>
 
@@ -135,6 +136,7 @@ static enum errc new_key(struct op_context *context, const struct owner *owner,
     Redoubt__AccessKey key = REDOUBT__ACCESS_KEY__INIT;
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
     struct buf sealed;
+    unsigned level = 0;
     enum errc code;
 
     key.id = op_new_id(context, "AKIA", 16);
@@ -149,12 +151,15 @@ static enum errc new_key(struct op_context *context, const struct owner *owner,
         return op_no_memory(context);
     }
     buf_init(&sealed, SECRET_TEXT + KEYRING_OWN_OVERHEAD);
-    code = keyring_seal_own(context->keyring, "access key", key.id, made->secret, &sealed);
+    entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
+    entry.access_key = &key;
+    code = view_level(context->view, &level);
+    if (code == OK) {
+        code = directory_secret_seal(context->keyring, level, &entry, made->secret, &sealed);
+    }
     if (code == OK) {
         key.has_secret = true;
         key.secret = (ProtobufCBinaryData){.len = sealed.len, .data = sealed.data};
-        entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
-        entry.access_key = &key;
         *ret = iam_copy(context, &entry);
         code = *ret != NULL ? OK : ERR_NO_MEMORY;
         made->key = *ret != NULL ? (*ret)->access_key : NULL;

@@ -3,6 +3,7 @@
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
+#include "storage/directory_seal.h"
 
 #include <string.h>
 #include <strings.h>
@@ -157,6 +158,34 @@ const struct op op_iam_get_role =
 
 /* --- changing one --- */
 
+/* A key's ciphertext may be bound to its user, so the secret is encrypted again. This happens at
+ * every level: a new ciphertext also voids an OWN_SEAL that was prepared for the former name. */
+static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry *key, char *user) {
+    ProtobufCBinaryData *stored = &key->access_key->secret;
+    struct secret value = {NULL, 0};
+    struct buf sealed;
+    unsigned level = 0;
+    enum errc code = directory_secret_open(context->keyring, key, &value);
+
+    key->access_key->user = user;
+    if (code == ERR_CRYPTO) {
+        return OK; /* the key is unusable under either name */
+    }
+    buf_init(&sealed, stored->len);
+    code = code == OK ? view_level(context->view, &level) : code;
+    code = code == OK ? directory_secret_seal(context->keyring, level, key, &value, &sealed) : code;
+    if (code == OK) {
+        stored->data = arena_alloc(context->arena, sealed.len);
+        code = stored->data != NULL ? OK : ERR_NO_MEMORY;
+    }
+    if (code == OK) {
+        memcpy(stored->data, sealed.data, sealed.len);
+    }
+    buf_fini(&sealed);
+    secret_fini(&value);
+    return code == OK ? OK : err_default(context->err, code);
+}
+
 /* Access keys say whose they are. */
 static enum errc rename_keys(struct op_context *context, struct iam_change *change,
                              const Redoubt__User *user) {
@@ -166,7 +195,7 @@ static enum errc rename_keys(struct op_context *context, struct iam_change *chan
         Redoubt__DirectoryEntry *key = NULL;
         code = iam_read(context, change, DIRECTORY_ACCESS_KEY, user->access_key_ids[i], &key);
         if (code == OK && key != NULL) {
-            key->access_key->user = user->name;
+            code = rename_key(context, key, user->name);
             iam_put(change, key);
         }
     }

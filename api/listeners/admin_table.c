@@ -144,7 +144,7 @@ const struct admin_row admin_rows[] = {
      ADMIN_CHANGES("RemoveRegion", REGION, ASKS(ASK_REGION, ASK_AFTER), region_ties_json,
                    "Remove a region from the peers, a page at a time. Replicas there become Failed",
                    EFFECTS(ON_ANY("RemoveRegionsFromReplication")))},
-    {"POST", "/v1/regions/compare", true, false, compare_run, NULL, NULL, false,
+    {"POST", "/v1/regions/compare", true, false, compare_run, NULL, "CompareReplicas", false,
      ADMIN_CHANGES("CompareReplicas", REGION, ASKS(ASK_REGION, ASK_AFTER, ASK_HOW),
                    compare_page_json,
                    "Compare the replicas in another region with their primaries here, a page at a "
@@ -195,7 +195,7 @@ const struct admin_row admin_rows[] = {
                    "Replicate promoted secrets to their former region, and replace what is there",
                    EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")))},
 
-    {"POST", IDENTITY_APPLY_PATH, true, false, identity_apply_run, identity_change_check,
+    {"POST", IDENTITY_APPLY_PATH, true, false, identity_apply_run, identity_apply_check,
      "ApplyIdentities", true,
      ADMIN_CHANGES("ApplyIdentities", REGION, ASKS(ASK_DOCUMENT, ASK_HOW), admin_changes_json,
                    "Create and change accounts, users, roles and policies until they match a "
@@ -255,4 +255,5 @@ static const struct op *of_action(const char *action) {
 const struct administration admin_signed = {.find = find,
                                             .of_action = of_action,
                                             .check_secrets = admin_effects_check,
-                                            .begin = admin_begin_signed};
+                                            .begin = admin_begin_signed,
+                                            .goes_home = identity_op_goes_home};

@@ -1,5 +1,6 @@
 #include "api/peer/replicate_endpoint.h"
 
+#include "api/node_trust.h"
 #include "api/peer_status.h"
 #include "api/response.h"
 #include "api/service_event.h"
@@ -162,8 +163,11 @@ static void delivery_propose(struct delivery *delivery) {
 /* The shipper comes back soon with what failed: nothing is tried again here. */
 static void delivery_handed_on(struct delivery *delivery) {
     const struct peer_call *call = delivery->call;
+    /* The leader refuses a sealed node. A 403 would tell the shipper that its region is no peer. */
+    const bool is_refused =
+        call->status == 403 && keyring_is_sealed(delivery->waiter.service->keyring);
 
-    if (call->code == OK && call->status != PEER_MISDIRECTED) {
+    if (call->code == OK && call->status != PEER_MISDIRECTED && !is_refused) {
         response_send_bytes(waiter_end(&delivery->waiter), call->status,
                             call->status == 200 ? "application/octet-stream" : "text/plain",
                             call->response.data, call->response.len);
@@ -259,7 +263,7 @@ void replicate_for_handle(struct exchange *exchange, const struct service *servi
     }
     if (!peer_regions_know(service->regions, region)) {
         response_send_text(exchange, 403, "for a region that is no peer here");
-    } else {
+    } else if (node_trust_admit(exchange, service)) {
         delivery_start(exchange, service, region, true);
     }
 }

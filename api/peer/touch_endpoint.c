@@ -1,5 +1,6 @@
 #include "api/peer/touch_endpoint.h"
 
+#include "api/node_trust.h"
 #include "api/peer_status.h"
 #include "api/response.h"
 #include "base/limits.h"
@@ -39,8 +40,12 @@ static enum errc propose_touches(struct node *node, const struct buf *body) {
 }
 
 void touch_handle(struct exchange *exchange, const struct service *service) {
-    enum errc code = propose_touches(service->node, &exchange_request(exchange)->body);
+    enum errc code;
 
+    if (!node_trust_admit(exchange, service)) {
+        return;
+    }
+    code = propose_touches(service->node, &exchange_request(exchange)->body);
     if (code == OK) {
         response_send_text(exchange, 200, "taken");
     } else {

@@ -43,6 +43,8 @@ struct peer_client {
     struct resolver_watcher watcher;
     /* Constant after peer_client_start. */
     struct link_faults *faults; /* borrowed; NULL: there are none */
+    struct keyring *keyring;    /* borrowed; may be NULL */
+    uint64_t own_node;
     void (*tick)(void *arg, unsigned *ret_wait_ms);
     void *tick_arg;
     bool (*detour)(void *arg, struct peer_call *call); /* NULL: there is none */
@@ -190,6 +192,11 @@ static void transfer_finish(struct peer_client *client, struct transfer *transfe
         code = OK;
     } else {
         (void)snprintf(error, sizeof(error), "the answer is not HTTP");
+    }
+    if (status == 503 && transfer->turn.tried > 0) {
+        /* The node may be sealed, so the next call to its region begins with another node. */
+        transfer->turn.tried++;
+        peer_regions_prefer(client->regions, call->region, &transfer->turn);
     }
     transfer_give_back(client, transfer);
     call_complete(client, call, code, is_unsent, code == OK ? (int)status : 0, error);
@@ -577,6 +584,8 @@ static enum errc client_init(struct peer_client *client, const struct peer_clien
     enum errc code;
 
     client->faults = options->faults;
+    client->keyring = options->keyring;
+    client->own_node = options->own_node;
     client->box = mailbox_new(LIMIT_PEER_CALLS);
     client->multi = curl_multi_init();
     if (client->box == NULL || client->multi == NULL ||
@@ -717,6 +726,10 @@ enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
         (void)atomic_fetch_sub(&client->n_calls, 1);
         return ERR_BUSY;
     }
+    node_proof_write(
+        call->node != 0 ? client->keyring : NULL,
+        &(struct proven_call){client->own_node, call->path, strlen(call->path), &call->body},
+        call->proof);
     metric_add(METRIC_PEER_CALLS, 1); /* the call may be over before the push returns */
     code = mailbox_push(client->box, &call->message);
     if (code != OK) {

@@ -15,6 +15,7 @@
 #include "base/errc.h"
 #include "base/limits.h"
 #include "base/mailbox.h"
+#include "cluster/calls/node_proof.h"
 #include "cluster/calls/peer_regions.h"
 #include "crypto/tls/tls.h"
 
@@ -31,6 +32,8 @@ struct peer_client_options {
     size_t n_peers;
     const char *own_region;     /* copied; for calls to nodes */
     struct link_faults *faults; /* borrowed; NULL: the network is left as it is */
+    struct keyring *keyring;    /* borrowed; NULL: calls to nodes carry no proof */
+    uint64_t own_node;
 };
 
 struct peer_call {
@@ -45,8 +48,9 @@ struct peer_call {
     bool send_once;           /* a client's or administrator's change, which a repeat may spoil */
     void (*done_cb)(struct peer_call *call); /* client's thread; the call is the callee's again */
     void *arg;
-    atomic_bool is_cancelled; /* peer_client_cancel's */
-    bool is_answered;         /* by a detour */
+    atomic_bool is_cancelled;        /* peer_client_cancel's */
+    bool is_answered;                /* by a detour */
+    char proof[NODE_PROOF_TEXT + 1]; /* set by peer_client_call; "": the call carries none */
     /* Filled before done_cb. */
     enum errc code; /* OK when any HTTP answer came; ERR_REGION_UNREACHABLE; ERR_BUSY */
     bool is_unsent; /* with a failure: certainly nothing of the request reached the other side */

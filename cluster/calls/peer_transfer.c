@@ -196,6 +196,10 @@ static bool transfer_set_headers(struct transfer *transfer, const char *content_
         return false;
     }
     list = curl_slist_append(transfer->headers, "Expect:");
+    if (list != NULL && transfer->call->proof[0] != '\0') {
+        (void)snprintf(line, sizeof(line), NODE_PROOF_HEADER ": %s", transfer->call->proof);
+        list = curl_slist_append(transfer->headers, line);
+    }
     return list != NULL &&
            curl_easy_setopt(transfer->easy, CURLOPT_HTTPHEADER, transfer->headers) == CURLE_OK;
 }

@@ -449,6 +449,7 @@ static void *run(void *arg) {
             } else {
                 root_duty_name(&manager->duties);
                 root_duty_wrap(&manager->duties);
+                root_duty_bind(&manager->duties);
             }
         }
         (void)poll(&box, 1, TURN_MS);

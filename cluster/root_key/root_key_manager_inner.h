@@ -14,6 +14,7 @@ struct root_duties {
     const atomic_bool *stopping;
     sem_t done; /* of the one thing that is waited for */
     uint64_t sweep_at_ms;
+    uint64_t bind_at_ms;
     uint8_t swept[KEYRING_ROOT_ID]; /* the root key that was in force then */
 };
 
@@ -22,6 +23,9 @@ void root_duty_name(struct root_duties *duties);
 /* KMS keys and secrets of the directory that lie under another root key of ours, to the one in
  * force. */
 void root_duty_wrap(struct root_duties *duties);
+/* Binds access keys that were encrypted below LEVEL_OF_OWNED_KEYS to their owners, as soon as the
+ * region has that level. */
+void root_duty_bind(struct root_duties *duties);
 /* Another voter leads that has a root key, if there is one. */
 void root_duty_hand_over(struct root_duties *duties);
 

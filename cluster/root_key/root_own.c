@@ -1,20 +1,25 @@
 /* Secrets of access keys and the keys of session tokens go from one root key to another, as KMS
- * keys do (root_duties.c). */
+ * keys do (root_duties.c). The same pass binds older access keys to their owners. */
 #include "base/limits.h"
 #include "base/log.h"
 #include "cluster/root_key/root_key_manager_inner.h"
-#include "storage/directory.h"
+#include "storage/directory_seal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { OWN_MAX = 1024 };
+enum {
+    OWN_MAX = 1024,
+    BIND_MS =
+        60 * 60 * 1000, /* between passes; a later one finishes what an earlier one could not */
+};
 
 static const enum directory_kind with_secrets[] = {DIRECTORY_ACCESS_KEY, DIRECTORY_SESSION_KEY};
 
 /* A command in the making: what its message points to lies in it. */
 struct own_batch {
     struct keyring *keyring;
+    unsigned level; /* of the region */
     Redoubt__OwnSeal command;
     Redoubt__SealItem *items[LIMIT_ROOT_BATCH];
     struct own_item {
@@ -25,15 +30,6 @@ struct own_batch {
     struct directory_name after; /* the last entry that it has looked at */
 };
 
-static enum errc seal_again(struct keyring *keyring, const Redoubt__DirectoryEntry *entry,
-                            struct directory_secret *secret, struct buf *out) {
-    if (!directory_secret(entry, secret)) {
-        return OK;
-    }
-    return keyring_seal_own_again(keyring, secret->what, secret->id, secret->sealed->data,
-                                  secret->sealed->len, out);
-}
-
 static bool add_entry(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
     struct own_batch *batch = arg;
     struct own_item *item = &batch->rows[batch->command.n_items];
@@ -42,7 +38,9 @@ static bool add_entry(void *arg, const char *name, const Redoubt__DirectoryEntry
     (void)snprintf(batch->after.text, sizeof(batch->after.text), "%s", name);
     buf_init(&item->was, OWN_MAX);
     buf_init(&item->sealed, OWN_MAX);
-    if (seal_again(batch->keyring, entry, &secret, &item->sealed) != OK || item->sealed.len == 0) {
+    if (!directory_secret(entry, &secret) ||
+        directory_secret_renew(batch->keyring, batch->level, entry, &item->sealed) != OK ||
+        item->sealed.len == 0) {
         buf_fini(&item->sealed);
         return true; /* it lies there already, or nothing can be done for it */
     }
@@ -68,7 +66,7 @@ static size_t seal_batch(struct root_duties *duties, enum directory_kind kind,
     redoubt__own_seal__init(&batch->command);
     batch->command.items = batch->items;
     CHECK(directory_prefix(&prefix, kind, ""));
-    if (view != NULL &&
+    if (view != NULL && view_level(view, &batch->level) == OK &&
         view_each_directory_entry(view, prefix.text, after.text, add_entry, batch) == OK &&
         batch->command.n_items > 0 &&
         root_propose(duties, COMMAND_OWN_SEAL, &batch->command.base)) {
@@ -99,6 +97,28 @@ size_t root_own_seal(struct root_duties *duties) {
     return sum;
 }
 
+void root_duty_bind(struct root_duties *duties) {
+    const struct root_key_manager_options *options = duties->options;
+    const uint64_t now_ms = world_mono_ms(options->world);
+    struct view *view = now_ms >= duties->bind_at_ms ? view_new(options->engine) : NULL;
+    unsigned level = 0;
+    const bool is_due =
+        view != NULL && view_level(view, &level) == OK && level >= LEVEL_OF_OWNED_KEYS;
+    size_t n;
+
+    view_free(view);
+    if (!is_due) {
+        return;
+    }
+    n = root_own_seal(duties);
+    if (n > 0) {
+        LOG_INFO("root.keys_bound", F_U64("keys", n));
+    }
+    if (node_is_leader(options->node)) {
+        duties->bind_at_ms = now_ms + BIND_MS;
+    }
+}
+
 struct own_count {
     struct keyring *keyring;
     struct root_key_status *status;
@@ -106,13 +126,13 @@ struct own_count {
 
 static bool count_entry(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
     const struct own_count *count = arg;
-    struct directory_secret secret;
     struct buf sealed;
     enum errc code;
 
     (void)name;
     buf_init(&sealed, OWN_MAX);
-    code = seal_again(count->keyring, entry, &secret, &sealed);
+    /* Level 0 asks for no binding to an owner, so only the root key counts. */
+    code = directory_secret_renew(count->keyring, 0, entry, &sealed);
     count->status->behind += code == OK && sealed.len > 0 ? 1 : 0;
     count->status->lost += code == ERR_CRYPTO ? 1 : 0;
     buf_fini(&sealed);

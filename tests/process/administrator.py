@@ -1,14 +1,17 @@
-"""Administrators' requests as their clients sign them, by botocore."""
+"""Administrators' requests as their clients sign them, by botocore, or send them to a node's socket."""
+import http.client
 import json
+import socket
 import subprocess
 import urllib.error
 import urllib.request
+from typing import Any
 
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
-from cluster import BINARY
+from cluster import BINARY, Cluster
 
 
 def ask(endpoint, operation, key, signed_for="us-east-1", headers=None, **members):
@@ -23,6 +26,26 @@ def ask(endpoint, operation, key, signed_for="us-east-1", headers=None, **member
             return answer.status, json.load(answer)
     except urllib.error.HTTPError as error:
         return error.code, json.loads(error.read())
+
+
+def ask_socket(cluster: Cluster, node: str, method: str, path: str, user_name: str, **members: Any) -> tuple[int, Any]:
+    """Returns the status and the answer of a node's socket. `user_name` is what the command line would report as its user."""
+    connection = http.client.HTTPConnection("localhost")
+    connection.sock = socket.socket(socket.AF_UNIX)
+    try:
+        connection.sock.settimeout(60)
+        connection.sock.connect(str(cluster.node_data(node) / "admin.sock"))
+        connection.request(method, path, json.dumps(members), {"X-Redoubt-User": user_name})
+        answer = connection.getresponse()
+        return answer.status, json.load(answer)
+    finally:
+        connection.close()
+
+
+def records(cluster: Cluster) -> list[dict[str, Any]]:
+    """Returns the events in the audit files of all nodes. A last line that is still being written is left out."""
+    paths = [path for node in cluster.nodes_of() for path in sorted((cluster.node_data(node) / "audit").glob("events.log*"))]
+    return [json.loads(line) for path in paths for line in path.read_text().split("\n")[:-1] if '"eventName"' in line]
 
 
 def make_user(config, account, name, policies):

@@ -346,7 +346,7 @@ def test_no_client_speaks_for_a_node(running):
     assert at_the_peer_door(running, EAST, path, old)[0] == 403
     status, answer = at_the_peer_door(running, EAST, path, old, certificate=WEST)  # another region's clocks are not ours
     assert status == 200 and b"Signature expired: " in answer, answer
-    assert b'"SecretList"' in at_the_peer_door(running, EAST, path, old, certificate=EAST)[1]
+    assert at_the_peer_door(running, EAST, path, old, certificate=EAST)[0] == 403  # a node must also prove that it has the root key
 
 
 # --- what gets out ---

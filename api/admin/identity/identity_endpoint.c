@@ -152,7 +152,7 @@ static bool has_happened(struct admin_request *admin, admin_fn *again) {
 /* --- apply --- */
 
 static bool has_word(const struct admin_request *admin, const char *word) {
-    return strstr(admin->ask.how, word) != NULL;
+    return admin_how_has(&admin->ask, word);
 }
 
 static void reply_changes(struct admin_request *admin) {

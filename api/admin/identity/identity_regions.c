@@ -5,6 +5,7 @@
 #include "api/identity_home.h"
 #include "api/operations/op.h"
 #include "api/response.h"
+#include "base/log.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,16 +13,14 @@
 /* A region looks so long whether its state is current. Less than LIMIT_PEER_CALL_MS, so that a
  * region that hangs is told of in time to the one that has asked the home. */
 enum { SECRETS_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS };
+enum { SENTENCE = 256 + 3 * LIMIT_REGION_NAME };
 
 /* --- to the home --- */
 
-static void home_has_answered(struct admin_request *admin) {
+static void home_has_failed(struct admin_request *admin) {
     const struct peer_call *call = admin->call;
     const char *home = admin->ask.region;
 
-    if (admin_reply_called(admin)) {
-        return;
-    }
     if (call->code == OK) {
         admin_fail(admin, ERR_INVALID_REQUEST,
                    "Identities change in the region %s, which does not take this from here (HTTP "
@@ -40,13 +39,71 @@ static void home_has_answered(struct admin_request *admin) {
     }
 }
 
+static void home_has_answered(struct admin_request *admin) {
+    if (!admin_reply_called(admin)) {
+        home_has_failed(admin);
+    }
+}
+
+static void home_has_judged(struct admin_request *admin) {
+    static const char wrong_scope[] = "Credential should be scoped to a valid Region";
+    static const char success[] = "HTTP/1.1 200 ";
+    const struct peer_call *call = admin->call;
+    const struct buf *response = &call->response;
+
+    if (call->code != OK || call->status != 200 || response->len < strlen(success)) {
+        home_has_failed(admin);
+    } else if (memcmp(response->data, success, strlen(success)) != 0 &&
+               memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
+        admin_fail(admin, ERR_INVALID_REQUEST,
+                   "Identities change in the region %s, which takes no request that is signed for "
+                   "%s: it runs a former release, or does not share its identities. Sign the "
+                   "request for %s.",
+                   admin->ask.region, admin->service->region, admin->ask.region);
+    } else {
+        admin_reply_forwarded(admin);
+    }
+}
+
+/* This region has authorized the request. The home verifies the signature again, applies its own
+ * rules, and records the signer. */
+static void send_signed(struct admin_request *admin) {
+    const struct region_question question = {.path = admin->from.forward_path, .send_once = true};
+
+    admin_ask_region(admin, admin->ask.region, &question, &admin->from.forward, home_has_judged);
+}
+
+static void send_unsigned(struct admin_request *admin) {
+    const struct region_question question = {.path = admin->row->path, .send_once = true};
+    struct buf body;
+
+    buf_init(&body, LIMIT_HTTP_BODY);
+    admin_ask_write(&body, &admin->ask);
+    admin_ask_region(admin, admin->ask.region, &question, &body, home_has_answered);
+}
+
+/* The leader refuses a sealed node itself. This check is for a sealed leader, and for the way to
+ * the home, which cannot verify that a node of another region has its root key. */
+static void refuse_sealed(struct admin_request *admin, bool is_passed_on) {
+    admin_fail(admin, is_passed_on ? ERR_UNAVAILABLE : ERR_ACCESS_DENIED,
+               "Identities cannot be changed through a sealed node of %s. Unseal the node (redoubt "
+               "key unseal), or run the command on an unsealed node.",
+               admin->service->region);
+}
+
 void identity_change_check(struct admin_request *admin) {
     struct admin_ask *ask = &admin->ask;
-    struct buf body;
+    /* A request that another region or node has passed on goes to no further region. */
+    const bool is_passed_on = ask->region[0] != '\0' || admin->is_forwarded;
     enum errc code;
 
-    if (ask->region[0] != '\0') {
-        admin_lead(admin); /* another region has asked: it goes no further */
+    admin->event.from_region = ask->region[0] != '\0' ? ask->region : NULL;
+    if (keyring_is_sealed(admin->service->keyring)) {
+        refuse_sealed(admin, is_passed_on);
+        return;
+    }
+    if (is_passed_on) {
+        admin_lead(admin);
         return;
     }
     code = identity_home_elsewhere(admin->service, ask->region, sizeof(ask->region));
@@ -54,12 +111,16 @@ void identity_change_check(struct admin_request *admin) {
         admin_fail(admin, code, "%s", errc_sentence(code));
     } else if (ask->region[0] == '\0') {
         admin_lead(admin);
+    } else if (admin->from.op != NULL) {
+        send_signed(admin);
     } else {
-        buf_init(&body, LIMIT_HTTP_BODY);
-        admin_ask_write(&body, ask);
-        admin_ask_region(admin, ask->region,
-                         &(struct region_question){.path = admin->row->path, .send_once = true},
-                         &body, home_has_answered);
+        send_unsigned(admin);
+    }
+}
+
+void identity_apply_check(struct admin_request *admin) {
+    if (admin_needs_how(admin, "dry-run prune exact new")) {
+        identity_change_check(admin);
     }
 }
 
@@ -71,6 +132,13 @@ void identity_call_check(struct admin_request *admin) {
     } else {
         admin_lead(admin);
     }
+}
+
+bool identity_op_goes_home(const struct op *op) {
+    admin_fn *const look = admin_row_of(op)->look;
+
+    return look == identity_change_check || look == identity_apply_check ||
+           look == identity_call_check;
 }
 
 enum errc identity_home_check(const struct service *service, struct err *err) {
@@ -169,6 +237,18 @@ void identity_secrets_check(struct admin_request *admin) {
 
 /* --- the peer listener --- */
 
+static void refuse_without_signature(struct exchange *exchange, const struct service *service) {
+    char reason[SENTENCE];
+
+    (void)snprintf(reason, sizeof(reason),
+                   "Identities change in the region %s. The region %s runs a former release, which "
+                   "does not pass on the request's signature. Sign the request for %s.",
+                   service->region, exchange_peer_region(exchange), service->region);
+    LOG_INFO("admin.refused", F_STR("error", admin_error_name(ERR_ACCESS_DENIED)),
+             F_STR("reason", reason));
+    admin_refuse(exchange, ERR_ACCESS_DENIED, reason);
+}
+
 void identity_handle(struct exchange *exchange, const struct service *service) {
     const struct http_request *request = exchange_request(exchange);
     const struct admin_row *row =
@@ -185,6 +265,12 @@ void identity_handle(struct exchange *exchange, const struct service *service) {
         response_send_text(exchange, 400, err.message);
         return;
     }
-    (void)snprintf(ask.region, sizeof(ask.region), "%s", service->region);
+    if (ask.signer != NULL) {
+        /* Release 0.2.0 sends the signer's name without the signature. */
+        admin_ask_fini(&ask);
+        refuse_without_signature(exchange, service);
+        return;
+    }
+    (void)snprintf(ask.region, sizeof(ask.region), "%s", exchange_peer_region(exchange));
     admin_begin(exchange, service, row, &ask, false);
 }

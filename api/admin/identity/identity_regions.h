@@ -1,6 +1,6 @@
 /* The identity endpoints (identity_endpoint.h) between regions: a change goes to the
  * identities' home as it was asked for, and before an account goes, the other regions are asked for
- * its secrets.
+ * its secrets. A signed change goes there with its signature, so both regions must allow it.
  *
  * Home and others must share their identities by their settings; else nobody may change them from
  * outside. Worker threads. */
@@ -14,6 +14,10 @@
 admin_fn identity_change_check;
 /* An operation of IAM: likewise where it changes something. */
 admin_fn identity_call_check;
+/* Checks the words of ApplyIdentities' `how`, and continues like identity_change_check. */
+admin_fn identity_apply_check;
+/* Whether a request for this administrative operation may be passed on to the home. */
+bool identity_op_goes_home(const struct op *op);
 /* OK: identities change in this region. */
 MUSTCHECK enum errc identity_home_check(const struct service *service, struct err *err);
 

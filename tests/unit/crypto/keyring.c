@@ -467,9 +467,8 @@ static void test_another_root_key_comes_into_force(void **state) {
     assert_memory_equal(again, token, sizeof(token));
 
     assert_int_equal(keyring_open_own(keyring, "what", "id", own.data, own.len, &opened), OK);
+    assert_int_equal(keyring_seal_own(keyring, "what", "id", &opened, &own_again), OK);
     secret_fini(&opened);
-    assert_int_equal(keyring_seal_own_again(keyring, "what", "id", own.data, own.len, &own_again),
-                     OK);
     assert_int_equal(own_again.len, own.len);
     assert_memory_equal(own_again.data, ids[1 - in_force], KEYRING_ROOT_ID);
 
@@ -488,10 +487,6 @@ static void test_another_root_key_comes_into_force(void **state) {
         keyring_open_own(keyring, "what", "id", own_again.data, own_again.len, &opened), OK);
     assert_memory_equal(opened.data, "own", 3);
     secret_fini(&opened);
-    own.len = 0;
-    assert_int_equal(
-        keyring_seal_own_again(keyring, "what", "id", own_again.data, own_again.len, &own), OK);
-    assert_int_equal(own.len, 0);
     buf_fini(&own_again);
     buf_fini(&old);
     buf_fini(&new);

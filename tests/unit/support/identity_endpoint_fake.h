@@ -31,6 +31,12 @@ void identity_change_check(struct admin_request *admin) {
 void identity_call_check(struct admin_request *admin) {
     admin_lead(admin);
 }
+void identity_apply_check(struct admin_request *admin) {
+    admin_lead(admin);
+}
+bool identity_op_goes_home(const struct op *op) {
+    return false;
+}
 void identity_secrets_check(struct admin_request *admin) {
     fail();
 }

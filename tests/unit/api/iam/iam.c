@@ -2,7 +2,7 @@
  * which words. */
 #include "tests/unit/api/secretsmanager/ops_bench.h"
 
-#include "storage/directory.h"
+#include "storage/directory_seal.h"
 
 #define ARN(rest) "arn:aws:iam::" BENCH_ACCOUNT ":" rest
 #define ALLOW                                                                                      \
@@ -158,6 +158,7 @@ static void a_key_is_shown_once_and_kept_sealed(void **state) {
     const char *id;
     const char *secret;
 
+    bench_raise_level(bench);
     bench_do(bench, "CreateUser", USER("alice"));
     reply = bench_ok(bench, "CreateAccessKey", USER("alice"));
     id = text_of(entity(reply, "AccessKey"), "AccessKeyId");
@@ -168,13 +169,12 @@ static void a_key_is_shown_once_and_kept_sealed(void **state) {
     assert_non_null(entry);
     assert_string_equal(entry->access_key->user, "alice");
     assert_null(memmem(entry->access_key->secret.data, entry->access_key->secret.len, secret, 10));
-    assert_int_equal(keyring_open_own(bench->keyring, "access key", id,
-                                      entry->access_key->secret.data, entry->access_key->secret.len,
-                                      &opened),
-                     OK);
+    assert_int_equal(directory_secret_open(bench->keyring, entry, &opened), OK);
     assert_int_equal(opened.len, 40);
     assert_memory_equal(opened.data, secret, 40);
     secret_fini(&opened);
+    entry->access_key->user[0] = 'A'; /* the ciphertext is bound to the owner */
+    assert_int_equal(directory_secret_open(bench->keyring, entry, &opened), ERR_CRYPTO);
     redoubt__directory_entry__free_unpacked(entry, NULL);
     json_decref(reply);
     reply = bench_ok(bench, "ListAccessKeys", USER("alice"));
@@ -189,7 +189,9 @@ static void keys_are_counted_and_belong_to_somebody(void **state) {
     char id[32];
     char body[256];
     Redoubt__DirectoryEntry *entry;
+    struct secret opened;
 
+    bench_raise_level(bench);
     bench_do(bench, "CreateUser", USER("alice"));
     bench_do(bench, "CreateUser", USER("bob"));
     reply = bench_ok(bench, "CreateAccessKey", USER("alice"));
@@ -211,6 +213,8 @@ static void keys_are_counted_and_belong_to_somebody(void **state) {
     bench_do(bench, "UpdateUser", USER_("alice", "\"NewUserName\":\"carol\""));
     entry = stored_key(bench, id);
     assert_string_equal(entry->access_key->user, "carol");
+    assert_int_equal(directory_secret_open(bench->keyring, entry, &opened), OK);
+    secret_fini(&opened);
     redoubt__directory_entry__free_unpacked(entry, NULL);
     (void)snprintf(body, sizeof(body), "{\"AccessKeyId\":\"%s\"}", id);
     expect_in(bench, "GetAccessKeyLastUsed", body, "UserName", "\"carol\"");

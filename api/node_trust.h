@@ -1,0 +1,27 @@
+/* Decides whether to believe what another node of this region passes on: an administrator's change,
+ * the time and the address of a client's request, or another region's batch. The node must prove
+ * that it has the root key (cluster/calls/node_proof.h). Worker threads. */
+#ifndef API_NODE_TRUST_H
+#define API_NODE_TRUST_H
+
+#include "api/request.h"
+
+/* Below this level the region may have nodes of former releases, which send no proof. */
+enum { LEVEL_OF_NODE_PROOFS = 8 };
+
+enum node_trust {
+    NODE_TRUSTED,
+    /* The region's level does not require a proof yet, but the node reports that it is sealed. */
+    NODE_REPORTS_SEALED,
+    /* The node has sent a proof, but this node is sealed and cannot verify it. */
+    NODE_UNVERIFIABLE,
+    NODE_UNTRUSTED,
+};
+
+/* The exchange is a call from a node of this region. */
+enum node_trust node_trust_of(const struct exchange *exchange, const struct service *service);
+/* For requests that a node only relays. Answers the exchange and returns false if the region's
+ * level requires a proof and the call has no valid one. */
+MUSTCHECK bool node_trust_admit(struct exchange *exchange, const struct service *service);
+
+#endif
