@@ -51,8 +51,8 @@ static enum rotation_state state_of(const Redoubt__Secret *secret, const struct 
     if (secret->has_deletion_ms) {
         return ROTATION_IS_RESTING;
     }
-    if (row->due_ms != 0 && rotation_is_paused(secret)) {
-        return ROTATION_IS_PAUSED;
+    if (row->promoted_in[0] != '\0') {
+        return ROTATION_IS_FAILING;
     }
     if (run != NULL) {
         return run->failures > 0 ? ROTATION_IS_FAILING : ROTATION_IS_RUNNING;
@@ -97,7 +97,9 @@ static void fill_row(struct rotation_row *out, const char *account, const Redoub
     if (run != NULL) {
         fill_entry(&out->run, run);
     }
-    successors_write(secret, out->promoted_in);
+    if (out->due_ms != 0 && rotation_is_paused(secret)) {
+        successors_write(secret, out->promoted_in);
+    }
     out->state = state_of(secret, out, now_ms);
 }
 
@@ -120,8 +122,7 @@ struct walk {
 };
 
 static bool is_failing(const struct rotation_row *row) {
-    return row->state == ROTATION_IS_FAILING || row->state == ROTATION_IS_OVERDUE ||
-           row->state == ROTATION_IS_PAUSED;
+    return row->state == ROTATION_IS_FAILING || row->state == ROTATION_IS_OVERDUE;
 }
 
 /* "KIND:DUE:ACCOUNT:NAME" */

@@ -10,7 +10,6 @@ static const char *const state_names[] = {
     [ROTATION_IS_OVERDUE] = "overdue",
     [ROTATION_IS_RUNNING] = "running",
     [ROTATION_IS_FAILING] = "failing",
-    [ROTATION_IS_PAUSED] = "paused",
 };
 
 const char *rotation_state_name(unsigned state) {

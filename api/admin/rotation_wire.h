@@ -19,8 +19,10 @@ enum rotation_state {
     ROTATION_IS_DUE,       /* its time has come, and it has not begun */
     ROTATION_IS_OVERDUE,   /* likewise, and it should have ended by now */
     ROTATION_IS_RUNNING,
-    ROTATION_IS_FAILING, /* an attempt has failed, and there will be others */
-    ROTATION_IS_PAUSED,  /* another region has promoted its replica (storage/rotation.h) */
+    /* An attempt has failed and there will be others, or the rotation is paused. A pause is no
+     * state of its own, because the programs of former releases refuse a state that they do not
+     * know. */
+    ROTATION_IS_FAILING,
 };
 /* Static; NULL: there is no such state. */
 const char *rotation_state_name(unsigned state);
@@ -47,7 +49,7 @@ struct rotation_row {
     /* Version that carries AWSPENDING although no rotation is under way: no other can begin before
      * the schedule goes on with it. "": there is none. */
     char left[LIMIT_TOKEN + 1];
-    char promoted_in[SUCCESSORS_TEXT]; /* regions whose promotions pause the rotation */
+    char promoted_in[SUCCESSORS_TEXT]; /* regions whose promotions pause the rotation; "": none */
     struct rotation_entry run;
 };
 

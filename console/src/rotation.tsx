@@ -52,8 +52,8 @@ export function Rotation({ secret, isReplica, onChange }: { secret: Description;
   const rules = secret.RotationRules;
   // DescribeSecret has no member for a paused rotation. A user who may not list rotations gets the reason from "Rotate now".
   const rotates = secret.RotationEnabled === true && !isReplica;
-  const listed = useAsked(async (signal) => (rotates ? call<{ secrets: { state: string; promoted_in?: string }[] }>("redoubt.ListRotations", { secret: secret.ARN }, { signal }) : { secrets: [] }), [secret.ARN, rotates]);
-  const paused = listed.value?.secrets.find((row) => row.state === "paused");
+  const listed = useAsked(async (signal) => (rotates ? call<{ secrets: { promoted_in?: string }[] }>("redoubt.ListRotations", { secret: secret.ARN }, { signal }) : { secrets: [] }), [secret.ARN, rotates]);
+  const paused = listed.value?.secrets.find((row) => row.promoted_in !== undefined);
   const rotate = () => confirm({
     title: `Rotate ${secret.Name} now?`, label: "Rotate", effect: "The secret gets a new value. Applications that keep using the current one may be locked out.",
     act: () => call("secretsmanager.RotateSecret", { SecretId: secret.ARN, ClientRequestToken: crypto.randomUUID() }),

@@ -89,18 +89,22 @@ static void write_failures(char out[STATE], const struct rotation_entry *entry) 
                    entry->reason[0] != '\0' ? entry->reason : "it is not known why");
 }
 
+static bool is_paused(const struct rotation_row *row) {
+    return row->promoted_in[0] != '\0';
+}
+
 static void write_state(char out[STATE], const struct rotation_row *row) {
     char time[ISO_TIME];
 
-    if (row->state == ROTATION_IS_FAILING) {
+    if (is_paused(row)) {
+        (void)snprintf(out, STATE, "paused: promoted in %s; decide with `redoubt region rejoin`",
+                       row->promoted_in);
+    } else if (row->state == ROTATION_IS_FAILING) {
         write_failures(out, &row->run);
     } else if (row->state == ROTATION_IS_RUNNING) {
         (void)snprintf(out, STATE, "running since %s", write_time(time, row->run.began_ms));
     } else if (row->state == ROTATION_IS_OVERDUE) {
         (void)snprintf(out, STATE, "overdue since %s", write_time(time, row->next_ms));
-    } else if (row->state == ROTATION_IS_PAUSED) {
-        (void)snprintf(out, STATE, "paused: promoted in %s; decide with `redoubt region rejoin`",
-                       row->promoted_in);
     } else if (row->state == ROTATION_IS_RESTING) {
         (void)snprintf(out, STATE, "off: the secret is scheduled for deletion");
     } else {
@@ -132,7 +136,7 @@ static void print_left(const struct rotation_row *row, FILE *out) {
 
 /* The function may have set the new password before the rotation was paused. */
 static void print_interrupted(const struct rotation_row *row) {
-    if (row->state == ROTATION_IS_PAUSED && row->run.token[0] != '\0' && !row->run.is_test) {
+    if (is_paused(row) && row->run.token[0] != '\0' && !row->run.is_test) {
         print(stdout,
               "A rotation was under way. The password of its version %s may be in use already: "
               "check that before you overwrite or delete this secret.\n",
@@ -145,7 +149,7 @@ static void print_interrupted(const struct rotation_row *row) {
 #define TITLES "ACCOUNT,SECRET,FUNCTION,LAST,NEXT,STATE"
 
 static void add_row(struct text_table *table, const struct rotation_row *row) {
-    const bool has_next = row->state != ROTATION_IS_RUNNING && row->state != ROTATION_IS_PAUSED;
+    const bool has_next = row->state != ROTATION_IS_RUNNING && !is_paused(row);
     char last[ISO_TIME], next[ISO_TIME], state[STATE];
 
     write_state(state, row);
@@ -245,7 +249,7 @@ static void print_history(const struct rotation_page *page) {
     struct text_table table;
     char state[STATE];
 
-    if (page->rows[0].state == ROTATION_IS_PAUSED) {
+    if (is_paused(&page->rows[0])) {
         write_state(state, &page->rows[0]);
         print(stdout, "Rotation is %s.\n", state);
     }
@@ -310,7 +314,7 @@ static int follow(struct rotation_cli *cli, const char *token) {
         if (has_ended(cli, token, &status)) {
             return status;
         }
-        if (row->state == ROTATION_IS_PAUSED) {
+        if (is_paused(row)) {
             write_state(text, row);
             print(stdout, "%s\n", text);
             print_interrupted(row);

@@ -105,7 +105,7 @@ def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functi
     said = run(regions, EAST, "rotation", "status", "db")[1]
     assert f"paused: promoted in {EU}" in said and f"version {token} may be in use" in said
     rows = json.loads(run(regions, EAST, "rotation", "status", "--failing", "--json")[1])["secrets"]
-    assert [(row["name"], row["state"], row["promoted_in"]) for row in rows] == [("db", "paused", EU)]
+    assert [(row["name"], row["state"], row["promoted_in"]) for row in rows] == [("db", "failing", EU)]
     assert functions.steps(token) == STEPS[:1] and east.get_secret_value(SecretId="db")["SecretString"] == "first"
 
     region_command(regions, EAST, "rejoin", "--keep", "db")
