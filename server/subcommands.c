@@ -526,7 +526,7 @@ static const struct subcommand subcommands[] = {
      backup_secret_cli},
     {"import", "aws",
      "[NAME|PATTERN]... --config FILE [--from URL] [--region NAME] [--profile NAME] [--role ARN] "
-     "[--account 123456789012] [--replace] [--dry-run] [--json]",
+     "[--account 123456789012] [--without-policies] [--replace] [--dry-run] [--json]",
      "Bring secrets from AWS Secrets Manager, or what speaks its API, into this region as they are "
      "there; with --dry-run only show what would change, and exit with 3 if anything",
      import_cli},

@@ -17,11 +17,11 @@
 #include <string.h>
 
 struct import_cli {
-    const char *config_path, *account, *dry_run, *replace, *json; /* of every kind */
-    const char *from, *region, *profile, *role;                   /* aws */
-    const char *mount, *path;                                     /* vault, with `from` */
-    const char *prefix, *as;                                      /* files, and vault */
-    const char *passphrase, *private_key;                         /* file */
+    const char *config_path, *account, *dry_run, *replace, *json;  /* of every kind */
+    const char *from, *region, *profile, *role, *without_policies; /* aws */
+    const char *mount, *path;                                      /* vault, with `from` */
+    const char *prefix, *as;                                       /* files, and vault */
+    const char *passphrase, *private_key;                          /* file */
     char **words; /* behind the kind: patterns, or files */
     size_t n_words;
     struct service *service; /* owned */
@@ -108,7 +108,7 @@ struct kind {
 };
 
 static const struct kind kinds[] = {
-    {"aws", open_aws, false, "from region profile role"},
+    {"aws", open_aws, false, "from region profile role without-policies"},
     {"vault", open_vault, false, "from mount path prefix"},
     {"env", open_env, true, "prefix as"},
     {"json", open_json, true, "prefix as"},
@@ -162,6 +162,7 @@ static int run(struct import_cli *cli, const struct kind *kind) {
                                                .is_dry_run = cli->dry_run != NULL,
                                                .replaces = cli->replace != NULL,
                                                .is_json = cli->json != NULL,
+                                               .is_without_policies = cli->without_policies != NULL,
                                                .is_cancelled = cli->is_cancelled};
         status = run_sources(cli, kind, &options);
     }
@@ -202,6 +203,7 @@ static bool read_import_options(struct import_cli *cli, const struct kind *kind,
         {"region", &cli->region, OPTION_FREE},
         {"profile", &cli->profile, OPTION_FREE},
         {"role", &cli->role, OPTION_FREE},
+        {"without-policies", &cli->without_policies, OPTION_FLAG},
         {"mount", &cli->mount, OPTION_FREE},
         {"path", &cli->path, OPTION_FREE},
         {"prefix", &cli->prefix, OPTION_FREE},

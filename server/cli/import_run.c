@@ -209,6 +209,19 @@ static enum errc ask_what_is_here(struct running *running, struct err *err) {
     return code;
 }
 
+/* Without its policy a secret has lost its Denies, so it is imported only on request. */
+static void decide_on_policy(const struct import_options *options, struct moved_secret *secret) {
+    if (!options->is_without_policies && secret->is_policy_unknown) {
+        moved_secret_refuse(
+            secret, "Allow secretsmanager:GetResourcePolicy, or use --without-policies. %.400s",
+            secret->note);
+    } else if (options->is_without_policies && secret->record->policy != NULL) {
+        moved_secret_note(secret, "Its resource policy is left out.");
+        free(secret->record->policy);
+        secret->record->policy = NULL;
+    }
+}
+
 /* Their values come; those that cannot come are told. Returns how many are left, in `whole`. */
 static enum errc fill(struct running *running, const size_t *places, size_t n, size_t *whole,
                       size_t *ret_n, struct err *err) {
@@ -224,9 +237,7 @@ static enum errc fill(struct running *running, const size_t *places, size_t n, s
     *ret_n = 0;
     for (size_t i = 0; i < n; i++) {
         running->secrets[places[i]] = group[i];
-        if (group[i]->is_policy_unknown) { /* it would arrive without its Denies, or lose them */
-            moved_secret_refuse(group[i], "%s", group[i]->note);
-        }
+        decide_on_policy(running->options, group[i]);
         if (code == OK && group[i]->problem[0] != '\0') {
             decide(running, places[i]);
         } else {

@@ -17,7 +17,7 @@ struct import_options {
     const char *data;    /* folder of the server */
     const char *account; /* that gets the secrets; NULL: the one that has them there */
     const char *usual;   /* where the place has no accounts */
-    bool is_dry_run, replaces, is_json;
+    bool is_dry_run, replaces, is_json, is_without_policies;
     const atomic_bool *is_cancelled;
 };
 

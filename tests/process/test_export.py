@@ -123,6 +123,19 @@ def test_an_import_keeps_a_policy_that_it_cannot_read(place):
     assert policy_of(place.here, "imported") == policy
 
 
+@pytest.mark.parametrize("is_readable", [True, False])
+def test_an_import_leaves_out_policies_on_request(place, is_readable):
+    name = f"unguarded/{is_readable}"
+    create_guarded(place.there, name, Resource="*")
+    place.proxy.rule = lambda call: "AccessDeniedException" if call.operation == "GetResourcePolicy" and not is_readable else None
+    try:
+        done = run(place, "import", "aws", name, "--from", place.proxy.endpoint, "--config", place.home.config(HERE), "--without-policies")
+    finally:
+        place.proxy.forget()
+    assert f"Its resource policy {'is left out' if is_readable else 'cannot be read'}" in done.stdout
+    assert "ResourcePolicy" not in place.here.get_resource_policy(SecretId=name)
+
+
 def test_a_secret_sets_only_its_own_variable(place):
     values = {"pa/lines": "x\nOTHER=1\n", "pa/reference": "${HOME}", "path": "/somewhere", "pa/ordinary": 'p$ss w"rd #1 `x` \\n', "pa/quote": "it's"}
     for name, value in values.items():
