@@ -207,11 +207,17 @@ void metric_set(enum metric metric, int64_t value) {
     set_at2(metric, 0, 0, value);
 }
 
-int64_t metric_now(enum metric metric, int64_t unset) {
-    uint64_t value = atomic_load_explicit(&share_cells(0)[offsets[metric]], memory_order_relaxed);
+int64_t metric_now_at(enum metric metric, unsigned place, int64_t unset) {
+    int64_t value;
 
     CHECK(is_gauge(metric_rows[metric].kind));
-    return value == 0 ? unset : (int64_t)(value ^ (uint64_t)INT64_MIN);
+    return cell_index(metric, place, 0) != SIZE_MAX && metric_read(metric, place, 0, &value)
+               ? value
+               : unset;
+}
+
+int64_t metric_now(enum metric metric, int64_t unset) {
+    return metric_now_at(metric, 0, unset);
 }
 
 void metric_unset(enum metric metric) {
@@ -294,6 +300,25 @@ bool metric_read(enum metric metric, unsigned place, unsigned second, int64_t *r
     *ret = (int64_t)(atomic_load_explicit(&share_cells(0)[index], memory_order_relaxed) ^
                      (uint64_t)INT64_MIN);
     return *ret != INT64_MIN;
+}
+
+int64_t metric_total_at(enum metric metric, unsigned place) {
+    uint64_t total = 0;
+
+    CHECK(metric_rows[metric].kind == METRIC_COUNTER);
+    for (unsigned second = 0; cell_index(metric, place, second) != SIZE_MAX; second++) {
+        total += sum_of(cell_index(metric, place, second));
+    }
+    return (int64_t)total;
+}
+
+int64_t metric_total(enum metric metric) {
+    int64_t total = 0;
+
+    for (unsigned place = 0; cell_index(metric, place, 0) != SIZE_MAX; place++) {
+        total += metric_total_at(metric, place);
+    }
+    return total;
 }
 
 void metric_read_histogram(enum metric metric, unsigned place, struct metric_histogram *ret) {

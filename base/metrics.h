@@ -45,6 +45,11 @@ void metric_set(enum metric metric, int64_t value);
 void metric_set_at(enum metric metric, unsigned place, int64_t value);
 /* What a gauge without labels was set to; `unset`: it is not set. */
 int64_t metric_now(enum metric metric, int64_t unset);
+/* The value of a gauge under one label, or `unset` if it has none. */
+int64_t metric_now_at(enum metric metric, unsigned place, int64_t unset);
+/* The value of a counter under one label, and its sum over all labels. */
+int64_t metric_total_at(enum metric metric, unsigned place);
+int64_t metric_total(enum metric metric);
 /* A gauge: not shown from now on, under any label. */
 void metric_unset(enum metric metric);
 /* Likewise, under one label. */

@@ -22,6 +22,8 @@ enum {
     REGIONS_MS = 10 * 1000, /* between two looks at who the other regions are */
     CONTACTS_MS = 250,      /* between two looks whether one of them, or this one, has gone back */
     TOLD = 100,             /* differences of a round that the log names one by one */
+    REQUEST_MS = 1000,      /* between two rounds that `redoubt status` requests, at least */
+    REQUEST_REST = 10,      /* times the duration of a round, before a request can repeat it */
 };
 
 enum state {
@@ -43,6 +45,11 @@ struct round {
     unsigned n_found;
     unsigned n_open;  /* of these: need a person */
     uint64_t compare; /* Contact.compare: no link to the region is InSync before its end; 0: none */
+    bool has_result;  /* a round has ended since this node became leader */
+    bool has_open;    /* that round found differences that need a decision */
+    bool is_requested;        /* `redoubt status` wants a new result */
+    bool is_repeat;           /* this round only checks whether those differences remain */
+    uint64_t request_from_ms; /* no request starts a round before this time */
 };
 
 struct anti_entropy {
@@ -141,6 +148,7 @@ static void look_at_contact(struct anti_entropy *anti_entropy, const struct view
                             "between the two are compared"));
         metric_add_at(METRIC_REGION_WENT_BACK, place_of(round), 1);
         round->after = (struct name_place){.name = ""};
+        round->is_repeat = false;
         round->again_ms = 0;
         round->due_ms = now_ms(anti_entropy);
     }
@@ -155,6 +163,29 @@ static void look_at_contacts(struct anti_entropy *anti_entropy) {
         look_at_contact(anti_entropy, view, &anti_entropy->rounds[i]);
     }
     view_free(view);
+}
+
+/* Without these early rounds, `redoubt status` would know nothing for a minute after an election,
+ * and would report differences for an hour after they were resolved. */
+static void serve_requests(struct anti_entropy *anti_entropy) {
+    const bool is_requested = ship_board_take_comparison_request(anti_entropy->options.board);
+    const uint64_t now = now_ms(anti_entropy);
+
+    if (is_requested) {
+        look_at_regions(anti_entropy);
+    }
+    for (size_t i = 0; i < anti_entropy->n_rounds; i++) {
+        struct round *round = &anti_entropy->rounds[i];
+        const bool is_needed =
+            round->has_result ? round->has_open : anti_entropy->options.interval_ms != 0;
+        round->is_requested = is_needed && (round->is_requested || is_requested);
+        if (round->is_requested && now >= round->request_from_ms && now < round->due_ms) {
+            round->is_requested = false;
+            round->is_repeat = round->has_result && round->compare == 0;
+            round->request_from_ms = now + REQUEST_MS;
+            round->due_ms = now;
+        }
+    }
 }
 
 static struct round *next_round(struct anti_entropy *anti_entropy) {
@@ -193,7 +224,8 @@ static void question_fini(struct anti_entropy *anti_entropy) {
 /* The same range comes again: later each time, up to the interval of the rounds. */
 static void question_fail(struct anti_entropy *anti_entropy, const char *reason) {
     struct round *round = anti_entropy->round;
-    uint64_t most_ms = round->compare != 0 ? AGAIN_MS : anti_entropy->options.interval_ms;
+    const uint64_t interval_ms = anti_entropy->options.interval_ms;
+    uint64_t most_ms = round->compare != 0 || interval_ms == 0 ? AGAIN_MS : interval_ms;
 
     LOG_DEBUG("compare.failed", F_STR("to", round->region), F_STR("reason", reason));
     round->again_ms = round->again_ms == 0 ? AGAIN_MS : round->again_ms * 2;
@@ -208,13 +240,17 @@ static void round_end(struct anti_entropy *anti_entropy, struct round *round) {
                            ? UINT64_MAX
                            : round->began_ms + anti_entropy->options.interval_ms;
 
-    metric_add_at(METRIC_COMPARE_ROUNDS, place_of(round), 1);
     metric_set_at(METRIC_COMPARE_OPEN, place_of(round), round->n_open);
+    metric_add_at(METRIC_COMPARE_ROUNDS, place_of(round), 1);
     if (round->n_found > 0) {
         LOG_WARN("compare.round", F_STR("to", round->region), F_U64("differences", round->n_found),
                  F_U64("need_a_decision", round->n_open),
                  F_STR("detail", "see redoubt region diff"));
     }
+    round->has_result = true;
+    round->has_open = round->n_open > 0;
+    round->is_repeat = false;
+    round->request_from_ms = now + REQUEST_MS + (now - round->began_ms) * REQUEST_REST;
     round->after = (struct name_place){.name = ""};
     round->n_found = 0;
     round->n_open = 0;
@@ -236,12 +272,15 @@ static void count(struct anti_entropy *anti_entropy) {
     for (size_t i = 0; i < anti_entropy->found.n; i++) {
         const struct difference *difference = &anti_entropy->found.items[i];
         bool is_cured = difference_is_curable(difference->kind);
+        round->n_open += is_cured ? 0 : 1;
+        if (round->is_repeat && !is_cured) {
+            continue; /* an open console must not fill the log with known differences */
+        }
         if (round->n_found++ < TOLD) {
             tell(round, difference, is_cured);
         }
-        round->n_open += is_cured ? 0 : 1;
+        metric_add_at(METRIC_COMPARE_DIFFERENCES, place_of(round), 1);
     }
-    metric_add_at(METRIC_COMPARE_DIFFERENCES, place_of(round), (int64_t)anti_entropy->found.n);
 }
 
 /* The next range, or the next round. */
@@ -539,14 +578,17 @@ static uint64_t rest(struct anti_entropy *anti_entropy) {
     if (now >= anti_entropy->contacts_at_ms) {
         look_at_contacts(anti_entropy);
     }
+    serve_requests(anti_entropy);
+    now = now_ms(anti_entropy);
     round = next_round(anti_entropy);
     if (round == NULL) {
-        return anti_entropy->regions_at_ms - now;
+        return anti_entropy->regions_at_ms > now ? anti_entropy->regions_at_ms - now : 0;
     }
     if (now < round->due_ms || now < anti_entropy->rest_until_ms) {
         uint64_t at = round->due_ms > anti_entropy->rest_until_ms ? round->due_ms
                                                                   : anti_entropy->rest_until_ms;
-        return (at < anti_entropy->contacts_at_ms ? at : anti_entropy->contacts_at_ms) - now;
+        at = at < anti_entropy->contacts_at_ms ? at : anti_entropy->contacts_at_ms;
+        return at > now ? at - now : 0;
     }
     begin(anti_entropy, round);
     return anti_entropy->state == ASKED ? UINT64_MAX : TURN_MS;
@@ -586,6 +628,7 @@ struct anti_entropy *anti_entropy_new(const struct anti_entropy_options *options
         return NULL;
     }
     anti_entropy->options = *options;
+    ship_board_set_compares(options->board, options->interval_ms != 0);
     anti_entropy->recorded = mailbox_new(1); /* replies only: no bound of its own */
     if (anti_entropy->recorded == NULL) {
         free(anti_entropy);

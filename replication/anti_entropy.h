@@ -10,6 +10,7 @@
 #include "base/world.h"
 #include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
+#include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 
 #include <stdbool.h>
@@ -23,7 +24,8 @@ struct anti_entropy_options {
     struct peer_client *client;
     struct peer_regions *regions; /* that are compared; NULL: none */
     const struct world *world;
-    uint64_t interval_ms; /* between the beginnings of two rounds with a region; 0: none */
+    uint64_t interval_ms;     /* between the beginnings of two rounds with a region; 0: none */
+    struct ship_board *board; /* carries the requests of `redoubt status`; may be NULL */
     /* Nothing but what is shipped shall go to this region now. Client's thread. */
     bool (*is_busy)(void *arg, const char *region);
     /* One of the two regions had gone back, and all was compared: links to this one that have

@@ -3,6 +3,7 @@
 #include "base/check.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,8 @@ struct ship_board {
     size_t n;
     int64_t counted_ms; /* of all */
     unsigned decisions; /* that only a look at all of a service finds */
+    atomic_bool is_comparison_requested;
+    atomic_bool compares;
 };
 
 struct ship_board *ship_board_new(void) {
@@ -148,6 +151,26 @@ unsigned ship_board_decisions(struct ship_board *board) {
         unlock(board);
     }
     return decisions;
+}
+
+void ship_board_request_comparison(struct ship_board *board) {
+    if (board != NULL) {
+        atomic_store(&board->is_comparison_requested, true);
+    }
+}
+
+bool ship_board_take_comparison_request(struct ship_board *board) {
+    return board != NULL && atomic_exchange(&board->is_comparison_requested, false);
+}
+
+void ship_board_set_compares(struct ship_board *board, bool compares) {
+    if (board != NULL) {
+        atomic_store(&board->compares, compares);
+    }
+}
+
+bool ship_board_compares(struct ship_board *board) {
+    return board != NULL && atomic_load(&board->compares);
 }
 
 void ship_board_count(struct ship_board *board, const struct ship_count *counts, size_t n,

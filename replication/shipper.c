@@ -444,6 +444,7 @@ static struct anti_entropy *make_anti_entropy(struct shipper *shipper) {
                                                  .world = shipper->options.world,
                                                  .interval_ms =
                                                      shipper->options.compare_interval_ms,
+                                                 .board = shipper->options.board,
                                                  .is_busy = is_busy,
                                                  .try_again = try_again,
                                                  .arg = shipper};

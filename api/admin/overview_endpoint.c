@@ -1,6 +1,7 @@
 #include "api/admin/overview_endpoint.h"
 
 #include "api/admin/backup_endpoint.h"
+#include "api/admin/overview_checks.h"
 #include "api/admin/replication_endpoint.h"
 #include "api/admin/telemetry.h"
 #include "api/admin/witnesses.h"
@@ -12,7 +13,7 @@
 #include <string.h>
 
 /* Each level waits longer than the one that it asks. */
-enum { NODE_MS = 1000, REGION_MS = 2500, ANSWER = 16 * 1024 * 1024 };
+enum { NODE_MS = 1000, REGION_MS = 2500, POLL_MS = 10, ANSWER = 16 * 1024 * 1024 };
 
 /* The calls to other nodes and regions. */
 struct gathering {
@@ -20,6 +21,9 @@ struct gathering {
     uint64_t nodes[OVERVIEW_REGIONS + OVERVIEW_NODES];          /* 0: it was asked of a region, */
     char regions[OVERVIEW_REGIONS + OVERVIEW_NODES][LIMIT_REGION_NAME + 1]; /* of this one */
     size_t n;
+    bool lacks_call;                 /* a node or a region could not be asked, for lack of memory */
+    struct overview_refresh refresh; /* at the leader */
+    admin_fn *reply;                 /* runs when the calls are back and the refresh is over */
     struct overview_region own;
     struct overview overview;
     struct witnesses *witnesses; /* owned: the questions about regions that did not answer */
@@ -49,7 +53,7 @@ static struct gathering *gathering_of(struct admin_request *admin) {
     return admin->work;
 }
 
-/* Where there is no memory for it, nobody was asked. `inner` is a path of this API, for a node. */
+/* `inner` is a path of this API, for a node. */
 static void ask(struct gathering *gathering, const char *region, uint64_t node, const char *inner) {
     const size_t at = gathering->n;
     const struct region_question question = {
@@ -59,6 +63,7 @@ static void ask(struct gathering *gathering, const char *region, uint64_t node, 
     struct buf body;
 
     if (at == ARRAY_LEN(gathering->calls)) {
+        gathering->lacks_call = true;
         return;
     }
     buf_init(&body, LIMIT_HTTP_HEAD);
@@ -69,6 +74,30 @@ static void ask(struct gathering *gathering, const char *region, uint64_t node, 
     gathering->nodes[at] = node;
     gathering->calls[at] = admin_call_new(gathering->regions[at], &question, &body);
     gathering->n += gathering->calls[at] != NULL ? 1 : 0;
+    gathering->lacks_call = gathering->lacks_call || gathering->calls[at] == NULL;
+}
+
+static void await_refresh(struct admin_request *admin) {
+    struct gathering *gathering = admin->work;
+
+    if (gathering->lacks_call) {
+        admin_fail(admin, ERR_NO_MEMORY, "out of memory");
+    } else if (admin->seen->leader != admin->seen->id ||
+               overview_refresh_is_over(admin->service, &gathering->refresh)) {
+        gathering->reply(admin);
+    } else {
+        admin->back = await_refresh;
+        waiter_pause(&admin->waiter, POLL_MS);
+    }
+}
+
+/* Sends the calls. A leader refreshes its own checks meanwhile. */
+static void gather(struct admin_request *admin, struct gathering *gathering, admin_fn *reply) {
+    gathering->reply = reply;
+    if (admin->seen->leader == admin->seen->id) {
+        overview_refresh_begin(admin->service, &gathering->refresh);
+    }
+    admin_ask_all(admin, gathering->calls, gathering->n, await_refresh);
 }
 
 /* The answer by `table` into *ret, which is zero before. False: there is none of use. */
@@ -111,6 +140,7 @@ static void read_self(const struct service *service, const struct node_status *s
                                   .disk_free = disk.free_bytes,
                                   .disk_size = disk.size_bytes};
     read_certificates(service->telemetry, ret);
+    overview_node_checks_read(service, status, &ret->checks);
 }
 
 void overview_node_read(struct admin_request *admin) {
@@ -129,7 +159,8 @@ static void ask_nodes(struct admin_request *admin, struct gathering *gathering,
                       const struct node_status *status) {
     for (size_t i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
-        if (!member->is_self && member->is_live) {
+        /* Without a leader, running nodes may not hear from each other. */
+        if (!member->is_self && (member->is_live || status->leader == 0)) {
             ask(gathering, admin->service->region, member->id, OVERVIEW_NODE_PATH);
         }
     }
@@ -140,20 +171,24 @@ static void fill_node(const struct gathering *gathering, const struct service *s
                       const struct node_status *status, const struct node_member *member,
                       struct overview_node *ret) {
     bool is_told = member->is_self;
+    bool is_gone = false; /* no connection could be made, which the group may not know yet */
 
     if (is_told) {
         read_self(service, status, ret);
     }
     for (size_t i = 0; i < gathering->n && !is_told; i++) {
-        is_told = gathering->nodes[i] == member->id &&
-                  take(gathering->calls[i], &overview_node_json, ret);
+        if (gathering->nodes[i] == member->id) {
+            const struct peer_call *call = gathering->calls[i];
+            is_told = take(call, &overview_node_json, ret);
+            is_gone = call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
+        }
     }
     if (!is_told) {
         *ret = (struct overview_node){.disk_free = UINT64_MAX, .disk_size = UINT64_MAX};
     }
     ret->id = member->id;
     (void)snprintf(ret->address, sizeof(ret->address), "%s", member->address);
-    ret->answers = is_told || member->is_live; /* a former release has nothing to say */
+    ret->answers = is_told || (member->is_live && !is_gone); /* 0.1.0 reports nothing */
     ret->is_voter = member->is_voter;
     ret->is_leader = member->is_leader;
     ret->is_sealed = ret->is_sealed || member->is_sealed;
@@ -184,6 +219,7 @@ static enum errc fill_region(struct admin_request *admin, struct gathering *gath
     if (ret->others != NULL) {
         memcpy(ret->others, report->regions, report->n_regions * sizeof(*ret->others));
         ret->n_others = report->n_regions;
+        code = overview_region_checks_read(service, ret);
     }
     free(report);
     backup_brief_read(service->backups, &ret->backup);
@@ -208,7 +244,7 @@ static void gather_region(struct admin_request *admin) {
 
     if (gathering != NULL) {
         ask_nodes(admin, gathering, status);
-        admin_ask_all(admin, gathering->calls, gathering->n, reply_region);
+        gather(admin, gathering, reply_region);
     }
 }
 
@@ -253,9 +289,13 @@ static void fill_asked(const struct peer_call *call, const char *name,
     if (!take(call, &overview_region_json, ret) || strcmp(ret->region, name) != 0) {
         overview_region_fini(ret);
         *ret = (struct overview_region){.answers = false};
-        if (call->code == OK) { /* of a former release */
-            (void)snprintf(ret->why, sizeof(ret->why),
-                           "its release reports no state (HTTP status %d)", call->status);
+        if (call->code == OK) {
+            ret->is_running = true;
+            (void)snprintf(ret->why, sizeof(ret->why), "%s (HTTP status %d)",
+                           call->status == 404   ? "its release reports no state"
+                           : call->status == 403 ? "it does not accept this region as a peer"
+                                                 : "it could not report its state",
+                           call->status);
         } else {
             (void)snprintf(ret->why, sizeof(ret->why), "%s",
                            call->error[0] != '\0' ? call->error : errc_sentence(call->code));
@@ -336,5 +376,5 @@ void overview_read(struct admin_request *admin) {
     } else {
         ask_nodes(admin, gathering, status);
     }
-    admin_ask_all(admin, gathering->calls, gathering->n, reply_overview);
+    gather(admin, gathering, reply_overview);
 }

@@ -2,6 +2,24 @@
 
 #include <stdlib.h>
 
+#define SELF struct overview_node_checks
+static const struct json_member node_checks_members[] = {
+    {"reported", MEMBER_FLAG, AT(is_there)},
+    {"not_ready", MEMBER_TEXT, AT(not_ready)},
+    {"disk_reserve", MEMBER_COUNT, AT(disk_reserve)},
+    {"store_errors", MEMBER_COUNT, AT(store_errors)},
+    {"refused_certificates", MEMBER_TEXT, AT(refused_certificates)},
+    {"reload_refused", MEMBER_BOOL, AT(is_reload_refused)},
+    {"failing_audit_sinks", MEMBER_TEXT, AT(failing_sinks)},
+    {"requests_1m", MEMBER_COUNT, AT(requests)},
+    {"unserved_1m", MEMBER_COUNT, AT(unserved)},
+    {"unrecorded_5m", MEMBER_COUNT, AT(unrecorded)},
+    {"audit_records_missed_15m", MEMBER_COUNT, AT(records_missed)},
+    {"leader_changes_15m", MEMBER_COUNT, AT(leader_changes)},
+};
+static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
+#undef SELF
+
 #define SELF struct overview_node
 static const struct json_member node_members[] = {
     {"id", MEMBER_ID, NEEDED(id)},
@@ -20,8 +38,43 @@ static const struct json_member node_members[] = {
     {"disk_size", MEMBER_KNOWN, AT(disk_size)},
     {"certificate", MEMBER_TEXT, AT(certificate)},
     {"certificate_ends", MEMBER_POSITIVE, AT(ends_s)},
+    {"checks", MEMBER_STRUCT, AT(checks), .of = &node_checks_json},
 };
 const struct json_struct overview_node_json = JSON_STRUCT(node_members);
+#undef SELF
+
+#define SELF struct overview_peer
+static const struct json_member peer_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"differences", MEMBER_KNOWN, AT(differences)},
+    {"duplicate_primaries", MEMBER_COUNT, AT(duplicates)},
+    {"duplicates_unchecked", MEMBER_TEXT, AT(duplicates_unchecked)},
+    {"aws", MEMBER_FLAG, AT(is_cloud)},
+    {"aws_seen_ms", MEMBER_KNOWN, AT(cloud_seen_ms)},
+    {"aws_delay_ms", MEMBER_POSITIVE, AT(cloud_delay_ms)},
+};
+static const struct json_struct peer_json = JSON_STRUCT(peer_members);
+#undef SELF
+
+#define SELF struct overview_checks
+static const struct json_member checks_members[] = {
+    {"reported", MEMBER_FLAG, AT(is_there)},
+    {"counted_ms", MEMBER_POSITIVE, AT(counted_ms)},
+    {"promoted_elsewhere", MEMBER_COUNT, AT(promoted_elsewhere)},
+    {"rotations_failing", MEMBER_COUNT, AT(rotations_failing)},
+    {"copies_failed", MEMBER_COUNT, AT(copies_failed)},
+    {"overdue_known", MEMBER_BOOL, AT(is_overdue_known)},
+    {"compares", MEMBER_BOOL, AT(compares)},
+    {"copies_identities", MEMBER_BOOL, AT(copies_identities)},
+    {"identity_age_ms", MEMBER_KNOWN, AT(identity_age_ms)},
+    {"backup_target", MEMBER_BOOL, AT(has_backup_target)},
+    {"backups_known", MEMBER_BOOL, AT(is_backup_known)},
+    {"first_backup_ms", MEMBER_POSITIVE, AT(first_backup_ms)},
+    {"backup_interval_ms", MEMBER_POSITIVE, AT(backup_interval_ms)},
+    {"verify_interval_ms", MEMBER_POSITIVE, AT(verify_interval_ms)},
+    {"peers", MEMBER_LIST, AT(peers), COUNT(n_peers), .of = &peer_json},
+};
+static const struct json_struct checks_json = JSON_STRUCT(checks_members);
 #undef SELF
 
 #define SELF struct overview_region
@@ -30,6 +83,7 @@ static const struct json_member region_members[] = {
     {"answers", MEMBER_BOOL, AT(answers)},
     {"why", MEMBER_TEXT, AT(why)},
     {"reached_by", MEMBER_TEXT, AT(reached_by)},
+    {"running", MEMBER_FLAG, AT(is_running)},
     {"leader", MEMBER_ID, AT(leader)},
     {"level", MEMBER_COUNT, AT(level)},
     {"nodes", MEMBER_LIST, AT(nodes), COUNT(n_nodes), .of = &overview_node_json},
@@ -37,6 +91,7 @@ static const struct json_member region_members[] = {
      .of = &replication_region_json},
     {"backup", MEMBER_STRUCT, AT(backup), HAS(backup.is_there), .of = &backup_brief_json},
     {"rotations_overdue", MEMBER_COUNT, AT(overdue)},
+    {"checks", MEMBER_STRUCT, AT(checks), .of = &checks_json},
 };
 const struct json_struct overview_region_json = JSON_STRUCT(region_members);
 #undef SELF
@@ -45,7 +100,7 @@ const struct json_struct overview_region_json = JSON_STRUCT(region_members);
 static const struct json_member problem_members[] = {
     {"urgent", MEMBER_BOOL, AT(is_urgent)}, {"region", MEMBER_TEXT, NEEDED(region)},
     {"node", MEMBER_ID, AT(node)},          {"what", MEMBER_TEXT, NEEDED(what)},
-    {"fix", MEMBER_TEXT, AT(fix)},
+    {"fix", MEMBER_TEXT, AT(fix)},          {"kind", MEMBER_TEXT, AT(kind)},
 };
 static const struct json_struct problem_json = JSON_STRUCT(problem_members);
 #undef SELF
@@ -59,6 +114,9 @@ static const struct json_member overview_members[] = {
      .of = &overview_region_json},
     {"problems", MEMBER_ITEMS, AT(problems), COUNT(n_problems), .max = OVERVIEW_PROBLEMS,
      .of = &problem_json},
+    {"problems_omitted", MEMBER_POSITIVE, AT(n_omitted)},
+    {"notices", MEMBER_ITEMS, AT(notices), COUNT(n_notices), HAS(has_notices),
+     .max = OVERVIEW_PROBLEMS, .of = &problem_json},
 };
 const struct json_struct overview_json = JSON_STRUCT(overview_members);
 #undef SELF
@@ -73,4 +131,5 @@ void overview_fini(struct overview *overview) {
     }
     free(overview->regions);
     free(overview->problems);
+    free(overview->notices);
 }

@@ -16,6 +16,21 @@ enum {
     OVERVIEW_PROBLEMS = 256,
 };
 
+/* Facts that a node reports about itself. Releases up to 0.2.0 report none of them. */
+struct overview_node_checks {
+    bool is_there;
+    char not_ready[OVERVIEW_WHY]; /* the reason of /readyz; "" if the node is ready */
+    uint64_t disk_reserve;        /* bytes */
+    uint64_t store_errors;
+    char refused_certificates[32]; /* names with commas */
+    bool is_reload_refused;
+    char failing_sinks[32];      /* audit sinks that failed in the last minute, with commas */
+    uint64_t requests, unserved; /* in the last minute */
+    uint64_t unrecorded;         /* requests, in the last 5 minutes */
+    uint64_t records_missed;     /* by audit sinks, in the last 15 minutes */
+    uint64_t leader_changes;     /* in the last 15 minutes */
+};
+
 /* Disk, certificates and release are known only if the node answers. */
 struct overview_node {
     uint64_t id;
@@ -28,6 +43,35 @@ struct overview_node {
     /* The first of its certificates that ends: "api", "peer", "authority"; seconds since 1970. */
     char certificate[16];
     int64_t ends_s; /* 0: none is known */
+    struct overview_node_checks checks;
+};
+
+/* The results of a leader's checks of one peer. */
+struct overview_peer {
+    char region[LIMIT_REGION_NAME + 1];
+    int64_t differences; /* replicas that need a decision; -1 if no comparison has ended */
+    uint64_t duplicates; /* secrets that were promoted here, and are writable in the peer too */
+    char duplicates_unchecked[OVERVIEW_WHY]; /* why that number may be wrong; "" if it is right */
+    bool is_cloud;                           /* the peer is AWS Secrets Manager */
+    int64_t cloud_seen_ms;  /* its changes until this time have arrived; 0: none; -1: not read */
+    int64_t cloud_delay_ms; /* the age that its settings allow */
+};
+
+/* Facts that only a region's leader reports. Releases up to 0.2.0 report none of them. */
+struct overview_checks {
+    bool is_there;
+    int64_t counted_ms; /* when the next three were counted; 0 if they were not */
+    uint64_t promoted_elsewhere, rotations_failing, copies_failed;
+    bool is_overdue_known;
+    bool compares;           /* [peer] compare_interval is not 0 */
+    bool copies_identities;  /* another region is their home */
+    int64_t identity_age_ms; /* -1 if this leader has never reached the home */
+    bool has_backup_target;
+    bool is_backup_known;    /* the target has listed its backups */
+    int64_t first_backup_ms; /* the oldest one in the target */
+    int64_t backup_interval_ms, verify_interval_ms;
+    struct overview_peer peers[LIMIT_PEERS];
+    size_t n_peers;
 };
 
 struct overview_region {
@@ -36,6 +80,7 @@ struct overview_region {
     char why[OVERVIEW_WHY]; /* not */
     /* If it does not answer: a peer that finds it alive all the same (api/admin/witnesses.h). */
     char reached_by[LIMIT_REGION_NAME + 1];
+    bool is_running; /* it sent an HTTP answer, but not its state */
     uint64_t leader; /* 0: none */
     uint16_t level;
     struct overview_node nodes[OVERVIEW_NODES];
@@ -44,9 +89,21 @@ struct overview_region {
     size_t n_others;
     struct backup_brief backup;
     uint64_t overdue; /* rotations */
+    struct overview_checks checks;
 };
 
+enum problem_kind {
+#define X(symbol, name, severity) PROBLEM_##symbol,
+#include "api/admin/overview_problems.def"
+#undef X
+    PROBLEM_KINDS
+};
+/* Returns the static name of the kind in the JSON. */
+const char *problem_kind_name(enum problem_kind kind);
+
+/* A problem or a notice. */
 struct overview_problem {
+    char kind[32];  /* a name of overview_problems.def; a later release may know more */
     bool is_urgent; /* something is not served, or can be lost */
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node; /* 0: of the region */
@@ -62,13 +119,17 @@ struct overview {
     size_t n_regions;
     struct overview_problem *problems; /* owned: urgent ones first */
     size_t n_problems;
+    uint64_t n_omitted;               /* problems for which the list had no room */
+    struct overview_problem *notices; /* owned: hints that are no failures */
+    size_t n_notices;
+    bool has_notices; /* false in the answer of a release up to 0.2.0 */
 };
 
 extern const struct json_struct overview_node_json, overview_region_json, overview_json;
 void overview_region_fini(struct overview_region *region);
 void overview_fini(struct overview *overview);
 
-/* Finds `problems` of all that is there. ERR_NO_MEMORY. */
+/* Fills `problems` and `notices` from the regions. ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_judge(struct overview *overview);
 
 #endif

@@ -1,5 +1,7 @@
 #include "api/admin/telemetry.h"
 
+#include "api/admin/backup_endpoint.h"
+#include "api/admin/census.h"
 #include "api/health.h"
 #include "api/request_metrics.h"
 #include "api/response.h"
@@ -102,6 +104,24 @@ static void collect_node(const struct node_status *status, bool is_sealed) {
     collect_members(status);
 }
 
+static void collect_leader(const struct service *service, const struct node_status *status) {
+    struct backup_brief backup;
+    uint16_t level = UINT16_MAX;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        level = status->members[i].level_max < level ? status->members[i].level_max : level;
+    }
+    metric_unset(METRIC_NODE_LEVEL_SUPPORTED);
+    if (status->leader == status->id && status->n_members > 0 && level > 0) {
+        metric_set(METRIC_NODE_LEVEL_SUPPORTED, level);
+    }
+    backup_brief_read(service->backups, &backup);
+    metric_unset(METRIC_BACKUP_FAILING);
+    if (backup.is_there) {
+        metric_set(METRIC_BACKUP_FAILING, backup.is_failing);
+    }
+}
+
 static void collect_install(const struct installer *installer) {
     struct installer_status status = {.is_running = false};
 
@@ -147,6 +167,7 @@ static void collect(void *arg) {
     (void)node_id_text(status.id, text);
     metrics_label(METRIC_BY_NODE, 0, text);
     collect_node(&status, keyring_is_sealed(telemetry->service->keyring));
+    collect_leader(telemetry->service, &status);
     collect_install(telemetry->installer);
     collect_engine(telemetry->service->engine);
     telemetry_disk(telemetry->data, &disk);
@@ -202,12 +223,15 @@ enum errc telemetry_open(struct telemetry *telemetry, struct err *err) {
         return err_set(err, code, "too many collectors of metrics");
     }
     telemetry->is_open = true;
-    return OK;
+    telemetry->census = census_start(telemetry->service);
+    return telemetry->census != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
 void telemetry_close(struct telemetry *telemetry) {
     if (telemetry->is_open) {
         metrics_unregister_collector(collect, telemetry);
+        census_free(telemetry->census);
+        telemetry->census = NULL;
         telemetry->is_open = false;
     }
 }

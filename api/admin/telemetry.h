@@ -23,11 +23,13 @@ struct telemetry {
     const char *data;                  /* folder whose disk is watched */
     const char *certificates[TELEMETRY_CERTIFICATES];
     _Atomic int64_t expiry[TELEMETRY_CERTIFICATES]; /* seconds since 1970; 0: not known */
+    struct census *census;                          /* owned; NULL unless it is open */
     bool is_open;
 };
 
-/* Names the labels, reads the certificates, registers the collector. The service must be filled,
- * and its node run until telemetry_close. ERR_BUSY: too many collectors. */
+/* Names the labels, reads the certificates, registers the collector and starts the census. The
+ * service must be filled, and its node run until telemetry_close. ERR_BUSY: too many collectors.
+ * ERR_NO_MEMORY. */
 MUSTCHECK enum errc telemetry_open(struct telemetry *telemetry, struct err *err);
 /* Takes one that was not opened, too. */
 void telemetry_close(struct telemetry *telemetry);

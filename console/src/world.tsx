@@ -50,6 +50,8 @@ interface Status {
   dev?: boolean;
   regions: Region[];
   problems: Problem[];
+  problems_omitted?: number;
+  notices?: Problem[]; // absent in the answer of a former release, which checks less
 }
 
 const LOOK_MS = 1000;
@@ -119,10 +121,20 @@ function Links({ regions }: { regions: Region[] }) {
   );
 }
 
+function Findings({ status }: { status: Status }) {
+  return (
+    <>
+      {status.problems.length > 0 && <Problems problems={status.problems} />}
+      {status.problems_omitted !== undefined && <p>The list has no room for {status.problems_omitted} more.</p>}
+      {status.notices === undefined
+        ? <p class="well"><Badge tone="warn">!</Badge> The deployment was only partly checked, because the node that answered runs a former release.</p>
+        : status.problems.length === 0 && <p class="well"><Badge tone="good">✓</Badge> No problems.</p>}
+      {status.notices?.map((notice, i) => <p key={i} class="quiet">Notice for {notice.region}: {notice.what} ({notice.fix}).</p>)}
+    </>
+  );
+}
+
 function Problems({ problems }: { problems: Problem[] }) {
-  if (problems.length === 0) {
-    return <p class="well"><Badge tone="good">✓</Badge> No problems.</p>;
-  }
   return (
     <ul class="problems">
       {problems.map((problem, i) => (
@@ -152,7 +164,7 @@ export function World() {
       {value === null && error === null && <Loading what="Asking all regions" />}
       {value !== null && (
         <>
-          {whole.value === null ? <Loading what="Asking the other regions" /> : <Problems problems={value.problems} />}
+          {whole.value === null ? <Loading what="Asking the other regions" /> : <Findings status={value} />}
           {value.regions.length > 1 && (
             <WorldMap regions={value.regions} toneOf={toneOfRegion} toneOfLink={(link) => stateOfLink(link, value.regions)[0]} />
           )}

@@ -2,6 +2,7 @@
 #
 # Every alert names its "region", and an alert about replication names the other region as "peer". A job is one deployment.
 # "critical" means that clients fail or data are at risk now. "warning" can wait for working hours.
+# The annotation "problems" names the kinds of problem under which `redoubt status --json` reports the same failure.
 # Thresholds in minutes are written as N * 60, those in days as N * 86400.
 groups:
   - name: redoubt
@@ -20,6 +21,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: unchecked
           summary: Prometheus knows no node of Redoubt, so nothing is watched.
           description: Check the targets of the scrape job, and [metrics] listen on the nodes.
 
@@ -32,6 +34,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: node_down
           summary: Node {{ $labels.instance }} does not answer.
           description: Check its machine and `journalctl -u redoubt`. `redoubt node list` on another node shows whether the region still hears from it.
 
@@ -43,6 +46,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: node_not_ready
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but serves no requests.
           description: GET /readyz on its metrics listener gives the reason.
 
@@ -52,6 +56,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: node_sealed
           summary: Node {{ $labels.instance }} of {{ $labels.region }} has no root key.
           description: Run `redoubt key status` on the node for the reason. Restore the key's source, or run `redoubt key unseal`.
 
@@ -61,6 +66,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: node_outdated node_duplicate
           summary: Node {{ $labels.instance }} of {{ $labels.region }} runs on an old copy of its data, or has a clone.
           description: Stop the clone if the log of another node says transport.twins. The node rebuilds itself when the region has a leader.
 
@@ -73,6 +79,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: region_down no_leader
           summary: Region {{ $labels.region }} has no leader, or no node that is ready.
           description: Bring a majority of its nodes back, and unseal them. If the region is lost, follow docs/disasters.md.
 
@@ -89,6 +96,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: quorum_at_risk
           summary: Region {{ $labels.region }} is down to {{ $value }} voters, and stops if it loses another one.
           description: Run `redoubt node list` to see which nodes are missing. Bring them back or replace them.
 
@@ -97,6 +105,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: leader_flapping
           summary: The leader of {{ $labels.region }} has changed {{ $value | printf "%.0f" }} times in 15 minutes.
           description: Look for a slow disk, a starved processor or packet loss between the nodes. On a slow network, raise [raft] election_timeout_ms.
 
@@ -109,19 +118,36 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: requests_failing
           summary: Region {{ $labels.region }} answers {{ $value | humanizePercentage }} of its requests with a 5xx.
           description: The label "reason" of redoubt_requests_unserved_total names the cause. `redoubt status` suggests a fix.
+
+      - alert: RedoubtLevelBehind
+        expr: |
+          max by (job, region) (
+            redoubt:node and on (job, instance) max_over_time(redoubt_node_supported_feature_level[1m]) > redoubt_node_feature_level
+          )
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: level_behind
+          summary: All nodes of {{ $labels.region }} are upgraded, but the region still uses the features of a former release.
+          description: Run `redoubt node raise-level` when you no longer want to go back to that release.
 
       # ---- Disks ----
 
       - alert: RedoubtDiskLow
         expr: |
-          (redoubt_disk_free_bytes < 3 * redoubt_disk_reserve_bytes unless redoubt_disk_full == 1)
-          * on (job, instance) group_left (region) redoubt:node
+          (
+            (redoubt_disk_free_bytes < 3 * redoubt_disk_reserve_bytes or redoubt_disk_free_bytes < redoubt_disk_size_bytes / 10)
+            unless redoubt_disk_full == 1
+          ) * on (job, instance) group_left (region) redoubt:node
         for: 5m
         labels:
           severity: warning
         annotations:
+          problems: disk_low
           summary: Node {{ $labels.instance }} of {{ $labels.region }} has {{ $value | humanize1024 }}B of disk left.
           description: Make room or enlarge the disk. The node stops taking writes at [node] disk_reserve_mib.
 
@@ -131,6 +157,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: disk_full
           summary: Node {{ $labels.instance }} of {{ $labels.region }} takes no writes because its disk is full.
           description: Make room or enlarge the disk. The node resumes by itself at a quarter more than [node] disk_reserve_mib.
 
@@ -139,6 +166,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: store_errors
           summary: The store of node {{ $labels.instance }} of {{ $labels.region }} has failed to write its tables.
           description: Repair or replace the disk, and restart the node. If its store is damaged, run `redoubt node rebuild`.
 
@@ -150,6 +178,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: certificate_expiring
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: Replace its files. The node loads them without a restart.
 
@@ -159,6 +188,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: certificate_expiring certificate_expired
           summary: The {{ $labels.certificate }} certificate of node {{ $labels.instance }} expires within two days, or has expired.
           description: Replace its files now, because clients and other nodes refuse an expired certificate. The node loads them without a restart.
 
@@ -168,6 +198,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: certificate_refused
           summary: Node {{ $labels.instance }} has refused its new {{ $labels.certificate }} certificate, and still uses the old one.
           description: The log event server.certificate_kept gives the reason. Correct the files before the node restarts.
 
@@ -177,6 +208,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: reload_refused
           summary: Node {{ $labels.instance }} has refused its new configuration, and still uses the old settings and access keys.
           description: Run `redoubt config check` there, correct the errors, and reload. A restart would fail.
 
@@ -192,8 +224,23 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: peer_unreachable
           summary: Region {{ $labels.region }} cannot replicate to {{ $labels.peer }}.
           description: Run `redoubt region status` in {{ $labels.region }} for the last error. Changes wait, and arrive when the peer is back.
+
+      - alert: RedoubtReplicationPaused
+        expr: |
+          max by (job, region, peer) (
+            label_replace(max_over_time(redoubt_replication_paused[1m]), "peer", "$1", "region", "(.*)")
+            * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: replication_paused
+          summary: Replication from {{ $labels.region }} to {{ $labels.peer }} is paused.
+          description: Run `redoubt region resume {{ $labels.peer }}` in {{ $labels.region }}.
 
       - alert: RedoubtReplicationLag
         expr: |
@@ -205,6 +252,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: replication_lag
           summary: Replicas in {{ $labels.peer }} are {{ $value | humanizeDuration }} behind {{ $labels.region }}.
           description: Run `redoubt region status` in {{ $labels.region }} to see whether the peer is unreachable, paused or catching up.
 
@@ -218,8 +266,34 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: replication_failed
           summary: Replication from {{ $labels.region }} to {{ $labels.peer }} has failed for {{ $value }} of its secrets.
           description: Run `redoubt replication status` in {{ $labels.region }} for each secret's reason. They stay failed until somebody acts.
+
+      - alert: RedoubtReplicationWithoutPeer
+        expr: |
+          max by (job, region) (max_over_time(redoubt_replication_entries_without_peer[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          problems: replication_without_peer
+          summary: Region {{ $labels.region }} cannot replicate {{ $value }} of its secrets, because their target region is not a peer.
+          description: Run `redoubt replication status` for the secrets. Add the region, or remove it from their replication.
+
+      - alert: RedoubtReplicasUnconfirmed
+        expr: |
+          max by (job, region, peer) (
+            label_replace(max_over_time(redoubt_replication_unconfirmed[1m]), "peer", "$1", "region", "(.*)")
+            * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          problems: replicas_unconfirmed
+          summary: Region {{ $labels.region }} has not verified its replicas in {{ $labels.peer }} since a restart or a restore.
+          description: Run `redoubt region diff {{ $labels.region }} {{ $labels.peer }}` for the differences or the error. No replica there is InSync until then.
 
       - alert: RedoubtReplicasDiffer
         expr: |
@@ -231,8 +305,45 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: replicas_differ
           summary: Region {{ $labels.peer }} differs from {{ $labels.region }} in {{ $value }} of its replicas.
           description: Run `redoubt region diff {{ $labels.region }} {{ $labels.peer }}`, and decide which side is right. The next comparison ends this alert.
+
+      - alert: RedoubtPromotedElsewhere
+        expr: |
+          max by (job, region) (max_over_time(redoubt_secrets_promoted_elsewhere[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          problems: promoted_elsewhere
+          summary: Region {{ $labels.region }} still takes writes for {{ $value }} of its secrets that another region has promoted.
+          description: Keep clients away from these secrets, and run `redoubt region rejoin` in {{ $labels.region }} to decide what becomes of them.
+
+      - alert: RedoubtDuplicatePrimaries
+        expr: |
+          max by (job, region, peer) (
+            label_replace(max_over_time(redoubt_secrets_duplicate_primaries[1m]), "peer", "$1", "region", "(.*)")
+            * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: duplicate_primaries
+          summary: Of the secrets that {{ $labels.region }} has promoted, {{ $value }} can be written in {{ $labels.peer }} too.
+          description: The log event primaries.duplicate names them. Delete one of the two, or run `redoubt region return {{ $labels.peer }}` to make it a replica.
+
+      - alert: RedoubtAccountCopiesFailed
+        expr: |
+          max by (job, region) (max_over_time(redoubt_account_copies_failed[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: copies_failed
+          summary: In {{ $labels.region }}, copying to another account has failed for {{ $value }} of the secrets.
+          description: Run `redoubt replication status` for each secret's reason. The copies keep their old values.
 
       # A leader that has never reached the home reports no age.
       - alert: RedoubtIdentitiesStale
@@ -243,6 +354,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: identities_stale
           summary: Region {{ $labels.region }} gets no changes of users, keys and policies from their home region.
           description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, follow docs/disasters.md.
 
@@ -256,6 +368,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: cloud_stale
           summary: Region {{ $labels.region }} gets no changes from AWS Secrets Manager in {{ $labels.peer }}.
           description: Run `redoubt region status` in {{ $labels.region }} for the last error. Check the credentials and the daily budget of calls.
 
@@ -267,6 +380,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: audit_sink_failing
           summary: Node {{ $labels.instance }} of {{ $labels.region }} cannot write to its {{ $labels.sink }} audit sink.
           description: The log event audit.sink_failed gives the reason. Repair the sink before its queue of 32 MiB is full.
 
@@ -275,6 +389,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: audit_records_lost
           summary: The {{ $labels.sink }} audit sink of node {{ $labels.instance }} of {{ $labels.region }} misses records for good.
           description: Repair the sink. The record AuditSinkRecovered then names the missing ones; save them from the node's other sinks.
 
@@ -283,6 +398,7 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: audit_refusing
           summary: Node {{ $labels.instance }} of {{ $labels.region }} refuses requests because no audit sink takes their records.
           description: The log event audit.sink_failed gives the reason. The node serves again as soon as one sink works.
 
@@ -294,6 +410,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: rotations_overdue
           summary: Rotation is overdue for {{ $value }} of the secrets in {{ $labels.region }}.
           description: Run `redoubt rotation status --failing` for each secret's reason. The secrets keep their present values.
 
@@ -306,8 +423,20 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: rotations_failing
           summary: In {{ $labels.region }}, {{ $value | printf "%.0f" }} attempts to rotate a secret have failed in 30 minutes.
           description: Run `redoubt rotation status --failing` for each secret's reason. The secrets keep their present values.
+
+      - alert: RedoubtRotationsStuck
+        expr: |
+          max by (job, region) (max_over_time(redoubt_rotations_failing[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          problems: rotations_failing
+          summary: In {{ $labels.region }}, the rotation of {{ $value }} of the secrets has failed and not succeeded since.
+          description: Run `redoubt rotation status --failing` for each secret's reason. After five attempts the next one waits for the next rotation window.
 
       # ---- Backups: a region with a target must show that they are good, because a leader that cannot reach it may report nothing ----
 
@@ -319,8 +448,20 @@ groups:
         labels:
           severity: critical
         annotations:
+          problems: backup_failing
           summary: New writes in {{ $labels.region }} do not reach the backup target.
           description: Run `redoubt backup status` for the error. The region catches up by itself when the target works again.
+
+      - alert: RedoubtBackupFailing
+        expr: |
+          max by (job, region) (max_over_time(redoubt_backup_failing[1m]) * on (job, instance) group_left (region) redoubt:node) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          problems: backup_failing
+          summary: Backups of {{ $labels.region }} fail.
+          description: Run `redoubt backup status` for the error.
 
       - alert: RedoubtBackupOverdue
         expr: |
@@ -332,6 +473,7 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: backup_overdue
           summary: Region {{ $labels.region }} knows of no backup within twice its backup interval.
           description: Run `redoubt backup status` for the error. Repair the target, then run `redoubt backup create`.
 
@@ -345,5 +487,6 @@ groups:
         labels:
           severity: warning
         annotations:
+          problems: backup_unproven
           summary: Region {{ $labels.region }} has not proven within twice its verify interval that a backup can be restored.
           description: Run `redoubt backup status` for the error, and `redoubt backup verify` to try it now.

@@ -18,13 +18,15 @@ enum { EXIT_PROBLEMS = 3 };
 /* --- tables --- */
 
 static const char *state_of(const struct overview_node *node) {
-    return !node->answers        ? "does not answer"
-           : node->is_sealed     ? "sealed"
-           : node->has_twin      ? "runs twice"
-           : node->is_outdated   ? "outdated"
-           : node->is_disk_full  ? "disk full"
-           : node->is_installing ? "gets the data"
-                                 : "serves";
+    return !node->answers                      ? "does not answer"
+           : node->is_sealed                   ? "sealed"
+           : node->has_twin                    ? "runs twice"
+           : node->is_outdated                 ? "outdated"
+           : node->is_disk_full                ? "disk full"
+           : node->is_installing               ? "gets the data"
+           : node->checks.not_ready[0] != '\0' ? "not ready"
+           : node->version[0] == '\0'          ? "not checked"
+                                               : "serves";
 }
 
 static void print_nodes(const struct overview *overview, FILE *out) {
@@ -34,7 +36,8 @@ static void print_nodes(const struct overview *overview, FILE *out) {
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *region = &overview->regions[i];
         if (!region->answers) {
-            TEXT_ROW(&table, region->region, "-", "-", "does not answer", "-", "-", "-");
+            TEXT_ROW(&table, region->region, "-", "-",
+                     region->is_running ? "not checked" : "does not answer", "-", "-", "-");
         }
         for (size_t k = 0; k < region->n_nodes; k++) {
             const struct overview_node *node = &region->nodes[k];
@@ -70,6 +73,8 @@ static void print_links(const struct overview *overview, FILE *out) {
                            : to->is_paused         ? "paused"
                            : to->outage[0] != '\0' ? to->outage
                            : to->waiting > 0       ? "is sent"
+                           : to->is_unconfirmed    ? "unconfirmed"
+                           : to->failed > 0        ? "incomplete"
                                                    : "has all");
             text_table_add(&table, "%" PRIu64, to->waiting);
             text_table_add(&table, "%" PRIu64, to->failed);
@@ -82,20 +87,36 @@ static void print_links(const struct overview *overview, FILE *out) {
     text_table_end(&table, n > 0 ? out : NULL);
 }
 
-static void print_problems(const struct overview *overview, FILE *out) {
-    char count[COUNT_TEXT], id[NODE_ID_TEXT + 1];
+static void print_finding(const char *mark, const struct overview_problem *finding, FILE *out) {
+    char id[NODE_ID_TEXT + 1];
 
-    if (overview->n_problems == 0) {
-        print(out, "\nNo problems.\n");
-        return;
+    print(out, "%s %s%s%s: %s\n", mark, finding->region, finding->node != 0 ? " " : "",
+          finding->node != 0 ? node_id_text(finding->node, id) : "", finding->what);
+    print(out, "     %s\n", finding->fix);
+}
+
+/* The problems come last, where a terminal shows them. */
+static void print_problems(const struct overview *overview, FILE *out) {
+    char count[COUNT_TEXT];
+
+    if (overview->n_notices > 0) {
+        print(out, "\n%s\n", count_text(count, overview->n_notices, "notice:", "notices:"));
     }
-    print(out, "\n%s\n", count_text(count, overview->n_problems, "problem:", "problems:"));
+    for (size_t i = 0; i < overview->n_notices; i++) {
+        print_finding(" -", &overview->notices[i], out);
+    }
+    if (overview->n_problems > 0) {
+        print(
+            out, "\n%s\n",
+            count_text(count, overview->n_problems + overview->n_omitted, "problem:", "problems:"));
+    } else if (overview->has_notices) {
+        print(out, "\nNo problems.\n");
+    }
     for (size_t i = 0; i < overview->n_problems; i++) {
-        const struct overview_problem *problem = &overview->problems[i];
-        print(out, "%s %s%s%s: %s\n", problem->is_urgent ? "!!" : " !", problem->region,
-              problem->node != 0 ? " " : "",
-              problem->node != 0 ? node_id_text(problem->node, id) : "", problem->what);
-        print(out, "     %s\n", problem->fix);
+        print_finding(overview->problems[i].is_urgent ? "!!" : " !", &overview->problems[i], out);
+    }
+    if (overview->n_omitted > 0) {
+        print(out, "The list has no room for %" PRIu64 " of them.\n", overview->n_omitted);
     }
 }
 
@@ -124,7 +145,12 @@ static enum errc write_page(void *arg, FILE *out, struct err *err) {
         print_links(&overview, out);
         print_problems(&overview, out);
     }
-    status->has_problems = overview.n_problems > 0;
+    if (code == OK && !overview.has_notices) {
+        print(status->is_json ? stderr : out,
+              "\nThe deployment was only partly checked, because the node that answered runs a "
+              "former release. Upgrade and restart that node.\n");
+    }
+    status->has_problems = overview.n_problems > 0 || !overview.has_notices;
     overview_fini(&overview);
     buf_fini(&answer);
     return code;

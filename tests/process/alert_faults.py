@@ -11,13 +11,16 @@ import subprocess
 import threading
 import time
 
+import account_copies
 import backups
 import cloud_service
 import test_audit
 import wire
+from clients import Sdk
 from clock import Clock
 from cluster import Cluster, eventually, wait_in_sync
 from functions import Functions, Template
+from releases import release_binary
 from runbook import region_command
 from test_compare import restore_an_old_copy, set_interval
 from test_metrics import get
@@ -242,6 +245,53 @@ def replicas_need_a_decision(watch):
 
 
 @story
+def a_secret_has_two_primaries(watch):
+    """The promoting region is paused, so the restored one cannot learn why its replica is missing."""
+    with Cluster([EAST, WEST]) as cluster:
+        east, west = cluster.start().client(EAST, retries=3), cluster.client(WEST, retries=3)
+        east.create_secret(Name="twice", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
+        wait_in_sync(east, "twice", [WEST])
+
+        def forgotten():
+            east.put_secret_value(SecretId="twice", SecretString="second")
+            wait_in_sync(east, "twice", [WEST])
+            region_command(cluster, WEST, "pause", EAST)
+            west.stop_replication_to_replica(SecretId="twice")
+        restore_an_old_copy(cluster, EAST, forgotten)
+        watch.scrape(cluster)
+        duplicate = f"DuplicatePrimaries {WEST}>{EAST}"
+        watch.expect(duplicate, f"ReplicationPaused {WEST}>{EAST}", f"ReplicasUnconfirmed {EAST}>{WEST}")
+        region_command(cluster, WEST, "resume", EAST)
+        watch.expect(duplicate, f"PromotedElsewhere {EAST}")
+        region_command(cluster, EAST, "rejoin", "--delete-all")
+        watch.expect()
+
+
+@story
+def an_upgrade_is_unfinished_and_secrets_do_not_arrive(watch):
+    """The upgraded node's configuration has lost its peer."""
+    with Cluster([EAST, WEST]) as cluster, contextlib.closing(Sdk(cluster)) as sdk:
+        cluster.binaries[EAST] = release_binary("0.2.0")
+        cluster.start(EAST).client(EAST, retries=3).create_secret(Name="waits", SecretString="value", AddReplicaRegions=[{"Region": WEST}])
+        del cluster.binaries[EAST]
+        settings = cluster.config(EAST).read_text()
+        cluster.config(EAST).write_text(re.sub(rf"(?m)^{WEST} = .*\n", "", settings))
+        restart(cluster, EAST)
+        here, there = account_copies.owners(cluster, sdk)
+        primary, copy = account_copies.make_pair(here, there, "shared")
+        account_copies.associate(here, primary, copy, ReplicationRoleARN="arn:aws:iam::123456789012:role/missing")
+        watch.scrape(cluster)
+        watch.expect(f"LevelBehind {EAST}", f"ReplicationWithoutPeer {EAST}", f"AccountCopiesFailed {EAST}")
+        cluster.node_command(EAST, "raise-level")
+        account_copies.associate(here, primary, copy)
+        account_copies.settled(here, there, primary, copy)
+        cluster.config(EAST).write_text(settings)
+        cluster.start(WEST)
+        restart(cluster, EAST)
+        watch.expect()
+
+
+@story
 def aws_is_away(watch):
     with Cluster([EAST]) as cluster, cloud_service.Deployment() as service:
         region_command(cluster.start(), EAST, "add", cloud_service.REGION, "--address", service.address(lag=0))
@@ -333,7 +383,7 @@ def rotations_fail(watch):
             """By itself the region soon waits for the next window."""
             for name in names:
                 subprocess.run([cluster.binary(EAST), "rotation", "run", name, "--config", cluster.config(EAST)], capture_output=True, timeout=60)
-        watch.expect(f"RotationsOverdue {EAST}", f"RotationsFailing {EAST}", meanwhile=retry)
+        watch.expect(f"RotationsOverdue {EAST}", f"RotationsFailing {EAST}", f"RotationsStuck {EAST}", meanwhile=retry)
         functions.trouble = None
         eventually(lambda: retry() or all(client.get_secret_value(SecretId=name)["SecretString"] != "first" for name in names), PATIENCE, 1,
                    "all rotations")
@@ -359,7 +409,7 @@ def the_backup_target_fails(watch):
         log.rename(target / "aside")
         log.touch()
         watch.scrape(cluster.start())
-        watch.expect(f"BackupLogBehind {EAST}", f"BackupOverdue {EAST}", f"BackupUnproven {EAST}")
+        watch.expect(f"BackupFailing {EAST}", f"BackupLogBehind {EAST}", f"BackupOverdue {EAST}", f"BackupUnproven {EAST}")
         assert cluster.metric(EAST, "redoubt_backup_last_success_timestamp_seconds") > 0
         log.unlink()
         (target / "aside").rename(log)

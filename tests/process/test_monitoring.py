@@ -99,6 +99,7 @@ TIMES = {
     "QuorumAtRisk": (11, 0, {"raft_voters": always(5), "raft_live_voters": steps(4, 3)}),
     "LeaderFlapping": (5, 9, {"raft_leader_changes_total": rises(0, 1)}),
     "RequestsFailing": (6, 0, {"requests_total": rises(100, 100), "requests_unserved_total": rises(4, 6)}),
+    "LevelBehind": (60, 1, {"node_feature_level": always(7), "node_supported_feature_level": steps(7, 8)}),
     "DiskLow": (5, 0, {"disk_reserve_bytes": always(100), "disk_free_bytes": steps(300, 299)}),
     "DiskFull": (1, 0, {"disk_full": steps(0, 1)}),
     "StoreErrors": (0, 0, {"store_background_errors": steps(0, 1)}),
@@ -110,6 +111,12 @@ TIMES = {
     "ReplicationLag": (5, 1, {"replication_lag_seconds" + PEER: steps(300, 301)}),
     "ReplicationFailed": (5, 1, {"replication_failed_links" + PEER: steps(0, 1)}),
     "ReplicasDiffer": (5, 1, {"comparison_open" + PEER: steps(0, 1)}),
+    "ReplicationPaused": (60, 1, {"replication_paused" + PEER: steps(0, 1)}),
+    "ReplicationWithoutPeer": (15, 1, {"replication_entries_without_peer": steps(0, 1)}),
+    "ReplicasUnconfirmed": (30, 1, {"replication_unconfirmed" + PEER: steps(0, 1)}),
+    "PromotedElsewhere": (5, 1, {"secrets_promoted_elsewhere": steps(0, 1)}),
+    "DuplicatePrimaries": (5, 1, {"secrets_duplicate_primaries" + PEER: steps(0, 1)}),
+    "AccountCopiesFailed": (5, 1, {"account_copies_failed": steps(0, 1)}),
     "IdentitiesStale": (5, 0, {"identity_home": always(0), "identity_copy_age_seconds": steps(300, 301)}),
     "CloudRegionStale": (10, 0, {"cloud_last_seen_timestamp_seconds" + PEER: steps(ago(1800), ago(1801))}),
     "AuditSinkFailing": (5, 1, {"audit_sink_failures_total": rises(0, 1)}),
@@ -117,6 +124,8 @@ TIMES = {
     "AuditRefusingRequests": (0, 4, {"audit_unrecorded_requests_total": rises(0, 1)}),
     "RotationsOverdue": (15, 1, {"rotations_overdue": steps(0, 1)}),
     "RotationsFailing": (3, 26, {'rotation_events_total{event="RotationFailed"}': rises(0, 1)}),
+    "RotationsStuck": (30, 1, {"rotations_failing": steps(0, 1)}),
+    "BackupFailing": (30, 1, {"backup_failing": steps(0, 1)}),
     "BackupLogBehind": (10, 0, {**BACKUPS, "backup_log_lag_seconds": steps(60, 61)}),
     "BackupOverdue": (60, 0, {**BACKUPS, "backup_last_success_timestamp_seconds": steps(ago(2 * DAY), ago(2 * DAY + 1))}),
     "BackupUnproven": (60, 0, {**BACKUPS, "backup_last_proof_timestamp_seconds": steps(ago(14 * DAY), ago(14 * DAY + 1))}),
@@ -152,6 +161,9 @@ def test_durations_and_thresholds(tmp_path):
     # A leader that cannot reach the target reports nothing.
     series += node("silent", {**BACKUPS, "backup_last_success_timestamp_seconds": steps(ago(0), None)})
     checks += fires("BackupOverdue", 'job="silent"', BEGIN + 60, END - 1)
+    # A large disk is low long before it reaches its reserve.
+    series += node("tenth", {"disk_reserve_bytes": always(1), "disk_size_bytes": always(1000), "disk_free_bytes": steps(100, 99)})
+    checks += fires("DiskLow", 'job="tenth"', BEGIN + 5, END - 1)
     # The targets vanish.
     gone = list(node("gone", {name: steps(1, None) for name in ("up", "node_info", "node_ready")}))
     missed = [*fires("RegionDown", 'region="east"', BEGIN + 1, BEGIN + 59), *fires("NoMetrics", "", BEGIN + 5, END - 1)]

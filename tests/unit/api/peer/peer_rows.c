@@ -8,6 +8,7 @@
 #include "api/admin/join_endpoint.h"
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
+#include "api/admin/primaries_endpoint.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/witnesses.h"
 #include "api/listeners/admin_listener.h"
@@ -101,6 +102,9 @@ void touch_handle(struct exchange *exchange, const struct service *service) {
 void overview_region_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void primaries_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void root_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -167,6 +171,8 @@ static const struct expected {
     /* How it stands with the region and its nodes, for whoever may read the status there:
        addresses, disks, releases and certificates, but no name of a secret. */
     {"POST", "/v1/overview/region", true, false, false},
+    /* A region learns whether secrets are writable here, but only if it knows their ARNs. */
+    {"POST", "/v1/primaries", true, false, false},
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/touch", false, true, false},
