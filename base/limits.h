@@ -528,6 +528,13 @@ enum {
     /* A version's answer holds its value and up to 64 entries of metadata. */
     LIMIT_VAULT_VERSION = LIMIT_VALUE_MOST + 512 * 1024,
 
+    /* Overwritten secrets are kept as long as the longest recovery window. An account can have as
+       many of them as its default quota of secrets, so that all of its secrets can return. One
+       batch from another region moves about so many bytes of values; the rest is sent again. */
+    LIMIT_OVERWRITTEN_DAYS = 30,
+    LIMIT_OVERWRITTEN = 500000,
+    LIMIT_OVERWRITTEN_BATCH_BYTES = 16 * 1024 * 1024,
+
     /* Logging. */
     LIMIT_LOG_LINE = 2048,
     LIMIT_LOG_FIELD = 256,

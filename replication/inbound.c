@@ -14,6 +14,8 @@
 #include "replication/inbound_check.h"
 #include "replication/wire.h"
 #include "storage/lives.h"
+#include "storage/origin.h"
+#include "storage/overwritten.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -33,6 +35,7 @@ struct work {
     Redoubt__WireBatch *wire; /* owned */
     struct view *view;        /* owned */
     bool takes_parts;         /* the region knows them */
+    bool keeps_overwritten;   /* the region is at LEVEL_OF_OVERWRITTEN */
     Redoubt__InboundItem *items;
     Redoubt__InboundItem **item_ptrs;
     struct sealed_values *sealed;  /* one an item */
@@ -250,6 +253,19 @@ static enum errc seal_value(struct work *work, const Redoubt__WireItem *wire,
     return OK;
 }
 
+static bool uses_local_key(const struct work *work, const Redoubt__WireItem *wire,
+                           const Redoubt__Secret *local) {
+    const char *from = work->wire->from_region;
+
+    if (local->replica_of == NULL) {
+        return work->keeps_overwritten &&
+               replica_inherits_key(local, from, wire->suffix, wire->kms_key_id) &&
+               ((wire->force && !work->context->keeps_names) || name_is_given(local, from));
+    }
+    return strcmp(local->suffix, wire->suffix) == 0 && origin_is(local->replica_of, from) &&
+           replica_keeps_own_key(local, wire->kms_key_id);
+}
+
 /* The key that the values of an item go under: the link's, unless this region has chosen another
  * one for its replica. *ret_id owned (free); errors of vault_resolve_key. */
 static enum errc resolve_key(const struct work *work, const Redoubt__WireItem *wire, char **ret_id,
@@ -260,9 +276,7 @@ static enum errc resolve_key(const struct work *work, const Redoubt__WireItem *w
     if (code != OK) {
         return err_default(err, code);
     }
-    if (local != NULL && local->replica_of != NULL && strcmp(local->suffix, wire->suffix) == 0 &&
-        strcmp(local->replica_of->region, work->wire->from_region) == 0 &&
-        replica_keeps_own_key(local, wire->kms_key_id)) {
+    if (local != NULL && uses_local_key(work, wire, local)) {
         /* Whoever chose it was asked for his permissions, also for another account's. */
         code = vault_resolve_any_key(work->view, wire->account, local->kms_key_id, ret_id, err);
     } else {
@@ -373,6 +387,8 @@ static enum errc take_items(struct work *work, struct err *err) {
         redoubt__inbound_item__init(&work->items[i]);
         work->item_ptrs[i] = &work->items[i];
         item_identify(&work->items[i], wire, work->context->keeps_names);
+        work->items[i].has_is_only_copy = work->items[i].is_only_copy =
+            wire->force && work->keeps_overwritten;
         if (!inbound_item_is_valid(wire) || (is_part(wire) && !work->takes_parts)) {
             item_decide(&work->items[i], REDOUBT__VERDICT__VERDICT_REFUSED);
         } else if (is_part(wire) || wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT) {
@@ -427,6 +443,7 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     enum errc code = wire_read_batch(&work->memory, data, len, &work->wire);
     struct err unused;
     uint32_t level;
+    unsigned region_level = 0;
 
     if (code != OK) {
         return err_set(err, code, "the batch cannot be decoded");
@@ -440,9 +457,13 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
         return err_default(err, ERR_NO_MEMORY);
     }
     code = level_of_answers(work->view, &level);
+    if (code == OK) {
+        code = view_level(work->view, &region_level);
+    }
     if (code != OK) {
         return err_default(err, code);
     }
+    work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (level >= WIRE_LEVEL && work->wire->addresses != NULL &&
         peer_addresses_check(peer_region, work->wire->addresses, &unused) == OK) {

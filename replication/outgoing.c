@@ -83,6 +83,7 @@ static void item_find(struct outgoing_item *item, const struct outbox_key *key,
     }
     item->noted_revision = entry->revision;
     item->promoted_ms = entry->promoted_ms;
+    item->is_only_copy = entry->is_only_copy;
 }
 
 static bool scan_entry(void *arg, const struct outbox_key *key, const Redoubt__Outbox *entry) {
@@ -487,6 +488,7 @@ static enum errc add_notice(struct builder *builder, struct outgoing_item *item)
         return OK;
     }
     wire_item_init(&wire, item);
+    wire.has_force = wire.force = item->is_only_copy;
     wire.has_last_accessed_day = is_read;
     wire.last_accessed_day = is_read ? (int64_t)item->revision : 0;
     if (item->promoted_ms != 0) {

@@ -27,6 +27,7 @@ struct outgoing_item {
     /* Of a notice: what the replica had of its primary, and when it was promoted; 0: not known. */
     uint64_t noted_revision;
     int64_t promoted_ms;
+    bool is_only_copy; /* of a delete notice: as in its outbox entry */
     /* Of a secret that goes in parts: the versions whose values the replica lacks after this one.
        Owned; none for what goes whole. */
     char (*lacks)[LIMIT_TOKEN + 1];

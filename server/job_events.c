@@ -21,6 +21,7 @@ static const char *name_of(enum command_type type) {
     static const char *const names[] = {
         [COMMAND_SECRET_PURGE] = "EndSecretVersionDelete",
         [COMMAND_VERSIONS_PRUNE] = "SecretVersionDeletion",
+        [COMMAND_OVERWRITTEN_PURGE] = "DeleteOverwrittenSecret",
         [COMMAND_KEY_PURGE] = "DeleteKey",
         [COMMAND_KEY_PUT] = "RotateKey",
     };

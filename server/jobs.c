@@ -12,6 +12,7 @@
 #include "server/config/last_time.h"
 #include "server/job_events.h"
 #include "server/key_jobs.h"
+#include "storage/overwritten.h"
 #include "storage/view.h"
 
 #include <poll.h>
@@ -337,6 +338,48 @@ static void look_at_keys(struct jobs *jobs, int64_t now_ms) {
     }
 }
 
+struct expiry {
+    struct jobs *jobs;
+    int64_t now_ms;
+};
+
+/* Entries come in the order in which they expire. The batch's tasks hold their accounts. */
+static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
+    const struct expiry *expiry = arg;
+    struct jobs *jobs = expiry->jobs;
+    Redoubt__OverwrittenPurge purge = REDOUBT__OVERWRITTEN_PURGE__INIT;
+    struct task *task = &jobs->batch.tasks[jobs->batch.n];
+
+    if (entry->expires_ms > expiry->now_ms || atomic_load(&jobs->stopping)) {
+        return false;
+    }
+    jobs->batch.n++;
+    (void)snprintf(task->account, sizeof(task->account), "%s", entry->account);
+    purge.has_id = purge.has_now_ms = true;
+    purge.id = entry->id;
+    purge.now_ms = expiry->now_ms;
+    return submit(jobs, proposal_new(COMMAND_OVERWRITTEN_PURGE, &purge.base), task->account) &&
+           jobs->batch.n < LIMIT_JOBS_BATCH;
+}
+
+/* Purges one batch of expired overwritten secrets. Returns true if there may be more. */
+static bool purge_some_overwritten(struct jobs *jobs, int64_t now_ms) {
+    struct expiry expiry = {.jobs = jobs, .now_ms = now_ms};
+    struct view *view = view_new(jobs->options.engine);
+    enum errc code;
+
+    jobs->batch.n = 0;
+    code = view == NULL ? ERR_NO_MEMORY : view_each_overwritten(view, 0, purge_if_expired, &expiry);
+    view_free(view);
+    if (code != OK) {
+        LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
+    }
+    while (jobs->under_way > 0) {
+        wait_for_messages(jobs, -1);
+    }
+    return code == OK && jobs->report.failed == 0 && jobs->batch.n == LIMIT_JOBS_BATCH;
+}
+
 /* What was known before the start is compared with the first time that the region tells. */
 static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
     const int64_t last_ms = last_time_read(jobs->options.data);
@@ -399,6 +442,8 @@ void jobs_check(struct jobs *jobs, struct jobs_report *ret) {
         }
     }
     if (removes) {
+        while (purge_some_overwritten(jobs, now_ms)) {
+        }
         look_at_keys(jobs, now_ms);
     }
     /* A region needs a session key at once. Until a leap counts, keys age by the time before it:

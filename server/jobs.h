@@ -1,6 +1,7 @@
 /* What the service does by itself when its time has come: it removes secrets at the end of their
- * recovery window, and versions that grew old; it rotates KMS keys, and removes those whose waiting
- * period is over; and it changes the keys of session tokens.
+ * recovery window, overwritten secrets that have expired, and versions that grew old; it rotates
+ * KMS keys, and removes those whose waiting period is over; and it changes the keys of session
+ * tokens.
  *
  * A thread looks every interval for what is due by the region's time (cluster/raft/region_clock.h),
  * in the leader only, and proposes a command for each, LIMIT_JOBS_BATCH at a time. The commands

@@ -26,6 +26,7 @@
 #include "server/cli/key_cli.h"
 #include "server/cli/node_cli.h"
 #include "server/cli/options.h"
+#include "server/cli/overwritten_cli.h"
 #include "server/cli/region_cli.h"
 #include "server/cli/replication_cli.h"
 #include "server/cli/rotation_cli.h"
@@ -453,19 +454,29 @@ static const struct subcommand subcommands[] = {
      "When REGION is lost: make its replicas here standalone secrets", failover_cli_promote},
     {"region", "rejoin",
      SERVER " [--keep NAME,... | --keep-all | --delete NAME,... | --delete-all | "
-            "--send NAME,... | --send-all] [--account 123456789012] [--json]",
+            "--send NAME,... | --send-all] [--force] [--account 123456789012] [--json]",
      "When this region comes back: show what was promoted elsewhere and which changes were lost "
      "here, and decide",
      failover_cli_rejoin},
     {"region", "return",
-     "REGION " SERVER " [--overwrite NAME,... | --all] [--account 123456789012] [--json]",
-     "Show what was promoted here from REGION, and replicate it there, over what is there",
+     "REGION " SERVER " [--overwrite NAME,... | --all] [--force] [--account 123456789012] [--json]",
+     "Show what was promoted here from REGION, and replicate it there, over what is there. "
+     "--force: even if REGION cannot keep what is overwritten",
      failover_cli_return},
     {"region", "diff",
      "A B " SERVER " [--values] [--heal] [--remove-orphans] [--complete] [--json]",
      "Compare the replicas of two regions in each other with their primaries; FILE is of a node of "
      "either. --complete: fail when some could not be compared",
      diff_cli},
+    {"overwritten", "list", SERVER " [--secret NAME] [--account 123456789012] [--missing] [--json]",
+     "List the secrets that a return or a forced replication has overwritten here in the last 30 "
+     "days. --missing: only those with values that the present secret lacks",
+     overwritten_cli_list},
+    {"overwritten", "restore", "ID --config FILE",
+     "Bring an overwritten secret back, and keep the secret that has its name now",
+     overwritten_cli_change},
+    {"overwritten", "discard", "ID --config FILE", "Delete an overwritten secret before it expires",
+     overwritten_cli_change},
     {"rotation", "status",
      "[SECRET] " SERVER " [--account 123456789012] [--failing] [--all] [--json]",
      "Show the next rotations and how they go; with SECRET its own, also when its rotation is off",

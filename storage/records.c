@@ -46,6 +46,9 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__gaps__descriptor;
     case RECORD_GRANT:
         return &redoubt__grant__descriptor;
+    case RECORD_OVERWRITTEN:
+        return &redoubt__overwritten__descriptor;
+    case RECORD_OVERWRITTEN_COUNT:
     case RECORD_ORDER:
     case RECORD_ALIAS:
     case RECORD_APPLIED:

@@ -2,7 +2,7 @@
  *
  *   0 u8 record version   1 u8 kind   2 u16 level required (little endian)   4 payload
  *
- * The payload is a message of record.proto, or for four small kinds plain bytes. A record that
+ * The payload is a message of record.proto, or for some small kinds plain bytes. A record that
  * this release cannot understand is never guessed at. Pure, any thread. */
 #ifndef STORAGE_RECORDS_H
 #define STORAGE_RECORDS_H
@@ -45,6 +45,8 @@ enum record_kind {
     RECORD_GRANT = 30,
     RECORD_RETIRING = 31, /* payload: nothing */
     RECORD_COPYING = 32,  /* payload: since when, i64 ms, little endian */
+    RECORD_OVERWRITTEN = 40,
+    RECORD_OVERWRITTEN_COUNT = 41, /* payload: u64, little endian */
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

@@ -1,6 +1,7 @@
 #include "api/admin/failover_endpoint.h"
 
 #include "api/admin/failover_pages.h"
+#include "api/admin/overwrite_guard.h"
 #include "api/admin/witnesses.h"
 #include "api/service_event.h"
 #include "base/check.h"
@@ -479,7 +480,8 @@ static struct proposal *propose_link(const struct admin_request *admin,
         return NULL;
     }
     target.region = (char *)(uintptr_t)admin->ask.region;
-    target.kms_key_id = link != NULL ? link->kms_key_id : NULL;
+    target.kms_key_id = link != NULL && link->kms_key_id != NULL ? link->kms_key_id
+                                                                 : overwrite_guard_key(admin, row);
     command.ref = ref;
     command.targets = &targets;
     command.n_targets = 1;
@@ -492,10 +494,14 @@ static struct proposal *propose_link(const struct admin_request *admin,
     return proposal;
 }
 
+static void link_each(struct admin_request *admin) {
+    propose_each(admin, propose_link);
+}
+
 static void send_each(struct admin_request *admin) {
     if (make_page(admin) &&
         load_named(admin, FAILOVER_PROMOTED, "It was not promoted here from that region.")) {
-        propose_each(admin, propose_link);
+        overwrite_guard(admin, link_each);
     }
 }
 
@@ -503,7 +509,7 @@ static void send_each(struct admin_request *admin) {
 static void send_over_changes(struct admin_request *admin) {
     if (make_page(admin) &&
         load_named(admin, FAILOVER_CHANGED, "Its replica there has no change that is lost here.")) {
-        propose_each(admin, propose_link);
+        overwrite_guard(admin, link_each);
     }
 }
 

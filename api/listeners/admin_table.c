@@ -17,6 +17,8 @@
 #include "api/admin/key_endpoint.h"
 #include "api/admin/key_wire.h"
 #include "api/admin/overview_endpoint.h"
+#include "api/admin/overwrite_guard.h"
+#include "api/admin/overwritten_endpoint.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/region_endpoint.h"
 #include "api/admin/region_wire.h"
@@ -179,7 +181,7 @@ const struct admin_row admin_rows[] = {
                    "Schedule the secrets here for deletion",
                    EFFECTS(ON_NAMED("DeleteSecret", "secrets")))},
     {"POST", "/v1/stale/send", true, false, stale_send_run, NULL, "OverwriteLostChanges", false,
-     ADMIN_CHANGES("OverwriteLostChanges", REGION, ASKS(ASK_REGION, ASK_SECRETS),
+     ADMIN_CHANGES("OverwriteLostChanges", REGION, ASKS(ASK_REGION, ASK_SECRETS, ASK_FORCE),
                    failover_page_json, "Replace changes that are missing here by the state here",
                    EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")))},
     {"POST", "/v1/stale/heard", true, false, NULL, notices_heard_read, NULL, false,
@@ -191,9 +193,20 @@ const struct admin_row admin_rows[] = {
      ADMIN_READS("ListPromotedSecrets", REGION, ASKS(ASK_REGION, ASK_AFTER), failover_page_json,
                  "List the secrets that were promoted here from another region")},
     {"POST", "/v1/return/send", true, false, return_send_run, NULL, "ReturnSecrets", false,
-     ADMIN_CHANGES("ReturnSecrets", REGION, ASKS(ASK_REGION, ASK_SECRETS), failover_page_json,
-                   "Replicate promoted secrets to their former region, and replace what is there",
+     ADMIN_CHANGES("ReturnSecrets", REGION, ASKS(ASK_REGION, ASK_SECRETS, ASK_FORCE),
+                   failover_page_json,
+                   "Replicate promoted secrets to their former region, and replace what is there. "
+                   "`force` does so even if that region cannot keep what is replaced",
                    EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")))},
+    {"POST", OVERWRITE_CHECK_PATH, false, false, NULL, overwrite_check_read, NULL, false, NULL},
+    {"POST", OVERWRITTEN_LIST_PATH, true, false, overwritten_list_run, NULL, NULL, false,
+     ADMIN_READS("ListOverwrittenSecrets", REGION, ASKS(ASK_ACCOUNT, ASK_SECRET_IF, ASK_AFTER),
+                 overwritten_page_json,
+                 "List the secrets that a return or a forced replication has overwritten here")},
+    {"POST", OVERWRITTEN_RESTORE_PATH, true, true, overwritten_restore_run, NULL,
+     "RestoreOverwrittenSecret", false, NULL},
+    {"POST", OVERWRITTEN_DISCARD_PATH, true, true, overwritten_discard_run, NULL,
+     "DiscardOverwrittenSecret", false, NULL},
 
     {"POST", IDENTITY_APPLY_PATH, true, false, identity_apply_run, identity_apply_check,
      "ApplyIdentities", true,

@@ -7,6 +7,7 @@
 #include "api/admin/join_endpoint.h"
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
+#include "api/admin/overwrite_guard.h"
 #include "api/admin/primaries_endpoint.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/witnesses.h"
@@ -71,6 +72,7 @@ const struct peer_path peer_paths[] = {
     {"POST", NOTICES_PATH, PEER_REGIONS, notices_handle},
     {"POST", WITNESS_PATH, PEER_REGIONS, witness_handle},
     {"POST", OVERVIEW_REGION_PATH, PEER_REGIONS, overview_region_handle},
+    {"POST", OVERWRITE_CHECK_PATH, PEER_REGIONS, overwrite_check_handle},
     {"POST", PRIMARIES_PATH, PEER_REGIONS, primaries_handle},
     {"POST", DIRECTORY_PATH, PEER_REGIONS, directory_handle},
     {"POST", IDENTITY_APPLY_PATH, PEER_REGIONS, identity_handle},

@@ -31,7 +31,7 @@ enum {
 
 /* One call of the program. */
 struct failover_cli {
-    const char *config_path, *json, *region, *account, *names; /* NULL: not given */
+    const char *config_path, *json, *region, *account, *names, *force; /* NULL: not given */
     bool is_all;
     struct config *config;      /* owned */
     struct failover_page *page; /* owned: what was answered last */
@@ -320,7 +320,7 @@ static void take_outcomes(const struct failover_cli *cli, struct action *action)
 
 static enum errc act(struct failover_cli *cli, struct action *action, struct buf *lines,
                      struct err *err) {
-    struct admin_ask question = {.id = 0};
+    struct admin_ask question = {.force = cli->force != NULL};
     enum errc code;
 
     if (lines->len == 0) {
@@ -602,9 +602,10 @@ static void print_return_choices(const struct failover_cli *cli, const struct li
     print(stdout, "\n--all takes those too that %s has decided to keep.\n", cli->region);
     if (listing->n_failed > 0) {
         print(stdout,
-              "\nWhere a name is said to exist there, %s still replicates its own secret of "
-              "that name to other regions:\n`redoubt region rejoin` there names them. After "
-              "RemoveRegionsFromReplication there, ask again here.\n",
+              "\nIf a name is said to exist in %s, DescribeSecret there shows what holds it. For "
+              "replicas, call\nRemoveRegionsFromReplication there. For a copy in another account, "
+              "call DisassociateCrossAccountReplica.\nThen ask again here. `[peer] overwrite = "
+              "false` there also forbids a return.\n",
               cli->region);
     }
 }
@@ -726,7 +727,7 @@ int failover_cli_rejoin(const char *name, int argc, char **argv) {
         {"keep-all", &keep_all, OPTION_FLAG},        {"delete", &delete, OPTION_FREE},
         {"delete-all", &delete_all, OPTION_FLAG},    {"send", &send, OPTION_FREE},
         {"send-all", &send_all, OPTION_FLAG},        {"json", &cli.json, OPTION_FLAG},
-        {"account", &cli.account, OPTION_FREE}};
+        {"account", &cli.account, OPTION_FREE},      {"force", &cli.force, OPTION_FLAG}};
     struct action action = {.list = "/v1/stale/list"};
 
     if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
@@ -767,6 +768,7 @@ int failover_cli_return(const char *name, int argc, char **argv) {
     const struct option_slot slots[] = {{"config", &cli.config_path, OPTION_SERVER},
                                         {"overwrite", &cli.names, OPTION_FREE},
                                         {"all", &all, OPTION_FLAG},
+                                        {"force", &cli.force, OPTION_FLAG},
                                         {"json", &cli.json, OPTION_FLAG},
                                         {"account", &cli.account, OPTION_FREE}};
     struct action action = {.list = "/v1/return/list"};

@@ -7,29 +7,30 @@
 
 /* First byte of every key. A new layout gets a new letter; a letter is never used again. */
 enum key_space {
-    KEY_SPACE_ALIAS = 'a',     /* account alias */
-    KEY_SPACE_LIVES = 'b',     /* one */
-    KEY_SPACE_DIRECTORY = 'c', /* one */
-    KEY_SPACE_ENTRY = 'd',     /* name of an entry of the directory */
-    KEY_SPACE_CHANGE = 'e',    /* 0 or 1 (deleted), revision (u64, big endian) */
-    KEY_SPACE_TOMBSTONE = 'g', /* account name 0 suffix */
-    KEY_SPACE_WATERMARK = 'h', /* region */
-    KEY_SPACE_APPLIED = 'i',   /* one */
-    KEY_SPACE_KMS = 'k',       /* account key-id */
-    KEY_SPACE_LINK = 'l',      /* account name 0 region */
-    KEY_SPACE_CONTACT = 'n',   /* region */
-    KEY_SPACE_ORDER = 'o',     /* account created-seq (u64, big endian) */
-    KEY_SPACE_PEER = 'p',      /* region */
-    KEY_SPACE_COPYING = 'q',   /* 0 or 1 (failed), account name */
-    KEY_SPACE_REGION = 'r',    /* one */
-    KEY_SPACE_SECRET = 's',    /* account name */
-    KEY_SPACE_TOKENS = 't',    /* one */
-    KEY_SPACE_GAPS = 'u',      /* account name */
-    KEY_SPACE_VALUE = 'v',     /* account name 0 version-id */
-    KEY_SPACE_ROOT = 'w',      /* one */
-    KEY_SPACE_OUTBOX = 'x',    /* region 0 rank account name 0 suffix */
-    KEY_SPACE_GRANT = 'y',     /* account key-id 0 grant-id */
-    KEY_SPACE_RETIRING = 'z',  /* who 0 account key-id 0 grant-id */
+    KEY_SPACE_ALIAS = 'a',       /* account alias */
+    KEY_SPACE_LIVES = 'b',       /* one */
+    KEY_SPACE_DIRECTORY = 'c',   /* one */
+    KEY_SPACE_ENTRY = 'd',       /* name of an entry of the directory */
+    KEY_SPACE_CHANGE = 'e',      /* 0 or 1 (deleted), revision (u64, big endian) */
+    KEY_SPACE_TOMBSTONE = 'g',   /* account name 0 suffix */
+    KEY_SPACE_WATERMARK = 'h',   /* region */
+    KEY_SPACE_APPLIED = 'i',     /* one */
+    KEY_SPACE_OVERWRITTEN = 'j', /* see storage/overwritten.c */
+    KEY_SPACE_KMS = 'k',         /* account key-id */
+    KEY_SPACE_LINK = 'l',        /* account name 0 region */
+    KEY_SPACE_CONTACT = 'n',     /* region */
+    KEY_SPACE_ORDER = 'o',       /* account created-seq (u64, big endian) */
+    KEY_SPACE_PEER = 'p',        /* region */
+    KEY_SPACE_COPYING = 'q',     /* 0 or 1 (failed), account name */
+    KEY_SPACE_REGION = 'r',      /* one */
+    KEY_SPACE_SECRET = 's',      /* account name */
+    KEY_SPACE_TOKENS = 't',      /* one */
+    KEY_SPACE_GAPS = 'u',        /* account name */
+    KEY_SPACE_VALUE = 'v',       /* account name 0 version-id */
+    KEY_SPACE_ROOT = 'w',        /* one */
+    KEY_SPACE_OUTBOX = 'x',      /* region 0 rank account name 0 suffix */
+    KEY_SPACE_GRANT = 'y',       /* account key-id 0 grant-id */
+    KEY_SPACE_RETIRING = 'z',    /* who 0 account key-id 0 grant-id */
 };
 
 enum {

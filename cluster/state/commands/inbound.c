@@ -1,6 +1,7 @@
 #include "cluster/state/commands/inbound.h"
 
 #include "cluster/state/commands/links.h"
+#include "cluster/state/commands/overwritten.h"
 #include "cluster/state/commands/rotation_work.h"
 #include "cluster/state/commands/secret_ops.h"
 #include "cluster/state/commands/seq.h"
@@ -29,6 +30,23 @@ bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_
     return replica->has_own_kms_key && replica->own_kms_key &&
            texts_are_equal(kms_key_or_default(replica->link_kms_key_id),
                            kms_key_or_default(link_kms_key_id));
+}
+
+/* A promotion has separated `local` from the sender's secret. A secret in AWS's service has another
+ * suffix than its replica, so the suffix alone does not show that. */
+static bool is_same_secret(const Redoubt__Secret *local, const char *from, const char *suffix) {
+    return strcmp(local->suffix, suffix) == 0 || origin_is(local->promoted_from, from) ||
+           (local->successor != NULL && texts_are_equal(local->successor->region, from));
+}
+
+bool replica_inherits_key(const Redoubt__Secret *local, const char *from, const char *suffix,
+                          const char *link_kms_key_id) {
+    return local->replica_of == NULL && kms_key_or_default(local->kms_key_id) != NULL &&
+           kms_key_or_default(link_kms_key_id) == NULL && is_same_secret(local, from, suffix);
+}
+
+static bool keeps_overwritten(const struct inbound *in) {
+    return in->context->level >= LEVEL_OF_OVERWRITTEN;
 }
 
 static const Redoubt__NewValue *value_of(const Redoubt__InboundItem *item, const char *id) {
@@ -126,6 +144,44 @@ static void drop_values(const struct inbound *in, const Redoubt__InboundItem *it
     }
 }
 
+static void put_replica(const struct inbound *in, const Redoubt__InboundItem *item,
+                        const Redoubt__Secret *secret) {
+    txn_put_secret(in->txn, item->account, secret);
+    for (size_t i = 0; i < item->n_values; i++) {
+        txn_put_value(in->txn, item->account, item->name, item->values[i]->version_id,
+                      item->values[i]->sealed);
+    }
+}
+
+/* The replica has a value that its primary never had, and the item would destroy it. A version that
+ * an ordinary item leaves out was pruned. */
+static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
+    for (size_t i = 0; item->is_only_copy && i < base->n_versions; i++) {
+        const Redoubt__Version *mine = base->versions[i];
+        if (mine->has_kind && shipped_stored(item->secret, mine) == NULL) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < item->n_values; i++) {
+        const Redoubt__Version *mine = version_find(base, item->values[i]->version_id);
+        if (mine != NULL && mine->has_kind && !version_holds(mine, item->values[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The batch has kept as much as one command may. NEED_VALUES makes the sender repeat the item. */
+static bool is_batch_full(const struct inbound *in) {
+    return *in->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES;
+}
+
+static void keep(const struct inbound *in, const Redoubt__InboundItem *item,
+                 const Redoubt__Secret *local, size_t place) {
+    *in->kept_bytes +=
+        overwritten_keep(in->txn, in->context, item->account, local, in->from, place);
+}
+
 static Redoubt__Verdict apply_upsert(const struct inbound *in, const Redoubt__InboundItem *item,
                                      const Redoubt__Secret *base, size_t place) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
@@ -133,15 +189,20 @@ static Redoubt__Verdict apply_upsert(const struct inbound *in, const Redoubt__In
     if (values_are_missing(item, base)) {
         return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     }
+    if (base != NULL && keeps_overwritten(in) && destroys_value(item, base)) {
+        if (!overwritten_has_room(in->txn, item->account)) {
+            return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
+        }
+        if (is_batch_full(in)) {
+            return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+        }
+        keep(in, item, base, place);
+    }
     secret = replica_record(in, item, base, place);
     if (base != NULL) {
         drop_values(in, item, base);
     }
-    txn_put_secret(in->txn, item->account, secret);
-    for (size_t i = 0; i < item->n_values; i++) {
-        txn_put_value(in->txn, item->account, item->name, item->values[i]->version_id,
-                      item->values[i]->sealed);
-    }
+    put_replica(in, item, secret);
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
@@ -158,11 +219,31 @@ static bool may_take_name(const struct inbound *in, const Redoubt__InboundItem *
     return (item->has_force && item->force) || name_is_given(local, in->from);
 }
 
-/* It has replicas, or a copy in another account, or is such a copy. */
+/* It has replicas, or a copy in another account, or is such a copy. Where overwritten secrets are
+ * kept, a copy does not hold up the return of the same secret: the copy becomes Detached. */
 static bool is_bound(const struct inbound *in, const Redoubt__InboundItem *item,
                      const Redoubt__Secret *local) {
-    return local->account_link != NULL || local->account_origin != NULL ||
+    const bool detaches = keeps_overwritten(in) && is_same_secret(local, in->from, item->suffix);
+
+    return (local->account_link != NULL && !detaches) || local->account_origin != NULL ||
            secret_has_links(in->txn, item->account, item->name);
+}
+
+static void replace_standalone(const struct inbound *in, const Redoubt__InboundItem *item,
+                               Redoubt__Secret *local, size_t place) {
+    AUTO(secret_release) Redoubt__Secret *secret = replica_record(in, item, NULL, place);
+
+    end_rotation(in, item->account, local);
+    if (keeps_overwritten(in)) {
+        keep(in, item, local, place);
+        txn_delete_copying(in->txn, item->account, local->name);
+        if (replica_inherits_key(local, in->from, item->suffix, item->secret->kms_key_id)) {
+            text_set(&secret->kms_key_id, local->kms_key_id);
+            secret->has_own_kms_key = secret->own_kms_key = true;
+        }
+    }
+    secret_bury(in->txn, item->account, local, in->now_ms);
+    put_replica(in, item, secret);
 }
 
 /* A standalone secret has the name. Only force or a gift of its owner takes it away, and never from
@@ -173,15 +254,15 @@ static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt
         local->promoted_from->generation >= item->generation) {
         return REDOUBT__VERDICT__VERDICT_PROMOTED;
     }
-    if (!may_take_name(in, item, local) || is_bound(in, item, local)) {
+    if (!may_take_name(in, item, local) || is_bound(in, item, local) ||
+        (keeps_overwritten(in) && !overwritten_has_room(in->txn, item->account))) {
         return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
     }
-    if (values_are_missing(item, NULL)) {
+    if (values_are_missing(item, NULL) || is_batch_full(in)) {
         return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     }
-    end_rotation(in, item->account, local);
-    secret_bury(in->txn, item->account, local, in->now_ms);
-    return apply_upsert(in, item, NULL, place);
+    replace_standalone(in, item, local, place);
+    return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
 /* The replica came to its revision in a time that its primary's region has lost. */

@@ -16,6 +16,7 @@ struct inbound {
     const char *from; /* the region that ships */
     int64_t now_ms;
     Redoubt__Result *result; /* where rotations are told that have ended */
+    size_t *kept_bytes;      /* of values that this batch has kept as overwritten so far */
 };
 
 /* An UPSERT, or a PART of one, whose key fields (account, name, suffix, generation) were checked;
@@ -31,5 +32,10 @@ bool secret_is_promoted_from_item(const Redoubt__Secret *secret, const struct in
 /* A replica's key was chosen in this region, and its link asks for the same as it did then: the
  * region's choice holds. Pure. */
 bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_key_id);
+/* A replica from the region `from` takes the place of `local`, which is the same secret and has a
+ * KMS key of its own, and the link names no key. From LEVEL_OF_OVERWRITTEN on the replica then
+ * keeps that key. Pure. */
+bool replica_inherits_key(const Redoubt__Secret *local, const char *from, const char *suffix,
+                          const char *link_kms_key_id);
 
 #endif

@@ -4,6 +4,7 @@
 #include "cluster/state/commands/contact.h"
 #include "cluster/state/commands/inbound.h"
 #include "cluster/state/commands/links.h"
+#include "cluster/state/commands/overwritten.h"
 #include "cluster/state/commands/parts.h"
 #include "cluster/state/commands/promotion.h"
 #include "cluster/state/commands/refuse.h"
@@ -29,13 +30,19 @@ static bool item_is_valid(const Redoubt__InboundItem *item) {
 
 /* The link was removed over there. A tombstone stays also where nothing was, for the UPSERT that
  * comes late. A promoted secret lives on. */
-static Redoubt__Verdict apply_remove(const struct inbound *in, const Redoubt__InboundItem *item) {
+static Redoubt__Verdict apply_remove(const struct inbound *in, const Redoubt__InboundItem *item,
+                                     size_t place) {
     AUTO(secret_release)
     Redoubt__Secret *local = state_secret(in->txn, item->account, item->name);
 
     if (secret_is_replica_of_item(local, in, item)) {
         if (local->replica_of->generation > item->generation) {
             return REDOUBT__VERDICT__VERDICT_STALE;
+        }
+        /* No verdict can fail a delete notice, so the limits on keeping do not apply to it. */
+        if (item->is_only_copy && in->context->level >= LEVEL_OF_OVERWRITTEN) {
+            *in->kept_bytes +=
+                overwritten_keep(in->txn, in->context, item->account, local, in->from, place);
         }
         txn_delete_secret(in->txn, item->account, local);
     }
@@ -126,7 +133,7 @@ static Redoubt__Verdict judge(const struct inbound *in, const Redoubt__InboundIt
         return inbound_upsert(in, item, place);
     }
     if (item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
-        return apply_remove(in, item);
+        return apply_remove(in, item, place);
     }
     if (item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PROMOTED) {
         return apply_promoted(in, item);
@@ -191,8 +198,12 @@ static void note_heard(struct txn *txn, const Redoubt__InboundBatch *batch) {
 void inbound_batch_apply(struct txn *txn, const struct apply_context *context,
                          const ProtobufCMessage *command, Redoubt__Result *result) {
     const Redoubt__InboundBatch *batch = (const Redoubt__InboundBatch *)command;
-    struct inbound in = {
-        .txn = txn, .context = context, .from = batch->from_region, .result = result};
+    size_t kept_bytes = 0;
+    struct inbound in = {.txn = txn,
+                         .context = context,
+                         .from = batch->from_region,
+                         .result = result,
+                         .kept_bytes = &kept_bytes};
 
     if (!batch_is_valid(context, batch)) {
         refuse_malformed(result);

@@ -7,6 +7,7 @@
 #include "cluster/state/commands/state.h"
 #include "cluster/state/commands/valid.h"
 #include "model/secret_id.h"
+#include "storage/overwritten.h"
 
 static bool remove_is_valid(const Redoubt__LinksRemove *remove) {
     if (!ref_is_valid(remove->ref) || remove->n_regions == 0 ||
@@ -33,6 +34,11 @@ void link_bury(struct txn *txn, const struct apply_context *context, const char 
     }
     entry = outbox_entry(REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE, link->generation);
     outbox_date(&entry, present, context->now_ms);
+    /* After these failures the replica may have changes that this region has lost. */
+    entry.has_is_only_copy = entry.is_only_copy =
+        context->level >= LEVEL_OF_OVERWRITTEN &&
+        (link->failure == REDOUBT__VERDICT__VERDICT_LOST_CHANGE ||
+         link->failure == REDOUBT__VERDICT__VERDICT_STALE);
     txn_put_outbox(txn, link->region, account, secret->name, secret->suffix, &entry);
 }
 

@@ -8,6 +8,7 @@
 #include "cluster/state/commands/valid.h"
 #include "model/replication_status.h"
 #include "model/secret_id.h"
+#include "storage/overwritten.h"
 
 #include <string.h>
 
@@ -42,8 +43,8 @@ static void renew_link(struct txn *txn, const struct apply_context *context, con
     }
 }
 
-static void remove_orphan(struct txn *txn, const char *region, const Redoubt__RenewItem *item,
-                          int64_t now_ms) {
+static void remove_orphan(struct txn *txn, const struct apply_context *context, const char *region,
+                          const Redoubt__RenewItem *item) {
     AUTO(secret_release) Redoubt__Secret *secret = state_secret(txn, item->account, item->name);
     AUTO(link_release) Redoubt__Link *link = state_link(txn, item->account, item->name, region);
     AUTO(outbox_release)
@@ -57,7 +58,8 @@ static void remove_orphan(struct txn *txn, const char *region, const Redoubt__Re
     }
     entry = outbox_entry(REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE, item->generation);
     entry.has_since_ms = true;
-    entry.since_ms = now_ms;
+    entry.since_ms = context->now_ms;
+    entry.has_is_only_copy = entry.is_only_copy = context->level >= LEVEL_OF_OVERWRITTEN;
     txn_put_outbox(txn, region, item->account, item->name, item->suffix, &entry);
 }
 
@@ -75,7 +77,7 @@ void links_renew_apply(struct txn *txn, const struct apply_context *context,
             continue;
         }
         if (item->has_orphan && item->orphan) {
-            remove_orphan(txn, renew->region, item, renew->now_ms);
+            remove_orphan(txn, context, renew->region, item);
         } else {
             renew_link(txn, context, renew->region, item);
         }

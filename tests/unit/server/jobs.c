@@ -2,111 +2,19 @@
  * plays: what is proposed when, what is not, and what comes of it. */
 #define KIT_TWINS 1
 #include "tests/unit/cluster/state/commands/commands.h"
-#include "tests/unit/support/proposals_fake.h"
+#include "tests/unit/server/jobs_fakes.h"
 #include "tests/unit/support/timing.h"
 
 #include "server/jobs.h"
 #include "storage/directory.h"
+#include "storage/overwritten.h"
 #include "storage/vault.h"
 
 #include <poll.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
-enum { KEY_NAMES = 64, MANY = 200, HELD_MAX = LIMIT_JOBS_BATCH, INTERVAL_MS = 20, WAIT_MS = 20000 };
-
-enum node_mode {
-    NODE_APPLIES,
-    NODE_FORGETS, /* takes the proposal, and its outcome stays unknown */
-    NODE_REFUSES,
-    NODE_HAS_CHANGED, /* since the look: identities have another home now */
-    NODE_HOLDS,       /* until the test lets go */
-};
-
-static struct {
-    struct machine m;
-    struct jobs *jobs;
-    struct quotas quotas;
-    _Atomic int64_t region_ms;
-    bool is_timeless; /* no majority tells the time */
-    int64_t wall_ms;  /* this node's, which does not matter */
-    uint64_t mono_ms;
-    enum node_mode mode;
-    atomic_bool is_leader;
-    atomic_uint looks;
-    atomic_uint proposed;
-    struct proposal *held[HELD_MAX];
-    atomic_uint n_held;
-    char told[4096]; /* to the audit trail, and not yet looked at */
-} fake;
-
-/* ---- What the jobs are linked against here ---- */
-
-struct node {
-    int unused;
-};
-static struct node the_node;
-
-enum errc node_propose(struct node *node, struct proposal *proposal) {
-    if (fake.mode == NODE_REFUSES) {
-        return ERR_BUSY;
-    }
-    atomic_fetch_add(&fake.proposed, 1);
-    if (fake.mode == NODE_HOLDS) {
-        assert_true(fake.n_held < HELD_MAX);
-        fake.held[fake.n_held] = proposal;
-        atomic_fetch_add(&fake.n_held, 1);
-        return OK;
-    }
-    if (fake.mode == NODE_FORGETS) {
-        proposal->code = ERR_OUTCOME_UNKNOWN;
-    } else if (fake.mode == NODE_HAS_CHANGED) {
-        proposal->result = calloc(1, sizeof(*proposal->result));
-        assert_non_null(proposal->result);
-        redoubt__result__init(proposal->result);
-        proposal->result->code = ERR_UNAVAILABLE;
-    } else {
-        proposal->result =
-            machine_apply_bytes(&fake.m, proposal->command.data, proposal->command.len);
-    }
-    proposal->done_cb(proposal);
-    return OK;
-}
-
-void trail_tell(struct trail *trail, struct buf *events) {
-    size_t len = strlen(fake.told);
-
-    assert_false(events->failed);
-    (void)snprintf(fake.told + len, sizeof(fake.told) - len, "%.*s", (int)events->len,
-                   (const char *)events->data);
-    buf_fini(events);
-}
-
-/* The region's time; what comes of a clock that jumps is region_clock.c's. */
-bool region_clock_ask(struct region_clock *clock, int64_t *ret_ms) {
-    *ret_ms = fake.region_ms;
-    return !fake.is_timeless;
-}
-
-bool node_is_leader(const struct node *node) {
-    atomic_fetch_add(&fake.looks, 1);
-    return atomic_load(&fake.is_leader);
-}
-
-static int64_t fake_wall_ms(void *ctx) {
-    return fake.wall_ms;
-}
-
-static uint64_t fake_mono_ms(void *ctx) {
-    return fake.mono_ms;
-}
-
-static void fake_random(void *ctx, void *out, size_t len) {
-    memset(out, 7, len);
-}
-
-static const struct world fake_world = {
-    .wall_ms = fake_wall_ms, .mono_ms = fake_mono_ms, .random = fake_random};
+enum { KEY_NAMES = 64, MANY = 200, INTERVAL_MS = 20, WAIT_MS = 20000 };
 
 /* ---- The test's hand ---- */
 
@@ -760,6 +668,36 @@ static void test_keys_age(void **state) {
     keyring_free(keyring);
 }
 
+/* More of them expire than one batch holds, and the one that was overwritten a day later stays. */
+static void test_overwritten_secrets_expire(void **state) {
+    struct machine west;
+    uint64_t count = 0;
+
+    machine_init(&west, WEST);
+    for (int i = 0; i <= LIMIT_JOBS_BATCH + 1; i++) {
+        char name[16];
+        const struct call call = {.name = name,
+                                  .suffix = "WWWWWW",
+                                  .token = "t1",
+                                  .text = "west",
+                                  .targets = {EAST},
+                                  .force = true};
+        (void)snprintf(name, sizeof(name), "s%d", i);
+        west.now_ms += i > LIMIT_JOBS_BATCH ? KIT_DAY_MS : 0;
+        create(name, "AAAAAA");
+        expect_ok(do_create(&west, &call));
+        assert_int_equal(exchange(&west, &fake.m), REDOUBT__VERDICT__VERDICT_APPLIED);
+    }
+    machine_fini(&west);
+    time_passes(30 * KIT_DAY_MS - 1);
+    expect_look(0, 0);
+    assert_int_equal(fake.proposed, 0);
+    time_passes(1);
+    expect_look(0, 0);
+    assert_int_equal(view_overwritten_count(machine_view(&fake.m), ACCOUNT, &count), OK);
+    assert_int_equal(count, 1);
+}
+
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void) {
@@ -782,6 +720,7 @@ int main(void) {
         TEST(test_a_leap_ends_no_sessions),
         TEST(test_a_young_region_has_its_key_soon),
         TEST(test_keys_age),
+        TEST(test_overwritten_secrets_expire),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

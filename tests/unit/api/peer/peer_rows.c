@@ -8,6 +8,7 @@
 #include "api/admin/join_endpoint.h"
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
+#include "api/admin/overwrite_guard.h"
 #include "api/admin/primaries_endpoint.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/witnesses.h"
@@ -96,6 +97,9 @@ void directory_handle(struct exchange *exchange, const struct service *service) 
 void identity_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void overwrite_check_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void touch_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -171,6 +175,9 @@ static const struct expected {
     /* How it stands with the region and its nodes, for whoever may read the status there:
        addresses, disks, releases and certificates, but no name of a secret. */
     {"POST", "/v1/overview/region", true, false, false},
+    /* Whether this region keeps overwritten secrets. If it does not: the revision of each secret
+       that the caller names, and its KMS key if the caller knows its full ARN. No value. */
+    {"POST", "/v1/overwritten/check", true, false, false},
     /* A region learns whether secrets are writable here, but only if it knows their ARNs. */
     {"POST", "/v1/primaries", true, false, false},
     /* Speaks for any region, so it must not be for another one. */

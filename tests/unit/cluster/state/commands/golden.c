@@ -10,6 +10,7 @@
 #include "crypto/keyring.h"
 #include "storage/directory.h"
 #include "storage/grants.h"
+#include "storage/overwritten.h"
 
 enum { GOLDEN_MAX = 4096 };
 
@@ -606,6 +607,28 @@ static void test_keys_mean_what_they_meant(void **state) {
     machine_fini(&m);
 }
 
+static void test_an_overwritten_secret_means_what_it_meant(void **state) {
+    struct call call = {.name = "a", .suffix = "AAAAAA", .token = "t1", .text = "east"};
+    struct machine east, west;
+    uint64_t count = 0;
+
+    machine_init(&east, EAST);
+    machine_init(&west, WEST);
+    expect_ok(do_create(&east, &call));
+    call.text = "west";
+    call.targets[0] = EAST;
+    call.force = true;
+    expect_ok(do_create(&west, &call));
+    assert_int_equal(exchange(&west, &east), REDOUBT__VERDICT__VERDICT_APPLIED);
+    expect_ok(apply_golden(&east, "OVERWRITTEN_RESTORE"));
+    expect_stored(&east, "a", "t1", "east");
+    expect_ok(apply_golden(&east, "OVERWRITTEN_PURGE"));
+    assert_int_equal(view_overwritten_count(machine_view(&east), ACCOUNT, &count), OK);
+    assert_int_equal(count, 0);
+    machine_fini(&west);
+    machine_fini(&east);
+}
+
 static void test_a_grant_means_what_it_meant(void **state) {
     static const char key_id[] = "11111111-2222-3333-4444-555555555555";
     struct machine m;
@@ -644,6 +667,7 @@ int main(void) {
         cmocka_unit_test(test_a_change_of_the_directory_means_what_it_meant),
         cmocka_unit_test(test_another_home_means_what_it_meant),
         cmocka_unit_test(test_keys_mean_what_they_meant),
+        cmocka_unit_test(test_an_overwritten_secret_means_what_it_meant),
         cmocka_unit_test(test_a_change_of_root_keys_means_what_it_meant),
         cmocka_unit_test(test_a_grant_means_what_it_meant),
     };

@@ -1,0 +1,36 @@
+/* Overwritten secrets in the state (record.proto, Overwritten), with their values.
+ *
+ * They have no name in the state, so no operation of the API finds them. Getters and their errors
+ * are as in view.h, and changes as in txn.h. */
+#ifndef STORAGE_OVERWRITTEN_H
+#define STORAGE_OVERWRITTEN_H
+
+#include "storage/txn.h"
+#include "storage/view.h"
+
+/* The first region level that keeps overwritten secrets. */
+enum { LEVEL_OF_OVERWRITTEN = 8 };
+
+MUSTCHECK enum errc view_overwritten(const struct view *view, uint64_t id,
+                                     Redoubt__Overwritten **ret);
+MUSTCHECK enum errc view_overwritten_value(const struct view *view, uint64_t id,
+                                           const char *version_id, Redoubt__Sealed **ret);
+MUSTCHECK enum errc view_overwritten_count(const struct view *view, const char *account,
+                                           uint64_t *ret);
+/* Visits the entries of all accounts whose id is above `after`, the oldest first, until the
+ * callback returns false. The callback borrows the entry and may read the same view. */
+MUSTCHECK enum errc
+view_each_overwritten(const struct view *view, uint64_t after,
+                      bool (*each)(void *arg, const Redoubt__Overwritten *entry), void *arg);
+
+/* Adds an entry with an id that is not in use. */
+void txn_add_overwritten(struct txn *txn, const Redoubt__Overwritten *entry);
+void txn_put_overwritten_value(struct txn *txn, uint64_t id, const char *version_id,
+                               const Redoubt__Sealed *sealed);
+/* Deletes an entry that exists, with the values of its versions. */
+void txn_delete_overwritten(struct txn *txn, const Redoubt__Overwritten *entry);
+
+/* For AUTO(). NULL is fine. */
+void overwritten_release(Redoubt__Overwritten **entry);
+
+#endif
