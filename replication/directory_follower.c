@@ -198,7 +198,11 @@ static void watch(struct directory_follower *follower) {
     char next[LIMIT_REGION_NAME + 1] = "";
 
     if (follower->options.regions != NULL && follower->options.home != NULL) {
-        peer_regions_next(follower->options.regions, follower->watched, next);
+        /* An isolated region is not asked: it could claim to have taken over. */
+        do {
+            peer_regions_next(follower->options.regions, follower->watched, next);
+            memcpy(follower->watched, next, sizeof(next));
+        } while (peer_regions_is_isolated(follower->options.regions, next));
     }
     memcpy(follower->watched, next, sizeof(next));
     if (next[0] == '\0') {

@@ -50,6 +50,7 @@ const char *command_head_summary(const struct subcommand *head) {
         {"fault", "Break nodes and links of a running redoubt dev"},
         {"group", "Manage groups of users"},
         {"import", "Import secrets from other services and from files"},
+        {"invitation", "List and revoke invitations"},
         {"key", "Manage the region's root key"},
         {"node", "Manage the nodes of a region"},
         {"policy", "Manage policies and attach them"},

@@ -9,9 +9,9 @@
 #include "cluster/calls/http_post.h"
 #include "crypto/root_key/recovery_key.h"
 #include "crypto/root_key/root_source.h"
-#include "crypto/sigv4/credentials.h"
 #include "server/certificate_check.h"
 #include "server/config/address_check.h"
+#include "server/config/root_credentials.h"
 #include "server/config/service_user.h"
 #include "server/rotations.h"
 
@@ -89,10 +89,15 @@ static void check_identities(const struct config *config, struct findings *findi
     struct web_providers *providers = NULL;
     struct err err;
 
-    if (is_given(config->credentials) &&
-        !is_left_to_systemd(findings, "[api] credentials", config->credentials)) {
-        (void)findings_pass(findings, "[api] credentials",
-                            credentials_load(config->credentials, &credentials, &err), &err);
+    if ((is_given(config->credentials) || is_given(config->data)) &&
+        !is_left_to_systemd(findings, "[api] credentials", config->credentials) &&
+        findings_pass(findings, "[api] credentials",
+                      root_credentials_load(config, &credentials, &err), &err) &&
+        is_given(config->credentials) && !credentials_have_keys(credentials)) {
+        findings_warning(findings,
+                         "[api] credentials: %s was deleted, so the node runs without its keys. "
+                         "Remove the setting, or put the file back",
+                         config->credentials);
     }
     (void)findings_pass(findings, "[identity] web_providers",
                         web_providers_load(config->web_providers, &providers, &err), &err);

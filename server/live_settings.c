@@ -1,7 +1,8 @@
 #include "server/live_settings.h"
 
-#include "crypto/sigv4/credentials.h"
+#include "base/log.h"
 #include "server/administrators.h"
+#include "server/config/root_credentials.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,7 +62,7 @@ enum errc live_settings_prepare(struct live_settings *live, const struct config 
             return err_default(err, ERR_NO_MEMORY);
         }
     }
-    code = credentials_load(config->credentials, &credentials, err);
+    code = root_credentials_load(config, &credentials, err);
     if (code != OK) {
         return code;
     }
@@ -89,6 +90,21 @@ void live_settings_apply(struct live_settings *live, const struct config *config
         throttle_set_rates(live->throttle, &config->rates);
     }
     service->throttle = config->throttle ? live->throttle : NULL;
+}
+
+void live_settings_note(const struct live_settings *live, const struct config *config) {
+    const struct credentials *credentials = live->newest->credentials;
+    struct err err;
+
+    if (config->credentials[0] != '\0' && !credentials_have_keys(credentials)) {
+        LOG_WARN("server.credentials_deleted", F_STR("path", config->credentials),
+                 F_STR("detail", "the file is gone, and its access keys are refused. If you "
+                                 "deleted it, remove [api] credentials too"));
+    }
+    if (root_credentials_note(config, credentials, &err) != OK) {
+        LOG_WARN("server.root_account_not_noted", F_STR("error", err.message),
+                 F_STR("detail", "the node still needs its credentials file to start"));
+    }
 }
 
 const struct tls_files *live_settings_peer_files(const struct live_settings *live) {

@@ -30,6 +30,9 @@ MUSTCHECK enum errc live_settings_prepare(struct live_settings *live, const stru
 /* Must follow a successful live_settings_prepare, with the same settings. */
 void live_settings_apply(struct live_settings *live, const struct config *config,
                          struct service *service);
+/* Notes the account of the credentials file in the data folder, which this process must have locked
+ * (config/root_credentials.h). A failure is logged. */
+void live_settings_note(const struct live_settings *live, const struct config *config);
 /* The paths of [peer] ca, cert and key for other threads. Borrowed until live_settings_free. */
 const struct tls_files *live_settings_peer_files(const struct live_settings *live);
 /* Once no other thread runs. */

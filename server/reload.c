@@ -112,6 +112,7 @@ static void take(struct parts *parts, const struct config *wanted, struct counts
     tell(config_peers_equal(parts->config, wanted) ? SETTING_SAME : SETTING_WAITS, "[peers]",
          counts);
     live_settings_apply(&parts->live, parts->config, &parts->service);
+    live_settings_note(&parts->live, parts->config);
     if (parts->live.has_new_keys) {
         LOG_INFO("server.credentials_changed", F_STR("path", parts->config->credentials));
     }

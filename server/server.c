@@ -47,7 +47,7 @@ static int wait_for_end(struct parts *parts) {
             if (keep_members(parts)) {
                 return REBUILD;
             }
-            (void)invitations_sweep(parts->config->data, world_wall_ms(world_system()));
+            (void)invitations_sweep(&parts->service);
             if (certificates_check(&parts->certificates)) {
                 reload_certificates(parts);
             }
@@ -90,6 +90,7 @@ static bool run_once(struct config *config, struct link_faults *faults,
         *ret_status = failed_status(&parts, code);
         return false;
     }
+    live_settings_note(&parts.live, config);
     LOG_INFO("server.started", F_STR("api", config->api_listen),
              F_STR("peer", config->peer_listen));
     number = wait_for_end(&parts);

@@ -18,6 +18,7 @@
 #include "server/cli/backup_secret_cli.h"
 #include "server/cli/console_cli.h"
 #include "server/cli/diff_cli.h"
+#include "server/cli/emergency_cli.h"
 #include "server/cli/export_cli.h"
 #include "server/cli/failover_cli.h"
 #include "server/cli/health_cli.h"
@@ -286,10 +287,14 @@ static const struct subcommand subcommands[] = {
      "Set up a new deployment on this machine: configuration, keys, certificates and an "
      "administrator; as root without --dir, start the service",
      init_cli},
-    {NULL, "invite", "[REGION=]HOST[:PORT][,NAME...]... --config FILE [--ca-key FILE]",
+    {NULL, "invite", "[REGION=]HOST[:PORT][,NAME...]... --config FILE [--ca-key FILE] [--isolated]",
      "Print the line that makes another machine a node of this region, or the first of a new "
-     "REGION",
+     "REGION. An isolated region shares neither the root's access key, the identities nor ca.key",
      invite_cli},
+    {"invitation", "list", "--config FILE [--json]",
+     "Show the invitations that wait at the nodes of this region", invitation_cli},
+    {"invitation", "revoke", "ID --config FILE", "Revoke an invitation that has not been used",
+     invitation_cli},
     {NULL, "join", MACHINE, "Set up this machine by the invitation on standard input", join_cli},
     {NULL, "dev",
      "[--regions a,b,c] [--nodes 1|3|5] [--port 7401] [--data DIR] [--account 123456789012] "
@@ -419,6 +424,10 @@ static const struct subcommand subcommands[] = {
      "Make an access key for a user, or for the account's root, and print it this once; with "
      "--profile as a section of an AWS credentials file, with --env as lines for a shell",
      identity_cli_key},
+    {"access-key", "emergency", "[--account 123456789012] --config FILE [--json]",
+     "Print a key of the account's root that lasts an hour, as lines for a shell. The node must be "
+     "unsealed",
+     emergency_cli},
     {"access-key", "list", "[--account 123456789012] " SERVER " [--user NAME] [--json]",
      "Show the access keys of a user, or of the account's root", identity_cli_key},
     {"access-key", "deactivate", "ID " SERVER,
@@ -434,7 +443,8 @@ static const struct subcommand subcommands[] = {
      "Make a certificate for the API, for the names and addresses that clients use",
      run_region_api_cert},
     {"region", "add",
-     "REGION --config FILE --address HOST:PEERPORT[,HOST:PEERPORT...] --ca-sha256 HEX",
+     "REGION --config FILE --address HOST:PEERPORT[,HOST:PEERPORT...] --ca-sha256 HEX "
+     "[--isolated yes|no]",
      "Add another region as a peer of this one, or change its addresses", region_cli},
     {"region", "remove", "REGION " SERVER " [--force]",
      "Remove another region from the peers of this one; without --force only when nothing ties "

@@ -10,6 +10,9 @@ const char *admin_default_account(const struct service *service) {
     const struct secret *ignored_secret, *ignored_token;
     const char *key_id;
 
+    if (!credentials_have_keys(credentials)) {
+        return credentials_account(credentials) != NULL ? credentials_account(credentials) : "";
+    }
     credentials_first(credentials, &key_id, &ignored_secret, &ignored_token);
     return credentials_find(credentials, key_id)->account;
 }
@@ -36,6 +39,11 @@ Redoubt__Secret *admin_find_secret(struct admin_request *admin, const struct vie
         return NULL;
     }
     take_account(admin, &id);
+    if (admin->ask.account[0] == '\0') {
+        admin_fail(admin, ERR_INVALID_PARAMETER,
+                   "This node has no default account. Name the account, or the secret's ARN.");
+        return NULL;
+    }
     code = view_secret(view, admin->ask.account, id.name, &secret);
     if (code != OK) {
         admin_fail(admin, code, "%s", errc_sentence(code));

@@ -1,23 +1,59 @@
 /* Invitations that wait for their machine, a file each in `<data>/invitations`. `redoubt invite`
- * leaves them there, sealed under a key that no server has (server/setup/invitation.h); the server
- * hands each out once. Any thread. */
+ * leaves them there, sealed under a key that no server has (server/setup/invitation.h). The server
+ * lists them, revokes them, and hands each out once (invitation_endpoint.h). Any thread. */
 #ifndef API_ADMIN_INVITATIONS_H
 #define API_ADMIN_INVITATIONS_H
 
 #include "api/admin/admin_request.h"
 #include "crypto/digest.h"
 
-#define INVITATION_PATH "/v1/invitation"
+enum { INVITATION_LIFETIME_S = 60 * 60 };
 
-/* `ticket` is what its machine will ask with; the folder has only a digest of it.
- * ERR_LIMIT_EXCEEDED: LIMIT_INVITATIONS wait already. ERR_IO. */
+enum invitation_kind { INVITATION_NODE, INVITATION_REGION, INVITATION_ISOLATED_REGION };
+/* NULL after the last kind. */
+const char *invitation_kind_word(unsigned kind);
+
+/* The public description of an invitation. */
+struct invitation_row {
+    uint64_t id; /* the first bytes of the ticket's digest; it cannot fetch anything */
+    enum invitation_kind kind;
+    char region[LIMIT_REGION_NAME + 1];
+    char address[LIMIT_ADDRESS + 1]; /* the peer listener of the invited machine */
+    /* The server fills in the rest. */
+    uint64_t node; /* where the invitation waits */
+    char by[ADMIN_BY_TEXT + 1];
+    int64_t expires_ms;
+    uint64_t removals; /* Peer.removals of a new region when it was invited */
+};
+struct invitation_rows {
+    struct invitation_row rows[LIMIT_INVITATIONS];
+    size_t n;
+};
+extern const struct json_struct invitation_row_json, invitation_rows_json;
+
+uint64_t invitation_id(const uint8_t ticket[DIGEST_SIZE]);
+
+/* `ticket` is what the machine will ask with; the folder has only a digest of it. ERR_IO. */
 MUSTCHECK enum errc invitations_put(const char *data, const uint8_t ticket[DIGEST_SIZE],
-                                    const struct buf *sealed, int64_t now_ms, int64_t ends_ms,
+                                    const struct invitation_row *row, const struct buf *sealed,
                                     struct err *err);
-/* Deletes those that have ended. Returns how many are left. */
-size_t invitations_sweep(const char *data, int64_t now_ms);
-
-/* POST /v1/invitation, for anybody: the body is a ticket. 404: none waits for it. */
-void invitation_handle(struct exchange *exchange, const struct service *service);
+/* Lists the invitations that can still be fetched. ERR_IO. */
+MUSTCHECK enum errc invitations_list(const struct service *service, struct invitation_rows *ret,
+                                     struct err *err);
+/* Deletes the invitations that have expired, or whose region was removed. Returns how many files
+ * are left. */
+size_t invitations_sweep(const struct service *service);
+/* Deletes an invitation for good, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
+MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
+                                       struct invitation_row *ret, struct err *err);
+/* Whether a file waits for this ticket that has not expired. */
+bool invitations_find(const struct service *service, const uint8_t ticket[DIGEST_SIZE],
+                      struct invitation_row *ret);
+/* Deletes the invitation and appends its sealed bytes. Only one of several callers succeeds. The
+ * local state must be current, because it decides whether the invited region was removed.
+ * ERR_RESOURCE_NOT_FOUND, ERR_IO. */
+MUSTCHECK enum errc invitations_take(const struct service *service,
+                                     const uint8_t ticket[DIGEST_SIZE], struct buf *sealed,
+                                     struct err *err);
 
 #endif

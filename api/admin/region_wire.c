@@ -11,6 +11,7 @@ static const struct json_member row_members[] = {
     {"added", MEMBER_BOOL, AT(is_added)},
     {"paused", MEMBER_BOOL, AT(is_paused)},
     {"removed", MEMBER_BOOL, AT(is_removed)},
+    {"isolated", MEMBER_FLAG, AT(is_isolated)},
     {"state", MEMBER_TEXT, AT(state)},
 };
 const struct json_struct region_row_json = JSON_STRUCT(row_members);

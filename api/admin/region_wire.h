@@ -5,11 +5,15 @@
 #include "api/admin/failover_wire.h"
 #include "api/protocol/json_struct.h"
 
+/* The values of `how` when a region is added. Without `how` a region stays what it was. */
+#define REGION_ISOLATED "isolated"
+#define REGION_TRUSTED  "trusted"
+
 struct region_row {
     char name[LIMIT_REGION_NAME + 1];
     char *addresses; /* owned; "" where none are known */
     bool is_added;   /* by an administrator; else it is the configuration's */
-    bool is_paused, is_removed;
+    bool is_paused, is_removed, is_isolated;
     char state[32]; /* whether it answers: the command line's own finding */
 };
 struct region_rows {

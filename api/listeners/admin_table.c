@@ -7,12 +7,14 @@
 #include "api/admin/compare_wire.h"
 #include "api/admin/console_endpoint.h"
 #include "api/admin/dev_endpoint.h"
+#include "api/admin/emergency_endpoint.h"
 #include "api/admin/events_endpoint.h"
 #include "api/admin/explain_endpoint.h"
 #include "api/admin/failover_endpoint.h"
 #include "api/admin/group_endpoint.h"
 #include "api/admin/identity/identity_endpoint.h"
 #include "api/admin/identity/identity_regions.h"
+#include "api/admin/invitation_endpoint.h"
 #include "api/admin/join_endpoint.h"
 #include "api/admin/key_endpoint.h"
 #include "api/admin/key_wire.h"
@@ -130,9 +132,12 @@ const struct admin_row admin_rows[] = {
 
     {"GET", "/v1/regions", true, false, NULL, region_list_answer, NULL, false,
      ADMIN_LOOKS("ListRegions", REGION, ASK_NOTHING, region_rows_json, "List the other regions")},
-    {"POST", "/v1/regions/add", true, false, region_add_run, NULL, "AddRegion", false,
+    {"POST", "/v1/regions/add", true, false, region_add_run, region_add_check, "AddRegion", false,
      ADMIN_CHANGES("AddRegion", REGION, ASKS(ASK_REGION, ASK_ADDRESSES), admin_done_json,
-                   "Add a region as a peer, or change its addresses")},
+                   "Always refused with AccessDeniedException. To add a peer or change its "
+                   "addresses, run `redoubt region add` on a node")},
+    {"POST", REGION_INTRODUCE_PATH, false, false, region_introduce_run, NULL, "IntroduceRegion",
+     false, NULL},
     {"POST", "/v1/regions/pause", true, false, region_pause_run, NULL, "PauseRegion", false,
      ADMIN_CHANGES("PauseRegion", REGION, ASKS(ASK_REGION), admin_done_json,
                    "Send nothing to a region until ResumeRegion")},
@@ -228,6 +233,15 @@ const struct admin_row admin_rows[] = {
      ADMIN_CHANGES("EndSessions", REGION, ASK_NOTHING, admin_done_json,
                    "End all temporary credentials, in every region")},
     {"POST", IDENTITY_SECRETS_PATH, false, false, NULL, identity_secrets_check, NULL, false, NULL},
+
+    {"POST", EMERGENCY_KEY_PATH, true, false, NULL, emergency_key_look, "CreateEmergencyKey", true,
+     NULL},
+
+    {"POST", INVITATION_CREATE_PATH, true, false, NULL, invitation_create_look, "CreateInvitation",
+     true, NULL},
+    {"POST", INVITATION_LIST_PATH, true, false, NULL, invitation_list_look, NULL, false, NULL},
+    {"POST", INVITATION_REVOKE_PATH, true, false, NULL, invitation_revoke_look, "RevokeInvitation",
+     false, NULL},
 
     {"POST", JOIN_PATH, false, false, join_run, join_check, "JoinNode", false, NULL},
     {"POST", REJOIN_PATH, false, true, rejoin_run, NULL, "RejoinNode", false, NULL},

@@ -3,13 +3,14 @@
 #include "api/admin/compare_endpoints.h"
 #include "api/admin/identity/identity_endpoint.h"
 #include "api/admin/identity/identity_regions.h"
-#include "api/admin/invitations.h"
+#include "api/admin/invitation_endpoint.h"
 #include "api/admin/join_endpoint.h"
 #include "api/admin/key_endpoint.h"
 #include "api/admin/overview_endpoint.h"
 #include "api/admin/overwrite_guard.h"
 #include "api/admin/primaries_endpoint.h"
 #include "api/admin/promotion_notices.h"
+#include "api/admin/region_endpoint.h"
 #include "api/admin/witnesses.h"
 #include "api/listeners/admin_listener.h"
 #include "api/peer/directory_endpoint.h"
@@ -74,11 +75,12 @@ const struct peer_path peer_paths[] = {
     {"POST", OVERVIEW_REGION_PATH, PEER_REGIONS, overview_region_handle},
     {"POST", OVERWRITE_CHECK_PATH, PEER_REGIONS, overwrite_check_handle},
     {"POST", PRIMARIES_PATH, PEER_REGIONS, primaries_handle},
-    {"POST", DIRECTORY_PATH, PEER_REGIONS, directory_handle},
-    {"POST", IDENTITY_APPLY_PATH, PEER_REGIONS, identity_handle},
-    {"POST", IDENTITY_CALL_PATH, PEER_REGIONS, identity_handle},
-    {"POST", IDENTITY_SESSIONS_PATH, PEER_REGIONS, identity_handle},
-    {"POST", IDENTITY_SECRETS_PATH, PEER_REGIONS, identity_handle},
+    {"POST", DIRECTORY_PATH, PEER_TRUSTED, directory_handle},
+    {"POST", IDENTITY_APPLY_PATH, PEER_TRUSTED, identity_handle},
+    {"POST", IDENTITY_CALL_PATH, PEER_TRUSTED, identity_handle},
+    {"POST", IDENTITY_SESSIONS_PATH, PEER_TRUSTED, identity_handle},
+    {"POST", IDENTITY_SECRETS_PATH, PEER_TRUSTED, identity_handle},
+    {"POST", REGION_INTRODUCE_PATH, PEER_TRUSTED, region_introduce_handle},
     {"POST", "/v1/touch", PEER_NODES, touch_handle},
     {"POST", "/v1/clock", PEER_NODES, clock_handle},
     {"POST", "/v1/root", PEER_NODES, root_handle},
@@ -116,10 +118,13 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
         return service->joins_by_certificate && node != 0 ? PEER_NEW | PEER_ANYBODY : PEER_ANYBODY;
     }
     /* No certificate is AWS's service. */
-    return peer_regions_know(service->regions, region) &&
-                   !peer_regions_have_cloud(service->regions, region)
+    if (!peer_regions_know(service->regions, region) ||
+        peer_regions_have_cloud(service->regions, region)) {
+        return PEER_ANYBODY;
+    }
+    return peer_regions_is_isolated(service->regions, region)
                ? PEER_REGIONS | PEER_ANYBODY
-               : PEER_ANYBODY;
+               : PEER_TRUSTED | PEER_REGIONS | PEER_ANYBODY;
 }
 
 void peer_handle(struct exchange *exchange, void *service) {

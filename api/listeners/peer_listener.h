@@ -10,10 +10,11 @@
 
 /* Who may use a path. */
 enum {
-    PEER_REGIONS = 1, /* nodes of the regions that are peers here */
-    PEER_NODES = 2,   /* nodes of this region */
-    PEER_ANYBODY = 4, /* without a certificate too */
-    PEER_NEW = 8,     /* nodes of this region that are no members, where they may join by that */
+    PEER_REGIONS = 1,  /* nodes of the regions that are peers here */
+    PEER_NODES = 2,    /* nodes of this region */
+    PEER_ANYBODY = 4,  /* without a certificate too */
+    PEER_NEW = 8,      /* nodes of this region that are no members, where they may join by that */
+    PEER_TRUSTED = 16, /* nodes of the peer regions that are not isolated */
 };
 /* What another region may ask, it may ask with bad intentions: tests/unit/api/peer/peer_rows.c says
  * of each row why that does no harm. */

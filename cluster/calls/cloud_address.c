@@ -1,6 +1,7 @@
 #include "cluster/calls/cloud_address.h"
 
 #include "base/check.h"
+#include "cluster/calls/http_call.h"
 #include "model/partition.h"
 #include "model/secret_id.h"
 
@@ -148,4 +149,26 @@ enum errc cloud_address_read(const char *address, struct cloud_address *ret, str
         code = err_set(err, ERR_INVALID_PARAMETER, "account must be twelve digits");
     }
     return code;
+}
+
+enum errc cloud_address_check_tls(const struct cloud_address *address, struct err *err) {
+    const char *const endpoints[] = {address->endpoint, address->role_endpoint};
+
+    for (size_t i = 0; i < ARRAY_LEN(endpoints); i++) {
+        struct http_url url;
+        if (endpoints[i] == NULL) {
+            continue;
+        }
+        if (http_url_read(endpoints[i], &url, NULL) != OK) {
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "an endpoint is no URL such as https://HOST");
+        }
+        if (!url.is_https && !url.is_loopback) {
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "http://%s would carry secrets in clear over the network: use https://. "
+                           "http:// is allowed on loopback only",
+                           url.host);
+        }
+    }
+    return OK;
 }

@@ -39,5 +39,9 @@ bool cloud_address_is(const char *address);
 /* ERR_INVALID_PARAMETER says which word is wrong. Do not copy *ret. */
 MUSTCHECK enum errc cloud_address_read(const char *address, struct cloud_address *ret,
                                        struct err *err);
+/* Secret values and credentials travel to the address's endpoints, so each must use https:// or be
+ * on loopback. ERR_INVALID_PARAMETER. This is no part of reading, because the state may hold an
+ * address that an earlier release accepted. */
+MUSTCHECK enum errc cloud_address_check_tls(const struct cloud_address *address, struct err *err);
 
 #endif

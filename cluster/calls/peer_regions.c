@@ -52,7 +52,8 @@ enum errc peer_addresses_check(const char *region, const char *addresses, struct
     if (cloud_address_is(addresses)) {
         struct cloud_address address;
         struct err why;
-        return cloud_address_read(addresses, &address, &why) == OK
+        return cloud_address_read(addresses, &address, &why) == OK &&
+                       cloud_address_check_tls(&address, &why) == OK
                    ? OK
                    : err_set(err, ERR_INVALID_PARAMETER, "address of %s: %s", region, why.message);
     }
@@ -130,6 +131,15 @@ bool peer_region_is_cloud(const struct peer_region *region) {
 static bool join_addresses(struct peer_region *entry) {
     const char *given = entry->added != NULL ? entry->added : entry->configured;
 
+    /* Only a Redoubt region reports its nodes. Its replicas must not go to another service because
+     * a line of the configuration was changed. */
+    if (given != NULL && entry->learned != NULL && cloud_address_is(given)) {
+        LOG_ERROR("peers.aws_address_ignored", F_STR("region", entry->name),
+                  F_STR("detail",
+                        "this peer is a Redoubt region and stays one: correct [peers], or "
+                        "run redoubt region remove and then redoubt region add"));
+        given = entry->learned;
+    }
     if (given != NULL) {
         entry->all = entry->learned != NULL ? addresses_join(given, entry->learned) : strdup(given);
     }
@@ -274,11 +284,13 @@ static bool overlay_record(void *arg, const Redoubt__Peer *record) {
     }
     entry->is_paused = record->has_paused && record->paused;
     entry->is_removed = record->has_removed && record->removed;
+    entry->is_isolated = record->has_isolated && record->isolated;
     if (record->addresses != NULL) {
         entry->added = strdup(record->addresses);
         overlay->code = entry->added != NULL ? OK : ERR_NO_MEMORY;
     }
-    if (record->learned != NULL && overlay->code == OK) {
+    /* A peer cannot declare itself to be AWS's service. */
+    if (record->learned != NULL && !cloud_address_is(record->learned) && overlay->code == OK) {
         entry->learned = strdup(record->learned);
         overlay->code = entry->learned != NULL ? OK : ERR_NO_MEMORY;
     }
@@ -370,6 +382,14 @@ bool peer_regions_know(struct peer_regions *regions, const char *name) {
 
 bool peer_regions_have_cloud(struct peer_regions *regions, const char *name) {
     return has_region(regions, name, peer_region_is_cloud);
+}
+
+static bool is_isolated(const struct peer_region *region) {
+    return region->is_isolated;
+}
+
+bool peer_regions_is_isolated(struct peer_regions *regions, const char *name) {
+    return has_region(regions, name, is_isolated);
 }
 
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name) {

@@ -17,6 +17,9 @@
 
 struct peer_regions;
 
+/* From this level on a Peer record has `isolated`, `removals` and `was_cloud`. */
+enum { LEVEL_OF_PEER_MARKS = 8 };
+
 /* A line of the configuration. */
 struct peer {
     const char *region;
@@ -33,8 +36,9 @@ struct peer_region {
     char *all;        /* those that are called: given ones, then learned ones; NULL: none */
     bool is_paused;
     bool is_removed;
-    unsigned level; /* as the region said last; 0: not known */
-    size_t current; /* place of the address that took the last connection */
+    bool is_isolated; /* it has no part in this region's identities */
+    unsigned level;   /* as the region said last; 0: not known */
+    size_t current;   /* place of the address that took the last connection */
 };
 
 /* Copies. ERR_INVALID_PARAMETER: a region that is given twice, or an address that is none;
@@ -50,6 +54,8 @@ MUSTCHECK enum errc peer_regions_read(struct peer_regions *regions, const struct
 bool peer_regions_know(struct peer_regions *regions, const char *name);
 /* It is a peer, and AWS's service. NULL knows nobody. */
 bool peer_regions_have_cloud(struct peer_regions *regions, const char *name);
+/* The region may neither read nor change our identities, nor become their home. */
+bool peer_regions_is_isolated(struct peer_regions *regions, const char *name);
 /* Nothing is to be shipped there for now. */
 bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
 /* Another one whenever anything has changed. */

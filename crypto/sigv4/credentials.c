@@ -36,6 +36,8 @@ struct credentials {
     size_t n;
     const struct entry *first;   /* of the file */
     struct signing_cache *cache; /* owned */
+
+    char account[LIMIT_ACCOUNT + 1]; /* stands in for the keys' account if there are no keys */
 };
 
 struct word {
@@ -214,8 +216,39 @@ static enum errc read_lines(struct credentials *credentials, const char *path,
     return errc == OK ? index_entries(credentials, path, err) : errc;
 }
 
+struct credentials *credentials_new_empty(const char *account) {
+    struct credentials *credentials = calloc(1, sizeof(*credentials));
+
+    if (credentials == NULL) {
+        return NULL;
+    }
+    credentials->entries = calloc(KEYS_MAX, sizeof(struct entry *));
+    credentials->cache = signing_cache_new();
+    if (credentials->entries == NULL || credentials->cache == NULL) {
+        credentials_free(credentials);
+        return NULL;
+    }
+    if (account != NULL) {
+        memcpy(credentials->account, account, strnlen(account, LIMIT_ACCOUNT));
+    }
+    return credentials;
+}
+
+enum errc credentials_read(const char *name, const struct secret *text, struct credentials **ret,
+                           struct err *err) {
+    struct credentials *credentials = credentials_new_empty(NULL);
+    const enum errc errc = credentials != NULL ? read_lines(credentials, name, text, err)
+                                               : err_default(err, ERR_NO_MEMORY);
+
+    if (errc == OK) {
+        *ret = credentials;
+    } else {
+        credentials_free(credentials);
+    }
+    return errc;
+}
+
 enum errc credentials_load(const char *path, struct credentials **ret, struct err *err) {
-    struct credentials *credentials = NULL;
     struct secret text = {NULL, 0};
     enum errc errc = key_file_read(path, KEY_FILE_PRIVATE, FILE_MAX, &text, err);
 
@@ -223,24 +256,13 @@ enum errc credentials_load(const char *path, struct credentials **ret, struct er
         return errc;
     }
     text_plain(&text);
-    credentials = calloc(1, sizeof(*credentials));
-    if (credentials != NULL) {
-        credentials->entries = calloc(KEYS_MAX, sizeof(struct entry *));
-        credentials->cache = signing_cache_new();
-    }
-    if (credentials == NULL || credentials->entries == NULL || credentials->cache == NULL) {
-        errc = err_default(err, ERR_NO_MEMORY);
-        goto out;
-    }
-    errc = read_lines(credentials, path, &text, err);
-    if (errc == OK) {
-        *ret = credentials;
-        credentials = NULL;
-    }
-out:
+    errc = credentials_read(path, &text, ret, err);
     secret_fini(&text);
-    credentials_free(credentials);
     return errc;
+}
+
+bool credentials_have_keys(const struct credentials *credentials) {
+    return credentials->n > 0;
 }
 
 void credentials_free(struct credentials *credentials) {
@@ -260,7 +282,8 @@ static bool texts_equal(const struct secret *a, const struct secret *b) {
 }
 
 bool credentials_equal(const struct credentials *a, const struct credentials *b) {
-    bool is_equal = a->n == b->n && strcmp(a->first->id, b->first->id) == 0;
+    bool is_equal = a->n == b->n && strcmp(a->account, b->account) == 0 &&
+                    (a->n == 0 || strcmp(a->first->id, b->first->id) == 0);
 
     for (size_t i = 0; is_equal && i < a->n; i++) {
         const struct entry *x = a->entries[i], *y = b->entries[i];
@@ -332,12 +355,16 @@ bool credentials_have_account(const struct credentials *credentials, const char 
             return true;
         }
     }
-    return false;
+    return credentials->account[0] != '\0' && strcmp(credentials->account, account) == 0;
 }
 
 const char *credentials_account(const struct credentials *credentials) {
-    const char *account = credentials->entries[0]->identity.account;
+    const char *account;
 
+    if (credentials->n == 0) {
+        return credentials->account[0] != '\0' ? credentials->account : NULL;
+    }
+    account = credentials->entries[0]->identity.account;
     for (size_t i = 1; i < credentials->n; i++) {
         if (strcmp(credentials->entries[i]->identity.account, account) != 0) {
             return NULL;

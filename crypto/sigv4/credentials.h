@@ -25,6 +25,14 @@ struct identity {
 /* Returns owned. Refuses a file that others can read, and a bad line by its number (never its
  * text). */
 MUSTCHECK enum errc credentials_load(const char *path, struct credentials **ret, struct err *err);
+/* Like credentials_load, from a text in memory. Messages call the text `name`. */
+MUSTCHECK enum errc credentials_read(const char *name, const struct secret *text,
+                                     struct credentials **ret, struct err *err);
+/* Credentials without any key, for a node that has no file. They still name `account`, which may be
+ * NULL. Returns owned; NULL without memory. */
+struct credentials *credentials_new_empty(const char *account);
+/* credentials_first may be called only if this is true. */
+bool credentials_have_keys(const struct credentials *credentials);
 void credentials_free(struct credentials *credentials);
 /* Whether both hold the same keys, with the same first one. */
 bool credentials_equal(const struct credentials *a, const struct credentials *b);

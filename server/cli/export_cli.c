@@ -1,11 +1,13 @@
 /* Secrets are read through the API, with an access key: its permissions decide, and the audit trail
- * has each read. With --config the key is that of the region's credentials file. */
+ * has each read. With --config the key is that of the region's credentials file, or an emergency
+ * key if there is no such file. */
 #include "server/cli/export_cli.h"
 
 #include "base/locked.h"
 #include "base/print.h"
 #include "cluster/state/commands/secret_ops.h"
 #include "crypto/sigv4/credentials.h"
+#include "server/cli/emergency_cli.h"
 #include "server/cli/export_plain.h"
 #include "server/cli/progress.h"
 #include "server/cli/server_place.h"
@@ -58,7 +60,7 @@ static enum errc open_source(struct export_cli *cli, struct err *err) {
         options.region = cli->config->region;
     }
     if (code == OK && !signed_client_is_for(cli->place)) {
-        code = credentials_load(cli->config->credentials, &cli->credentials, err);
+        code = emergency_or_file_key(cli->config, &cli->credentials, err);
         if (code == OK) {
             signer = sigv4_signer_of(cli->credentials);
             options.signer = &signer;

@@ -11,6 +11,7 @@
 #include "server/cli/identity_rows.h"
 #include "server/cli/server_place.h"
 #include "server/cli/signed_client.h"
+#include "server/config/root_credentials.h"
 #include "storage/directory.h"
 
 #include <errno.h>
@@ -717,7 +718,7 @@ static bool has_account(const struct verb *verb, struct cli *cli) {
         return true;
     }
     if (!signed_client_is_for(cli->config->data) &&
-        credentials_load(cli->config->credentials, &credentials, NULL) == OK &&
+        root_credentials_load(cli->config, &credentials, NULL) == OK &&
         credentials_account(credentials) != NULL) {
         (void)snprintf(cli->usual_account, sizeof(cli->usual_account), "%s",
                        credentials_account(credentials));

@@ -7,7 +7,7 @@
 #include "server/cli/cancelling.h"
 #include "server/cli/import_run.h"
 #include "server/cli/typed.h"
-#include "server/config/config.h"
+#include "server/config/root_credentials.h"
 #include "transfer/aws/service_source.h"
 #include "transfer/files/sealed_file.h"
 #include "transfer/files/secret_file.h"
@@ -147,7 +147,7 @@ static int run(struct import_cli *cli, const struct kind *kind) {
     int status = EXIT_FAILURE;
 
     if (code == OK) {
-        code = credentials_load(config->credentials, &credentials, &err);
+        code = root_credentials_load(config, &credentials, &err);
     }
     if (code == OK && strcmp(kind->name, "aws") != 0 && cli->account == NULL &&
         credentials_account(credentials) == NULL) {

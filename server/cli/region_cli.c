@@ -25,7 +25,8 @@ enum { CALL_MS = 5000, PROBE_MS = 2000 };
 struct region_cli {
     const char *verb;
     const char *region; /* the word behind the verb; NULL: none */
-    const char *config_path, *address, *ca_sha256, *force, *json;
+    const char *config_path, *address, *ca_sha256, *force, *json, *isolated;
+    const char *how;       /* of an addition; NULL: the region stays what it was */
     struct config *config; /* owned */
 };
 
@@ -36,6 +37,7 @@ static enum errc tell_server(const struct region_cli *cli, const char *path, str
     struct admin_ask ask = {.id = 0};
 
     (void)snprintf(ask.region, sizeof(ask.region), "%s", cli->region);
+    (void)snprintf(ask.how, sizeof(ask.how), "%s", cli->how != NULL ? cli->how : "");
     ask.addresses = (char *)(uintptr_t)cli->address;
     return admin_client_print(cli->config->data, path, &ask, NULL, NULL, err);
 }
@@ -194,6 +196,20 @@ static void print_own_addresses(const struct region_cli *cli) {
     }
 }
 
+enum errc region_check_isolation(const struct config *config, struct err *err) {
+    static struct admin_status report;
+    const enum errc code = admin_client_fetch(config->data, "/v1/status", NULL, NULL,
+                                              &admin_status_json, &report, err);
+
+    if (code == OK && report.status.level < LEVEL_OF_PEER_MARKS) {
+        return err_set(err, ERR_LEVEL,
+                       "%s is at level %u, and an isolated peer needs level %d. When all of its "
+                       "nodes run this release: redoubt node raise-level",
+                       config->region, report.status.level, LEVEL_OF_PEER_MARKS);
+    }
+    return code;
+}
+
 /* AWS Secrets Manager itself: it has no certificate of ours, and knows nobody. */
 static int run_add_cloud(const struct region_cli *cli) {
     struct err err;
@@ -209,10 +225,16 @@ static int run_add_cloud(const struct region_cli *cli) {
 }
 
 static int run_add(struct region_cli *cli) {
-    bool knows_us = false;
+    bool knows_us = false, is_isolated = false;
     struct err err;
     enum errc code = OK;
 
+    if (!read_yes_or_no("isolated", cli->isolated, false, &is_isolated)) {
+        return CLI_USAGE;
+    }
+    if (cli->isolated != NULL) {
+        cli->how = is_isolated ? REGION_ISOLATED : REGION_TRUSTED;
+    }
     if (cli->address != NULL && cloud_address_is(cli->address)) {
         return run_add_cloud(cli);
     }
@@ -221,6 +243,9 @@ static int run_add(struct region_cli *cli) {
     }
     if (strcmp(cli->region, cli->config->region) == 0) {
         code = err_set(&err, ERR_INVALID_PARAMETER, "%s is this region itself", cli->region);
+    }
+    if (code == OK && is_isolated) {
+        code = region_check_isolation(cli->config, &err);
     }
     if (code == OK) {
         code = check_region(cli, &knows_us, &err);
@@ -401,7 +426,10 @@ static void print_table(const struct region_rows *rows) {
     text_table_init(&table, "REGION,STATE,KNOWN BY,SHIPPING,ADDRESSES");
     for (size_t i = 0; i < rows->n; i++) {
         const struct region_row *row = &rows->rows[i];
-        TEXT_ROW(&table, row->name, row->state, row->is_added ? "region add" : "configuration",
+        TEXT_ROW(&table, row->name, row->state,
+                 row->is_isolated ? "region add, isolated"
+                 : row->is_added  ? "region add"
+                                  : "configuration",
                  row->is_removed  ? "-"
                  : row->is_paused ? "paused"
                                   : "on",
@@ -464,7 +492,8 @@ static const struct verb *find_verb(const char *name) {
 static bool words_are_known(const struct verb *verb, const struct region_cli *cli) {
     if ((cli->json != NULL && verb->run != run_list) ||
         (cli->force != NULL && verb->run != run_remove) ||
-        ((cli->address != NULL || cli->ca_sha256 != NULL) && verb->run != run_add)) {
+        ((cli->address != NULL || cli->ca_sha256 != NULL || cli->isolated != NULL) &&
+         verb->run != run_add)) {
         return false;
     }
     if (cli->region != NULL && !region_name_is_valid(cli->region)) {
@@ -483,6 +512,7 @@ int region_cli(const char *verb_name, int argc, char **argv) {
         {"config", &cli.config_path, verb->run == run_add ? OPTION_NEEDED : OPTION_SERVER},
         {"address", &cli.address, OPTION_FREE},
         {"ca-sha256", &cli.ca_sha256, OPTION_FREE},
+        {"isolated", &cli.isolated, OPTION_FREE},
         {"force", &cli.force, OPTION_FLAG},
         {"json", &cli.json, OPTION_FLAG},
     };

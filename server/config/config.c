@@ -53,7 +53,8 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
     if (cloud_address_is(address)) {
         struct cloud_address cloud;
         struct err why;
-        if (cloud_address_read(address, &cloud, &why) != OK) {
+        if (cloud_address_read(address, &cloud, &why) != OK ||
+            cloud_address_check_tls(&cloud, &why) != OK) {
             return refuse(err, "peers", region, why.message);
         }
     } else if (!addresses_are_valid(address)) {

@@ -1,68 +1,87 @@
 #include "server/setup/announce.h"
 
+#include "api/admin/region_endpoint.h"
 #include "base/print.h"
 #include "cluster/calls/cloud_address.h"
-#include "cluster/calls/signed_call.h"
-#include "crypto/sigv4/credentials.h"
+#include "cluster/raft/join_client.h"
 #include "server/cli/admin_client.h"
-#include "server/cli/server_place.h"
 
-enum { CALL_MS = 10 * 1000 };
+#include <string.h>
 
+enum { CALL_MS = 10 * 1000, REASON = 300 };
+
+/* An isolated region is left out: the new region would not know that it is isolated. */
 bool announce_is_for(const struct region_row *row) {
-    return !row->is_removed && row->addresses[0] != '\0' && !cloud_address_is(row->addresses);
+    return !row->is_removed && !row->is_isolated && row->addresses[0] != '\0' &&
+           !cloud_address_is(row->addresses);
 }
 
-static bool tell(const struct config *config, const char *region, const struct admin_ask *ask) {
-    struct credentials *credentials = NULL;
-    struct server_access access;
-    struct sigv4_signer signer;
-    struct http_answer answer = {.status = 0};
-    struct buf body;
-    struct err ignored;
-    bool is_told = false;
-
-    if (credentials_load(config->credentials, &credentials, &ignored) != OK) {
-        return false;
-    }
-    credentials_first(credentials, &signer.id, &signer.key, &signer.token);
-    server_place_access(config, &access);
-    buf_init(&body, LIMIT_ADMIN_BODY);
-    buf_init(&answer.body, ADMIN_ANSWER_MAX);
-    admin_ask_write(&body, ask);
-    if (!body.failed) {
-        const struct signed_call call = {.endpoint = access.url,
-                                         .target = "redoubt.AddRegion",
-                                         .service = "redoubt",
-                                         .region = region,
-                                         .body = body.data,
-                                         .len = body.len,
-                                         .ca = access.ca[0] != '\0' ? access.ca : NULL,
-                                         .timeout_ms = CALL_MS};
-        is_told = signed_call(&call, &signer, &answer, &ignored) == OK && answer.status == 200;
-    }
-    buf_fini(&answer.body);
-    buf_fini(&body);
-    credentials_free(credentials);
-    return is_told;
+static void fill_ask(const struct announcement *news, struct admin_ask *ret) {
+    *ret = (struct admin_ask){.addresses = (char *)(uintptr_t)news->address};
+    (void)snprintf(ret->region, sizeof(ret->region), "%s", news->region);
+    (void)snprintf(ret->how, sizeof(ret->how), "%s",
+                   news->is_isolated ? REGION_ISOLATED : REGION_TRUSTED);
 }
 
-enum errc announce_region(const struct config *config, const struct region_rows *others,
-                          const char *region, const char *address, const char *fingerprint,
-                          struct err *err) {
-    struct admin_ask ask = {.addresses = (char *)(uintptr_t)address};
-    enum errc code;
+enum errc announce_here(const struct config *config, const struct announcement *news,
+                        struct err *err) {
+    struct admin_ask ask;
 
-    (void)snprintf(ask.region, sizeof(ask.region), "%s", region);
-    code = admin_client_print(config->data, "/v1/regions/add", &ask, NULL, NULL, err);
-    for (size_t i = 0; code == OK && i < others->n; i++) {
-        const struct region_row *row = &others->rows[i];
-        if (announce_is_for(row) && !tell(config, row->name, &ask)) {
-            print(stderr,
-                  "redoubt: %s could not be told of %s. When both run, type on a node of %s:\n"
-                  "  sudo redoubt region add %s --address %s --ca-sha256 %s\n",
-                  row->name, region, row->name, region, address, fingerprint);
+    fill_ask(news, &ask);
+    return admin_client_print(config->data, "/v1/regions/add", &ask, NULL, NULL, err);
+}
+
+/* Tries the region's nodes in turn. A repeated introduction does no harm. */
+static enum errc introduce(const struct config *config, const struct region_row *row,
+                           const struct buf *body, struct err *err) {
+    enum errc code = ERR_UNAVAILABLE;
+    bool is_refused = false;
+
+    for (const char *at = row->addresses; code != OK && !is_refused && *at != '\0';) {
+        const size_t len = strcspn(at, ",");
+        char address[LIMIT_ADDRESS + 1], reason[REASON];
+        struct join_call call = {.address = address,
+                                 .region = row->name,
+                                 .ca_path = config->peer_ca,
+                                 .cert_path = config->peer_cert,
+                                 .key_path = config->peer_key,
+                                 .method = "POST",
+                                 .path = REGION_INTRODUCE_PATH,
+                                 .body = body,
+                                 .timeout_ms = CALL_MS};
+        (void)snprintf(address, sizeof(address), "%.*s", (int)len, at);
+        code = join_call_run(&call, err);
+        if (code == OK && call.status != 200) {
+            admin_client_reason(&call.answer, reason, sizeof(reason));
+            code = err_set(err, ERR_ACCESS_DENIED, "%s",
+                           call.status == 404 ? "It runs an earlier release." : reason);
+            is_refused = call.status < 500;
         }
+        buf_fini(&call.answer);
+        at += len + (at[len] == ',');
     }
     return code;
+}
+
+void announce_to_others(const struct config *config, const struct region_rows *others,
+                        const struct announcement *news) {
+    struct admin_ask ask;
+    struct buf body;
+
+    fill_ask(news, &ask);
+    buf_init(&body, LIMIT_ADMIN_BODY);
+    admin_ask_write(&body, &ask);
+    for (size_t i = 0; i < others->n; i++) {
+        const struct region_row *row = &others->rows[i];
+        struct err why;
+        if (announce_is_for(row) && introduce(config, row, &body, &why) != OK) {
+            print(stderr,
+                  "redoubt: %s could not be told of %s: %s\n"
+                  "When both run, type on a node of %s:\n"
+                  "  sudo redoubt region add %s --address %s --ca-sha256 %s%s\n",
+                  row->name, news->region, why.message, row->name, news->region, news->address,
+                  news->fingerprint, news->is_isolated ? " --isolated yes" : "");
+        }
+    }
+    buf_fini(&body);
 }

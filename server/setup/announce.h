@@ -8,11 +8,19 @@
 /* Whether this is a peer that can have the new region as a peer too. */
 bool announce_is_for(const struct region_row *row);
 
-/* The region of `config` is told at its node, or this fails. Each of `others` is asked through that
- * node, with the first key of the credentials file; where one cannot be told, the command that does
- * it later is printed. */
-MUSTCHECK enum errc announce_region(const struct config *config, const struct region_rows *others,
-                                    const char *region, const char *address,
-                                    const char *fingerprint, struct err *err);
+/* All borrowed. */
+struct announcement {
+    const char *region, *address;
+    const char *fingerprint; /* of the authority */
+    bool is_isolated;
+};
+
+/* Makes the new region a peer of the region of `config`, at its node. */
+MUSTCHECK enum errc announce_here(const struct config *config, const struct announcement *news,
+                                  struct err *err);
+/* Introduces the new region to each of `others`, with the node's certificate. Where a region does
+ * not accept that, the command that adds the peer there is printed. */
+void announce_to_others(const struct config *config, const struct region_rows *others,
+                        const struct announcement *news);
 
 #endif

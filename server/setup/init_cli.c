@@ -2,8 +2,6 @@
 #include "server/setup/setup_cli.h"
 
 #include "base/print.h"
-#include "base/world.h"
-#include "crypto/sigv4/credentials.h"
 #include "crypto/tls/tls.h"
 #include "model/secret_id.h"
 #include "server/setup/install.h"
@@ -84,17 +82,13 @@ static enum errc read_address(struct init *init, struct err *err) {
 /* What all regions will share: the authority, and the key of the account's root. */
 static enum errc make_deployment(struct site *site, const struct init *init, struct setup *setup,
                                  struct err *err) {
-    char ca[PATH_MAX], ca_key[PATH_MAX], credentials[PATH_MAX];
+    char ca[PATH_MAX], ca_key[PATH_MAX];
     enum errc code =
         tls_ca_create(site_path(site, SETUP_CA, ca), site_path(site, SETUP_CA_KEY, ca_key), err);
 
     code = site_adopt(site, SETUP_ADMIN, SETUP_CA_KEY, code, err);
     code = site_adopt(site, SETUP_PUBLIC, SETUP_CA, code, err);
-    if (code == OK) {
-        code = credentials_create(site_path(site, SETUP_CREDENTIALS, credentials), init->account,
-                                  world_system(), err);
-    }
-    code = site_adopt(site, SETUP_PRIVATE, SETUP_CREDENTIALS, code, err);
+    setup_add_text(setup, SETUP_FACT, "account", init->account);
     setup_add_text(setup, SETUP_SETTING, "identity home", init->region);
     return code == OK ? setup_add_node(setup, init->region, init->hosts, ca, ca_key, err) : code;
 }

@@ -51,6 +51,12 @@ static enum errc own_address(const struct setup *setup, struct setup_address *re
     return setup_address_read(address, ret, err);
 }
 
+/* The node either creates a credentials file, or is given one, or does without. */
+static bool has_credentials(const struct setup *setup) {
+    return setup_find(setup, SETUP_FACT, "account") != NULL ||
+           setup_find(setup, SETUP_PRIVATE, SETUP_CREDENTIALS) != NULL;
+}
+
 /* --- the configuration --- */
 
 static enum errc add_listener(struct setup *all, const char *name, const char *host, unsigned port,
@@ -97,7 +103,6 @@ static enum errc make_config(const struct site *site, const struct setup *setup,
                              struct buf *out, struct err *err) {
     static const char *const files[][2] = {{"api tls_cert", "api.crt"},
                                            {"api tls_key", "api.key"},
-                                           {"api credentials", SETUP_CREDENTIALS},
                                            {"peer ca", SETUP_CA},
                                            {"peer cert", "node.crt"},
                                            {"peer key", "node.key"}};
@@ -111,6 +116,9 @@ static enum errc make_config(const struct site *site, const struct setup *setup,
     code = add_listeners(&all, own, options, err);
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         setup_add_text(&all, SETUP_SETTING, files[i][0], files[i][1]);
+    }
+    if (has_credentials(setup)) {
+        setup_add_text(&all, SETUP_SETTING, "api credentials", SETUP_CREDENTIALS);
     }
     buf_append(&all.entries, setup->entries.data, setup->entries.len);
     setup_add_text(&all, SETUP_SETTING, "keys root_key", SETUP_ROOT_KEY);
@@ -142,6 +150,14 @@ static enum errc make_root_key(struct site *site, struct err *err) {
         root_source_make(site_path(site, SETUP_ROOT_KEY, path), NULL, false, world_system(), err);
 
     return site_adopt(site, SETUP_PRIVATE, SETUP_ROOT_KEY, code, err);
+}
+
+static enum errc make_credentials(struct site *site, const char *account, struct err *err) {
+    char path[PATH_MAX];
+    const enum errc code =
+        credentials_create(site_path(site, SETUP_CREDENTIALS, path), account, world_system(), err);
+
+    return site_adopt(site, SETUP_PRIVATE, SETUP_CREDENTIALS, code, err);
 }
 
 static enum errc put_admin_env(struct site *site, const char *region,
@@ -193,6 +209,7 @@ static enum errc begin_store(struct site *site, const struct setup *setup, struc
 enum errc install_node(struct site *site, const struct setup *setup,
                        const struct install_options *options, struct err *err) {
     const bool is_first = setup_find(setup, SETUP_FACT, "token") == NULL;
+    const char *account = setup_find(setup, SETUP_FACT, "account");
     struct setup_address own;
     struct buf config;
     enum errc code = own_address(setup, &own, err);
@@ -200,10 +217,10 @@ enum errc install_node(struct site *site, const struct setup *setup,
     buf_init(&config, LIMIT_INVITATION);
     code = code == OK ? make_config(site, setup, &own, options, &config, err) : code;
     code = code == OK ? put_files(site, setup, err) : code;
-    if (code == OK && is_first) {
-        code = make_root_key(site, err);
-        code = code == OK ? put_admin_env(site, setup_find(setup, SETUP_FACT, "region"), &own, err)
-                          : code;
+    code = code == OK && account != NULL ? make_credentials(site, account, err) : code;
+    code = code == OK && is_first ? make_root_key(site, err) : code;
+    if (code == OK && is_first && has_credentials(setup)) {
+        code = put_admin_env(site, setup_find(setup, SETUP_FACT, "region"), &own, err);
     }
     if (code == OK) {
         code = site_put(site, SETUP_PRIVATE, SETUP_CONFIG, config.data, config.len, err);

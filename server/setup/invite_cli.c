@@ -2,6 +2,7 @@
  * fetches it. */
 #include "server/setup/setup_cli.h"
 
+#include "api/admin/invitation_endpoint.h"
 #include "api/admin/invitations.h"
 #include "base/ini_file.h"
 #include "base/print.h"
@@ -10,6 +11,8 @@
 #include "model/secret_id.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/client_env.h"
+#include "server/cli/region_cli.h"
+#include "server/config/root_credentials.h"
 #include "server/setup/announce.h"
 #include "server/setup/inherit.h"
 #include "server/setup/invitation.h"
@@ -18,7 +21,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { LIFETIME_S = 60 * 60, GUESTS = 16 };
+enum { GUESTS = 16 };
 
 /* A machine that is invited. */
 struct guest {
@@ -30,6 +33,8 @@ struct guest {
 
 struct invite {
     const char *ca_key;
+    const char *isolated;            /* the flag; NULL: not given */
+    struct credentials *credentials; /* owned; it has no keys if the node has no such file */
     char usual_ca_key[PATH_MAX];
     struct config *config; /* owned */
     struct admin_status group;
@@ -64,6 +69,12 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     char peer[LIMIT_ADDRESS + 1];
     struct member_address member;
 
+    if (invite->isolated != NULL && !guest->is_new_region) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "--isolated is for new regions, and %s would be a node of %s: write "
+                       "REGION=%s",
+                       guest->address.host, guest->region, guest->address.host);
+    }
     (void)setup_address_text(&guest->address, SETUP_PEER, peer);
     for (const struct guest *other = invite->guests; other < guest; other++) {
         if (guest->is_new_region && strcmp(other->region, guest->region) == 0) {
@@ -155,6 +166,10 @@ static enum errc look(struct invite *invite, const char *config_path, struct err
                                   &region_rows_json, &invite->others, err);
     }
     code = code == OK ? find_own_address(invite, err) : code;
+    code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
+    if (code == OK && invite->isolated != NULL) {
+        code = region_check_isolation(invite->config, err);
+    }
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         code = check_guest(invite, &invite->guests[i], err);
     }
@@ -164,7 +179,7 @@ static enum errc look(struct invite *invite, const char *config_path, struct err
 /* --- the setups --- */
 
 static enum errc add_for_node(const struct invite *invite, struct setup *setup, struct err *err) {
-    const struct admin_ask ask = {.lifetime_s = LIFETIME_S};
+    const struct admin_ask ask = {.lifetime_s = INVITATION_LIFETIME_S};
     char token[ADMIN_TOKEN_TEXT + 1] = "";
     struct buf answer;
     enum errc code = inherit_settings(setup, invite->config, err);
@@ -219,7 +234,7 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
                                 struct setup *setup, struct err *err) {
     char text[LIMIT_ADDRESS + 1];
 
-    if (invite->config->identity_home[0] != '\0') {
+    if (invite->isolated == NULL && invite->config->identity_home[0] != '\0') {
         setup_add_text(setup, SETUP_SETTING, "identity home", invite->config->identity_home);
     }
     add_own_region(invite, setup);
@@ -235,7 +250,35 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
             add_peer(setup, other->region, text, strlen(text));
         }
     }
-    return setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
+    return invite->isolated != NULL
+               ? OK
+               : setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
+}
+
+/* An isolated region creates its own key for the root. Other machines get this node's file. If
+ * there is none, they are told who administers, because they could not find that out. */
+static enum errc add_credentials(const struct invite *invite, struct setup *setup,
+                                 struct err *err) {
+    const struct config *config = invite->config;
+    const char *account = credentials_account(invite->credentials);
+
+    if (invite->isolated != NULL) {
+        if (account == NULL) {
+            return err_set(err, ERR_INVALID_REQUEST,
+                           "an isolated region gets a key for the root of this region's account, "
+                           "and this region has several: set it up by hand (docs/by-hand.md)");
+        }
+        setup_add_text(setup, SETUP_FACT, "account", account);
+        return OK;
+    }
+    if (credentials_have_keys(invite->credentials)) {
+        return setup_add_file(setup, SETUP_PRIVATE, SETUP_CREDENTIALS, config->credentials, err);
+    }
+    setup_add_text(setup, SETUP_SETTING, "api administrators",
+                   config->administrators[0] != '\0' ? config->administrators
+                   : account != NULL                 ? account
+                                                     : "-");
+    return OK;
 }
 
 static enum errc make_setup(const struct invite *invite, const struct guest *guest,
@@ -245,9 +288,7 @@ static enum errc make_setup(const struct invite *invite, const struct guest *gue
         setup_add_node(setup, guest->region, guest->hosts, config->peer_ca, invite->ca_key, err);
 
     code = code == OK ? setup_add_file(setup, SETUP_PUBLIC, SETUP_CA, config->peer_ca, err) : code;
-    if (code == OK) {
-        code = setup_add_file(setup, SETUP_PRIVATE, SETUP_CREDENTIALS, config->credentials, err);
-    }
+    code = code == OK ? add_credentials(invite, setup, err) : code;
     if (code != OK) {
         return code;
     }
@@ -257,22 +298,27 @@ static enum errc make_setup(const struct invite *invite, const struct guest *gue
 
 /* --- the invitations --- */
 
+/* The server records the invitation before its file exists, so that none lacks a record. */
 static enum errc leave(const char *data, const struct invitation *invitation,
-                       const struct setup *setup, struct err *err) {
-    const int64_t now_ms = world_wall_ms(world_system());
+                       struct invitation_row *row, const struct buf *sealed, struct err *err) {
+    struct admin_ask ask = {.id = 0};
     uint8_t ticket[DIGEST_SIZE];
-    struct buf sealed;
+    struct buf description;
     enum errc code;
 
-    buf_init(&sealed, LIMIT_INVITATION);
     invitation_ticket(invitation, ticket);
-    code = invitation_seal(invitation, setup, &sealed, err);
+    row->id = invitation_id(ticket);
+    buf_init(&description, LIMIT_ADMIN_BODY);
+    json_struct_write(&description, &invitation_row_json, row);
+    buf_append_u8(&description, '\0');
+    ask.document = (char *)description.data;
+    code = description.failed ? err_default(err, ERR_NO_MEMORY)
+                              : admin_client_fetch(data, INVITATION_CREATE_PATH, &ask, NULL,
+                                                   &invitation_row_json, row, err);
     code = code == OK ? act_as_owner(data, err) : code;
-    if (code == OK) {
-        code = invitations_put(data, ticket, &sealed, now_ms, now_ms + LIFETIME_S * 1000LL, err);
-    }
+    code = code == OK ? invitations_put(data, ticket, row, sealed, err) : code;
     act_as_self();
-    buf_fini(&sealed);
+    buf_fini(&description);
     return code;
 }
 
@@ -299,19 +345,32 @@ static enum errc print_line(const struct guest *guest, const struct invitation *
 static enum errc invite_one(const struct invite *invite, const struct guest *guest,
                             struct err *err) {
     struct invitation invitation = invite->common;
-    char address[LIMIT_ADDRESS + 1];
+    struct invitation_row row = {.kind = !guest->is_new_region      ? INVITATION_NODE
+                                         : invite->isolated != NULL ? INVITATION_ISOLATED_REGION
+                                                                    : INVITATION_REGION};
+    const struct announcement news = {.region = guest->region,
+                                      .address = row.address,
+                                      .fingerprint = invitation.fingerprint,
+                                      .is_isolated = invite->isolated != NULL};
     struct setup setup;
+    struct buf sealed;
     enum errc code;
 
+    memcpy(row.region, guest->region, sizeof(row.region));
+    (void)setup_address_text(&guest->address, SETUP_PEER, row.address);
     world_random(world_system(), invitation.secret, sizeof(invitation.secret));
     setup_init(&setup);
+    buf_init(&sealed, LIMIT_INVITATION);
     code = make_setup(invite, guest, &setup, err);
-    code = code == OK ? leave(invite->config->data, &invitation, &setup, err) : code;
+    code = code == OK ? invitation_seal(&invitation, &setup, &sealed, err) : code;
     setup_fini(&setup);
     if (code == OK && guest->is_new_region) {
-        code = announce_region(invite->config, &invite->others, guest->region,
-                               setup_address_text(&guest->address, SETUP_PEER, address),
-                               invitation.fingerprint, err);
+        code = announce_here(invite->config, &news, err);
+    }
+    code = code == OK ? leave(invite->config->data, &invitation, &row, &sealed, err) : code;
+    buf_fini(&sealed);
+    if (code == OK && guest->is_new_region) {
+        announce_to_others(invite->config, &invite->others, &news);
     }
     code = code == OK ? print_line(guest, &invitation, err) : code;
     wipe(&invitation, sizeof(invitation));
@@ -322,7 +381,8 @@ int invite_cli(const char *name, int argc, char **argv) {
     static struct invite invite;
     const char *config_path = NULL;
     const struct option_slot slots[] = {{"config", &config_path, OPTION_NEEDED},
-                                        {"ca-key", &invite.ca_key, OPTION_FREE}};
+                                        {"ca-key", &invite.ca_key, OPTION_FREE},
+                                        {"isolated", &invite.isolated, OPTION_FLAG}};
     struct err err;
     enum errc code;
 
@@ -341,6 +401,7 @@ int invite_cli(const char *name, int argc, char **argv) {
         code = invite_one(&invite, &invite.guests[i], &err);
     }
     region_rows_fini(&invite.others);
+    credentials_free(invite.credentials);
     config_free(invite.config);
     return cli_end(code, &err);
 }

@@ -1,11 +1,12 @@
 /* `redoubt join`: this machine becomes what an invitation says. */
 #include "server/setup/setup_cli.h"
 
-#include "api/admin/invitations.h"
+#include "api/admin/invitation_endpoint.h"
 #include "base/print.h"
 #include "base/text_file.h"
 #include "cluster/raft/join_client.h"
 #include "crypto/key_file.h"
+#include "server/cli/admin_client.h"
 #include "server/cli/node_cli_internal.h"
 #include "server/setup/install.h"
 #include "server/setup/invitation.h"
@@ -18,7 +19,7 @@
 #define KEPT      "invitation"
 #define AUTHORITY "invitation.crt"
 
-enum { CALL_MS = 10 * 1000 };
+enum { CALL_MS = 10 * 1000, REASON = 200 };
 
 static enum errc read_invitation(struct invitation *ret, struct err *err) {
     struct secret line = {NULL, 0};
@@ -63,12 +64,21 @@ static enum errc fetch(const struct site *site, const struct invitation *invitat
     code = node_cli_fetch_authority(call.address, call.region, invitation->fingerprint, ca, err);
     code = code == OK ? join_call_run(&call, err) : code;
     (void)unlink(ca);
+    if (code == OK && call.status >= 500) {
+        char reason[REASON];
+        admin_client_reason(&call.answer, reason, sizeof(reason));
+        code = err_set(err, ERR_UNAVAILABLE,
+                       "%s cannot hand out the invitation now: %s Paste the same line again when "
+                       "`redoubt status` shows no problem there",
+                       call.address, reason);
+    }
     if (code == OK && (call.status != 200 ||
                        !invitation_open(invitation, call.answer.data, call.answer.len, ret))) {
-        code = err_set(err, ERR_ACCESS_DENIED,
-                       "%s does not have this invitation: it was used, or it has ended. Run "
-                       "`redoubt invite` there again",
-                       call.address);
+        code = err_set(
+            err, ERR_ACCESS_DENIED,
+            "%s does not have this invitation: it was used, or it has ended, or it was revoked. An "
+            "upgrade of that node from 0.2.0 ends it too. Run `redoubt invite` there again",
+            call.address);
     }
     if (code == OK) {
         code = key_file_replace(site_path(site, KEPT, kept), KEY_FILE_PRIVATE, call.answer.data,

@@ -15,7 +15,7 @@ enum {
     SETUP_HOST = 120, /* two of them and their ports are a member's address */
 };
 
-/* The files that every node has. */
+/* The files of a node. The credentials are optional. */
 #define SETUP_CONFIG      "redoubt.conf"
 #define SETUP_ROOT_KEY    "root.key"
 #define SETUP_CREDENTIALS "credentials"
@@ -43,7 +43,8 @@ struct setup {
 };
 
 enum setup_kind {
-    SETUP_FACT = 'n',    /* "region", "address" (its own), "member" and "token" (to join with) */
+    SETUP_FACT = 'n',    /* "region", "address" (its own), "member" and "token" (to join with),
+                            "account" (whose root gets a new key here) */
     SETUP_SETTING = 's', /* named "section key" */
     SETUP_PUBLIC = 'p',  /* a file that anybody may read */
     SETUP_PRIVATE = 'k', /* one for the server */

@@ -8,5 +8,7 @@
 cli_fn init_cli;
 cli_fn invite_cli;
 cli_fn join_cli;
+/* `redoubt invitation list` and `revoke`. */
+cli_fn invitation_cli;
 
 #endif

@@ -151,7 +151,8 @@ def test_each_operation(running, root):
         assert f"is not authorized to perform: redoubt:{name} on resource: arn:aws:redoubt:{EAST}:{ACCOUNT}:" in answer["message"]
         only = make_user(running, "one", f"redoubt:{name}") if name in ("PauseRegion", "ListNodes") else everybody
         allowed = ask(follower, name, only, **members)
-        assert error_of(allowed) != "AccessDeniedException" and allowed[0] in (200, 400), f"{name}: {allowed}"
+        # No policy grants AddRegion: it needs the node.
+        assert (error_of(allowed) == "AccessDeniedException") == (name == "AddRegion") and allowed[0] in (200, 400), f"{name}: {allowed}"
     told = {(event["eventName"], event["userIdentity"].get("userName"), event.get("errorCode")) for event in events(running, EAST)}
     for name in needed:
         assert (name, "nobody", "AccessDenied") in told, name

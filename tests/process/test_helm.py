@@ -179,6 +179,13 @@ def test_lint(site):
     assert f"appVersion: {site.run(BINARY, 'version').split()[1]}\n" in (CHART / "Chart.yaml").read_text()
 
 
+def test_without_the_roots_access_key(site):
+    objects = site.render({"credentials": {"enabled": False, "account": "210987654321"}})
+    config = objects["ConfigMap", EAST]["data"][f"{EAST}-0.conf"]
+    assert '\nadministrators = "210987654321"\n' in config and "credentials" not in config
+    assert ("Secret", "redoubt-credentials") not in objects and "redoubt-credentials" not in json.dumps(objects["StatefulSet", EAST])
+
+
 def test_all_values_at_once(site):
     objects = site.render(EVERYTHING, helm=site.helm3)
     site.submit(objects)
@@ -251,6 +258,7 @@ ONE = {"name": "us-east-1", "nodes": 1}
     ({"tls": {"mode": "existing"}}, r"us-east-1 has no apiSecret"),
     ({"tls": {"authoritySecret": "mine"}}, r"no Secret mine"),
     ({"tls": {"issuerRef": {"name": "vault"}}}, r"needs tls.mode cert-manager"),
+    ({"credentials": {"enabled": False, "existingSecret": "mine"}}, r"leave out credentials.existingSecret"),
     ({"externalSecrets": {"enabled": True}}, r"credentialsSecret is empty"),
     ({"fullnameOverride": "r" * 43}, r"more than 52 characters"),
 ])

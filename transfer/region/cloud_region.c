@@ -98,7 +98,8 @@ static struct service *get_service(struct cloud_region *region, struct err *err)
     struct service *service;
 
     CHECK(pthread_mutex_lock(&region->lock) == 0);
-    if (region->service == NULL && service_new(&options, &region->service, err) != OK) {
+    if (region->service == NULL && (cloud_address_check_tls(address, err) != OK ||
+                                    service_new(&options, &region->service, err) != OK)) {
         region->service = NULL;
     }
     service = region->service;

@@ -1,5 +1,6 @@
 /* What administrators, and the regions themselves, say of other regions. */
 #include "base/limits.h"
+#include "cluster/calls/peer_regions.h"
 #include "cluster/state/commands/apply.h"
 #include "cluster/state/commands/links.h"
 #include "cluster/state/commands/parts.h"
@@ -72,6 +73,11 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
         text_set(&peer->learned, NULL); /* it may be another deployment's region of that name */
         peer->has_removed = false;
         peer->removed = false;
+        peer->has_was_cloud = false;
+    }
+    if (given->has_isolated && context->level >= LEVEL_OF_PEER_MARKS) {
+        peer->has_isolated = given->isolated;
+        peer->isolated = given->isolated;
     }
     if (given->learned != NULL) {
         text_set(&peer->learned, given->learned);
@@ -92,18 +98,29 @@ static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
            time_is_valid(remove->has_now_ms, remove->now_ms);
 }
 
-/* Its addresses go with it: who adds it again says where it is. */
-static bool forget_peer(struct txn *txn, const char *name, Redoubt__Result *result) {
-    AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, name, result);
+/* Its addresses go with it: who adds it again says where it is. An isolated region stays isolated,
+ * because its certificates are valid again as soon as it is added. */
+static bool forget_peer(struct txn *txn, const struct apply_context *context,
+                        const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
+    AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);
     Redoubt__Peer removed = REDOUBT__PEER__INIT;
 
-    if (peer != NULL && !peer->removed) {
-        removed.name = peer->name;
-        removed.has_removed = true;
-        removed.removed = true;
-        txn_put_peer(txn, &removed);
+    if (peer == NULL || peer->removed) {
+        return peer != NULL;
     }
-    return peer != NULL;
+    removed.name = peer->name;
+    removed.has_removed = true;
+    removed.removed = true;
+    if (context->level >= LEVEL_OF_PEER_MARKS) {
+        removed.has_isolated = peer->has_isolated;
+        removed.isolated = peer->isolated;
+        removed.has_removals = true;
+        removed.removals = peer->removals + 1;
+        removed.has_was_cloud = remove->has_was_cloud || peer->learned != NULL;
+        removed.was_cloud = remove->was_cloud;
+    }
+    txn_put_peer(txn, &removed);
+    return true;
 }
 
 void peer_remove_apply(struct txn *txn, const struct apply_context *context,
@@ -118,7 +135,7 @@ void peer_remove_apply(struct txn *txn, const struct apply_context *context,
         refuse(result, ERR_INVALID_PARAMETER, "%s is this region itself.", remove->name);
         return;
     }
-    if (!forget_peer(txn, remove->name, result)) {
+    if (!forget_peer(txn, context, remove, result)) {
         return;
     }
     for (size_t i = 0; i < remove->n_refs; i++) {

@@ -28,6 +28,8 @@ image:
 imagePullSecrets: []
 
 credentials:
+  # false: the pods get no access key of the root, and `account` administers. Create a user first (docs/kubernetes.md).
+  enabled: true
   # A Secret of yours with the key `credentials`. Empty: the chart generates an access key for the root of `account`.
   existingSecret: ""
   account: "123456789012"

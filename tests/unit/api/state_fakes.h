@@ -24,6 +24,11 @@ static struct {
     bool is_unconfirmed; /* whatever links say */
 } fake_state;
 
+enum errc view_peer(const struct view *view, const char *region, Redoubt__Peer **ret) {
+    *ret = NULL;
+    return OK;
+}
+
 enum errc view_is_confirmed(const struct view *view, const char *region, bool *ret) {
     *ret = !fake_state.is_unconfirmed;
     return OK;

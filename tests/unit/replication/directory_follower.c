@@ -229,6 +229,27 @@ static void test_the_home_is_cut_off(void **state) {
     expect_home(EAST, WEST);
 }
 
+/* Without the mark WEST would win, as it does in the test above. */
+static void test_an_isolated_region_cannot_take_over(void **state) {
+    struct site *east = site_of(EAST);
+    Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
+    Redoubt__Peer peer = REDOUBT__PEER__INIT;
+
+    begin_in_the_east();
+    peer.name = (char[]){WEST};
+    peer.has_isolated = peer.isolated = true;
+    command.peer = &peer;
+    expect_ok(machine_apply(&east->region.m, COMMAND_PEER_SET, &command.base));
+    assert_int_equal(peer_regions_read(east->peers, machine_view(&east->region.m)), OK);
+    site_of(WEST)->is_cut_off = true;
+    start(WEST, WEST);
+    run(TAKEOVER_MS);
+    expect_home(WEST, WEST);
+    site_of(WEST)->is_cut_off = false;
+    run(A_WHILE_MS);
+    expect_home(EAST, EAST);
+}
+
 /* Two operators, or one who changed his mind. */
 static void test_two_take_over_at_once(void **state) {
     begin_in_the_east();
@@ -349,6 +370,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_copies_follow, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_home_is_cut_off, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_isolated_region_cannot_take_over, setup, teardown),
         cmocka_unit_test_setup_teardown(test_two_take_over_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_successor_has_a_successor, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_next_home_has_no_copy_yet, setup, teardown),

@@ -13,6 +13,7 @@
 #include "api/admin/admin_effects.h"
 #include "api/admin/console_endpoint.h"
 #include "api/admin/dev_endpoint.h"
+#include "api/admin/emergency_endpoint.h"
 #include "api/admin/events_endpoint.h"
 #include "api/admin/explain_endpoint.h"
 #include "api/admin/overview_endpoint.h"
@@ -34,6 +35,9 @@ void overview_node_read(struct admin_request *admin) {
     fail();
 }
 void overview_region_handle(struct exchange *exchange, const struct service *service) {
+    fail();
+}
+void emergency_key_look(struct admin_request *admin) {
     fail();
 }
 void console_link_read(struct admin_request *admin) {

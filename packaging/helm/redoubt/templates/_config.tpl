@@ -6,7 +6,12 @@
 {{- $host := printf "%s-%d.%s" $region.set .number $region.domain -}}
 {{- $own := printf "/run/redoubt/node-%d" .number -}}
 
-{{- $api := dict "listen" (printf "%s:7400" $any) "credentials" "/run/redoubt/credentials" -}}
+{{- $api := dict "listen" (printf "%s:7400" $any) -}}
+{{- if include "redoubt.hasCredentials" .top -}}
+{{- $_ := set $api "credentials" "/run/redoubt/credentials" -}}
+{{- else if not (dig "api" "administrators" "" $region.settings) -}}
+{{- $_ := set $api "administrators" $values.credentials.account -}}
+{{- end -}}
 {{- if $values.tls.api -}}
 {{- $api = merge $api (dict "tls_cert" "/run/redoubt/api/tls.crt" "tls_key" "/run/redoubt/api/tls.key") -}}
 {{- else -}}
@@ -61,4 +66,9 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+
+{{/* Not empty if the pods get the credentials file. `helm upgrade --reuse-values` from a former chart has no credentials.enabled. */}}
+{{- define "redoubt.hasCredentials" -}}
+{{- if dig "enabled" true .Values.credentials }}true{{ end -}}
 {{- end -}}

@@ -31,6 +31,9 @@
   {{- if and .tls.issuerRef (or (ne .tls.mode "cert-manager") .tls.authoritySecret) }}
     {{- fail "tls.issuerRef needs tls.mode cert-manager, and no tls.authoritySecret." }}
   {{- end }}
+  {{- if and .credentials.existingSecret (not (dig "enabled" true .credentials)) }}
+    {{- fail "With credentials.enabled false, leave out credentials.existingSecret, and set credentials.account to the account of its key." }}
+  {{- end }}
   {{- if and .externalSecrets.enabled (not .externalSecrets.credentialsSecret) }}
     {{- fail "externalSecrets.credentialsSecret is empty. Name the Secret with the access key of a user for the operator." }}
   {{- end }}

@@ -1,5 +1,5 @@
 {{/* Credentials and root keys that you do not bring: generated once, and found again by every upgrade. */}}
-{{- if not .Values.credentials.existingSecret }}
+{{- if and (include "redoubt.hasCredentials" .) (not .Values.credentials.existingSecret) }}
   {{- $name := include "redoubt.credentialsSecret" . }}
   {{- $data := (lookup "v1" "Secret" .Release.Namespace $name).data }}
   {{- if not $data }}

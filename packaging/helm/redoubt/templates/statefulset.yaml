@@ -139,9 +139,11 @@ spec:
           projected:
             defaultMode: 288  # 0440
             sources:
+              {{- if include "redoubt.hasCredentials" $ }}
               - secret:
                   name: {{ include "redoubt.credentialsSecret" $ }}
                   items: [{key: credentials, path: credentials}]
+              {{- end }}
               {{- if not (dig "keys" "root_key" "" .settings) }}
               - secret:
                   name: {{ .rootKeySecret | default (printf "%s-root-key" .set) }}

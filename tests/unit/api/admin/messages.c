@@ -303,16 +303,17 @@ static void test_answers_keep_their_members(void **state) {
          "outdated:b,sealed:b,self:b,twin:b,voter:b}],node:s,outdated:b,queued_bytes:n,ready:b,"
          "region:s,role:s,sealed:b,snapshot:n,term:n,voter:b}"},
         {&failover_page_json,
-         "{answers:b,complete_ms:n,heard_ms:n,is_aws:b,next:s,secrets:[{account:s,changed_ms:n,"
+         "{answers:b,complete_ms:n,heard_ms:n,is_aws:b,may_omit_regions:b,next:s,reached_by:s,"
+         "secrets:[{account:s,changed_ms:n,"
          "is_given:b,lost:s,"
          "missed:n,name:s,promoted_ms:n,reason:s,region:s,replicas:s,revision:n,revision_there:n,"
-         "status:s,suffix:s}],waiting:n}",
+         "status:s,suffix:s}],unknown_witness:s,unknown_witnesses:n,waiting:n}",
          "{answers:b,secrets:[{account:s}]}"},
         {&key_status_json, "{behind:n,closed:b,in_force:s,keys:n,lost:n,roots:[s],sealed:b,why:s}",
          "{behind:n,closed:b,keys:n,lost:n,roots:[s],sealed:b}"},
         {&notices_state_json, "{reason:s,region:s,state:s}", "{state:s}"},
         {&region_rows_json,
-         "{region:s,regions:[{added:b,addresses:s,name:s,paused:b,removed:b,state:s}]}",
+         "{region:s,regions:[{added:b,addresses:s,isolated:b,name:s,paused:b,removed:b,state:s}]}",
          "{regions:[{added:b,addresses:s,name:s,paused:b,removed:b}]}"},
         {&region_ties_json, "{links:n,next:s,notices:n,replicas:n}",
          "{links:n,next:s,notices:n,replicas:n}"},
@@ -331,7 +332,8 @@ static void test_answers_keep_their_members(void **state) {
         {&rotation_page_json,
          "{next:s,past:[{began_ms:n,ended_ms:n,failures:n,outcome:s,reason:s,test:b,token:s}],"
          "region:s,secrets:[{account:s,due_ms:n,function:s,last_ms:n,left_pending:s,name:s,next_ms:"
-         "n,run:{began_ms:n,ended_ms:n,failures:n,outcome:s,reason:s,test:b,token:s},state:s}]}",
+         "n,promoted_in:s,run:{began_ms:n,ended_ms:n,failures:n,outcome:s,reason:s,test:b,token:s},"
+         "state:s}]}",
          "{past:[{failures:n,test:b,token:s}],secrets:[{name:s,state:s}]}"},
     };
 

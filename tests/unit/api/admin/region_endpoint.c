@@ -145,12 +145,50 @@ static void test_ties_are_counted_once(void **state) {
     free(secrets);
 }
 
+/* The name was a peer's of which the state has no record, and the last secret has a link to it. */
+static void test_an_aws_peer_waits_for_the_last_page(void **state) {
+    struct fake_secret *secrets = calloc(MANY, sizeof(*secrets));
+
+    assert_non_null(secrets);
+    for (size_t i = 0; i < MANY; i++) {
+        secrets[i] =
+            (struct fake_secret){.account = "111111111111", .name = i + 1 < MANY ? "any" : "last"};
+    }
+    for (int has_link = 0; has_link <= 1; has_link++) {
+        assert_int_equal(reset(NULL), 0);
+        secrets[MANY - 1].has_link = has_link;
+        fake_state.secrets = secrets;
+        fake_state.n = MANY;
+        fake.status.level = 7;
+        ask("POST", "/v1/regions/add", "{\"region\":\"ap-south-1\",\"addresses\":\"aws:\"}");
+        leader_is(OK, SELF);
+        run_posted(); /* the next page */
+        run_posted(); /* the next page */
+        if (!has_link) {
+            committed(OK, OK, NULL);
+        }
+        expect(has_link ? admin_status_of(ERR_INVALID_REQUEST) : 200,
+               has_link ? "still replicated to a former peer" : "done");
+    }
+    free(secrets);
+}
+
+static void test_isolation_needs_its_level(void **state) {
+    fake.status.level = LEVEL_OF_PEER_MARKS - 1;
+    ask("POST", "/v1/regions/add",
+        "{\"region\":\"ap-south-1\",\"addresses\":\"a:1\",\"how\":\"isolated\"}");
+    leader_is(OK, SELF);
+    expect(admin_status_of(ERR_LEVEL), "raise-level");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_the_list, reset, teardown),
         cmocka_unit_test_setup_teardown(test_what_is_proposed, reset, teardown),
         cmocka_unit_test_setup_teardown(test_refusals, reset, teardown),
         cmocka_unit_test_setup_teardown(test_ties_are_counted_once, reset, teardown),
+        cmocka_unit_test_setup_teardown(test_an_aws_peer_waits_for_the_last_page, reset, teardown),
+        cmocka_unit_test_setup_teardown(test_isolation_needs_its_level, reset, teardown),
     };
     return cmocka_run_group_tests(tests, setup_all, teardown_all);
 }

@@ -1,5 +1,6 @@
 /* The peer listener, row by row: who gets through with which certificate, and why another region
  * that means harm does none with what it may ask. A row that is not in the list here fails. */
+#include "api/admin/invitation_endpoint.h"
 #include "api/admin/region_endpoint.h"
 #include "api/listeners/peer_listener.h"
 
@@ -118,6 +119,12 @@ void snapshot_handle(struct exchange *exchange, const struct service *service) {
 void admin_forwarded_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void region_introduce_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void invitation_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void join_ca_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -170,6 +177,9 @@ static const struct expected {
     {"POST", "/v1/identities/apply", true, false, false},
     {"POST", "/v1/identities/call", true, false, false},
     {"POST", "/v1/identities/end-sessions", true, false, false},
+    /* A new Redoubt region under a new name, which still needs a certificate of the authority. Only
+       where the settings share the identities, as above. */
+    {"POST", "/v1/regions/introduce", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */
     {"POST", "/v1/identities/secrets", true, false, false},
     /* How it stands with the region and its nodes, for whoever may read the status there:

@@ -83,12 +83,37 @@ static void test_what_is_wrong_is_named(void **state) {
     expect_refused("aws:?account=12", "account must be twelve digits");
 }
 
+static void test_plain_http_is_for_loopback_only(void **state) {
+    static const struct {
+        const char *text;
+        enum errc code;
+    } cases[] = {
+        {"aws:", OK},
+        {"aws:https://sm.example.org?role_endpoint=https://sts.example.org", OK},
+        {"aws:http://127.0.0.1:5000", OK},
+        {"aws:http://localhost:5000?role_endpoint=http://[::1]:5000", OK},
+        {"aws:http://sm.example.org", ERR_INVALID_PARAMETER},
+        {"aws:http://192.0.2.7:5000", ERR_INVALID_PARAMETER},
+        {"aws:http://127.0.0.1.example.org", ERR_INVALID_PARAMETER},
+        {"aws:http://127.0.0.1@example.org", ERR_INVALID_PARAMETER},
+        {"aws:?role_endpoint=http://sts.example.org", ERR_INVALID_PARAMETER},
+        {"aws:?role_endpoint=sts.example.org", ERR_INVALID_PARAMETER},
+    };
+    static struct cloud_address read;
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        assert_int_equal(cloud_address_read(cases[i].text, &read, NULL), OK);
+        assert_int_equal(cloud_address_check_tls(&read, NULL), cases[i].code);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_shortest),
         cmocka_unit_test(test_every_word),
         cmocka_unit_test(test_whose_lists_are_behind),
         cmocka_unit_test(test_what_is_wrong_is_named),
+        cmocka_unit_test(test_plain_http_is_for_loopback_only),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

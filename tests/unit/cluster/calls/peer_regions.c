@@ -318,6 +318,56 @@ static void expect_tried(struct peer_regions *regions, const char *name, const c
 }
 
 /* The nodes of a region move one by one, until none is where it was. */
+/* Neither a changed line of the configuration nor the region's own word makes it AWS's service. */
+static void test_a_redoubt_region_stays_one(void **state) {
+    static const struct peer changed[] = {{WEST, "aws:?name=a"}, {SOUTH, "aws:?name=a"}};
+    struct machine *m = *state;
+    struct peer_regions *regions = NULL;
+
+    assert_int_equal(peer_regions_new(changed, ARRAY_LEN(changed), &regions, NULL), OK);
+    expect_ok(learn(m, WEST, "b:1,c:1"));
+    expect_ok(set_peer(m, "xx-new-1", "n:1", SAME));
+    expect_ok(learn(m, "xx-new-1", "aws:?name=a"));
+    assert_int_equal(peer_regions_read(regions, machine_view(m)), OK);
+    assert_false(peer_regions_have_cloud(regions, WEST));
+    expect_tried(regions, WEST, "b:1,c:1");
+    expect_tried(regions, "xx-new-1", "n:1");
+    assert_true(peer_regions_have_cloud(regions, SOUTH));
+    peer_regions_free(regions);
+}
+
+/* Isolates WEST, removes it twice, and expects the marks or none of them. */
+static void expect_marks(struct machine *m, bool has_marks) {
+    Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
+    Redoubt__Peer given = REDOUBT__PEER__INIT, *peer = NULL;
+
+    given.name = (char[]){WEST};
+    given.addresses = (char[]){"a:1"};
+    given.has_isolated = given.isolated = true;
+    command.peer = &given;
+    expect_ok(machine_apply(m, COMMAND_PEER_SET, &command.base));
+    expect_ok(remove_peer(m, WEST, NULL));
+    expect_ok(set_peer(m, WEST, "b:1", SAME));
+    expect_ok(learn(m, WEST, "c:1"));
+    expect_ok(remove_peer(m, WEST, NULL));
+    expect_ok(remove_peer(m, WEST, NULL)); /* a further page of the same removal */
+    assert_int_equal(view_peer(machine_view(m), WEST, &peer), OK);
+    assert_int_equal(peer->isolated, has_marks);
+    assert_int_equal(peer->removals, has_marks ? 2 : 0);
+    assert_int_equal(peer->has_was_cloud, has_marks);
+    assert_false(peer->was_cloud);
+    redoubt__peer__free_unpacked(peer, NULL);
+}
+
+static void test_marks_need_their_level(void **state) {
+    struct machine *m = *state;
+
+    m->level = LEVEL_OF_PEER_MARKS - 1;
+    expect_marks(m, false);
+    m->level = LEVEL_OF_PEER_MARKS;
+    expect_marks(m, true);
+}
+
 static void test_a_region_says_where_it_is(void **state) {
     struct machine *m = *state;
     struct peer_regions *regions = table_new();
@@ -405,6 +455,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_addresses_are_tried_in_turn, setup, teardown),
         cmocka_unit_test_setup_teardown(test_there_are_never_too_many, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_region_says_where_it_is, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_redoubt_region_stays_one, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_marks_need_their_level, setup, teardown),
         cmocka_unit_test_setup_teardown(test_it_changes_under_those_who_ask, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -319,8 +319,8 @@ static void test_what_is_missing_is_named(void **state) {
     char message[512];
 
     (void)snprintf(message, sizeof(message),
-                   "%s: [node] data: is not set. Folder of this node's data. Not set either: [api] "
-                   "credentials, [keys] root_key, [peer] ca, [peer] cert, [peer] key.",
+                   "%s: [node] data: is not set. Folder of this node's data. Not set either: "
+                   "[keys] root_key, [peer] ca, [peer] cert, [peer] key.",
                    path);
     assert_int_equal(load("[node]\nregion = us-east-1\ndata =\n", &config, &err),
                      ERR_INVALID_PARAMETER);
