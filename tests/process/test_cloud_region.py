@@ -231,6 +231,20 @@ def test_the_key_is_the_one_that_the_link_asks_for(place):
 
 
 @everywhere
+def test_force_keeps_the_key_of_the_secret_that_it_overwrites(place):
+    """`redoubt region return` creates such links, which name no key."""
+    there, here, name = place.there, place.here, "ours/overwritten"
+    key = place.service.client(service="kms").create_key()["KeyMetadata"]["Arn"]
+    there.create_secret(Name=name, SecretString="theirs", KmsKeyId=key)
+    here.create_secret(Name=name, SecretString="first", AddReplicaRegions=[{"Region": REGION}], ForceOverwriteReplicaSecret=True)
+    wait_in_sync(here, name, [REGION])
+    here.put_secret_value(SecretId=name, SecretString="second")
+    wait_in_sync(here, name, [REGION])
+    assert there.describe_secret(SecretId=name).get("KmsKeyId") == key and value_of(there, name) == "second"
+    assert len(there.list_secret_version_ids(SecretId=name, IncludeDeprecated=True)["Versions"]) == 3
+
+
+@everywhere
 def test_a_deleted_secret_keeps_its_name_until_it_is_given_away(place):
     """Its replica there has become a secret of its own, and has another value by now."""
     there, here, name = place.there, place.here, "app/returned"

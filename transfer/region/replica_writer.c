@@ -585,6 +585,11 @@ static enum errc change_key(struct writing *writing) {
     if (writing->write->is_copy || strcmp(writing->key, wanted) == 0) {
         return OK;
     }
+    /* A link that names no key leaves a secret that it overwrites under the key that it has. */
+    if (key == NULL && writing->key[0] == '\0') {
+        memcpy(writing->key, wanted, sizeof(wanted));
+        return OK;
+    }
     moved_random_id(token);
     code =
         service_do(writing->write->client, "UpdateSecret",

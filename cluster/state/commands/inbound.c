@@ -254,8 +254,10 @@ static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt
         local->promoted_from->generation >= item->generation) {
         return REDOUBT__VERDICT__VERDICT_PROMOTED;
     }
-    if (!may_take_name(in, item, local) || is_bound(in, item, local) ||
-        (keeps_overwritten(in) && !overwritten_has_room(in->txn, item->account))) {
+    if (!may_take_name(in, item, local) || is_bound(in, item, local)) {
+        return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
+    }
+    if (keeps_overwritten(in) && !overwritten_has_room(in->txn, item->account)) {
         return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
     }
     if (values_are_missing(item, NULL) || is_batch_full(in)) {
