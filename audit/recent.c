@@ -1,7 +1,10 @@
 #include "audit/recent.h"
 
 #include "audit/files.h"
+#include "base/bytes.h"
+#include "crypto/digest.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +23,8 @@ struct audit_recent {
     unsigned n, files;
     int fd; /* -1: none is open */
     ino_t last;
+    uint32_t identity; /* of the open file, as in struct audit_position */
+    bool has_failed;
     off_t start; /* of `text` in the file */
     char *text;  /* owned: what was read and not given yet */
     size_t len, room;
@@ -47,6 +52,18 @@ void audit_recent_free(struct audit_recent *recent) {
     free(recent);
 }
 
+/* The inode alone is not enough, because a new file can get that of a deleted one. */
+static uint32_t identity_of(int fd, ino_t inode) {
+    uint8_t first[4096];
+    uint8_t digest[DIGEST_SIZE];
+    const ssize_t got = pread(fd, first, sizeof(first), 0);
+    const size_t len = got > 0 ? (size_t)got : 0;
+    const uint8_t *end = memchr(first, '\n', len);
+
+    digest_sha256(first, end != NULL ? (size_t)(end - first) : len, digest);
+    return (uint32_t)(get_le64(digest) ^ inode);
+}
+
 /* The next older file. One that was put aside meanwhile is met again, and passed over. */
 static bool open_next(struct audit_recent *recent) {
     for (; recent->n < recent->files; recent->n++) {
@@ -54,9 +71,13 @@ static bool open_next(struct audit_recent *recent) {
         audit_file_name(recent->path, recent->n, recent->name);
         recent->fd = open(recent->name, O_RDONLY | O_CLOEXEC);
         if (recent->fd < 0) {
+            recent->has_failed = recent->has_failed || errno != ENOENT;
             continue;
         }
-        if (fstat(recent->fd, &st) == 0 && st.st_ino != recent->last) {
+        if (fstat(recent->fd, &st) != 0 || !S_ISREG(st.st_mode)) {
+            recent->has_failed = true;
+        } else if (st.st_ino != recent->last) {
+            recent->identity = identity_of(recent->fd, st.st_ino);
             recent->last = st.st_ino;
             recent->start = st.st_size;
             recent->len = 0;
@@ -109,7 +130,9 @@ bool audit_recent_line(struct audit_recent *recent, struct audit_line *ret) {
         before = end > 0 ? memrchr(recent->text, '\n', end) : NULL;
         if (before == NULL && recent->start > 0) {
             if (!read_back(recent)) {
-                return false;
+                recent->has_failed = true; /* the rest of this file is left out */
+                recent->start = 0;
+                recent->len = 0;
             }
         } else if (recent->len == 0) {
             (void)close(recent->fd);
@@ -123,4 +146,24 @@ bool audit_recent_line(struct audit_recent *recent, struct audit_line *ret) {
             return true;
         }
     }
+}
+
+bool audit_recent_has_failed(const struct audit_recent *recent) {
+    return recent->has_failed;
+}
+
+struct audit_position audit_recent_position(const struct audit_recent *recent) {
+    return (struct audit_position){recent->identity, (uint64_t)recent->start + recent->len};
+}
+
+bool audit_recent_seek(struct audit_recent *recent, struct audit_position position) {
+    while (open_next(recent)) {
+        if (recent->identity == position.file && position.offset <= (uint64_t)recent->start) {
+            recent->start = (off_t)position.offset;
+            recent->has_failed = false; /* newer files do not matter any more */
+            return true;
+        }
+        (void)close(recent->fd);
+    }
+    return false;
 }

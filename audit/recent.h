@@ -11,7 +11,20 @@ struct audit_recent;
 struct audit_recent *audit_recent_new(const char *path, unsigned files);
 void audit_recent_free(struct audit_recent *recent); /* takes NULL too */
 /* The line before the last one that was given, borrowed until the next call. False: that was the
- * first of all, or a file cannot be read. */
+ * first of all. */
 MUSTCHECK bool audit_recent_line(struct audit_recent *recent, struct audit_line *ret);
+/* Whether lines were left out, because a file could not be read. */
+bool audit_recent_has_failed(const struct audit_recent *recent);
+
+/* A place in the trail. It stays valid when its file is put aside under another name. */
+struct audit_position {
+    uint32_t file; /* a hash of the file's inode and of its first line */
+    uint64_t offset;
+};
+/* Where the last line that was given begins. */
+struct audit_position audit_recent_position(const struct audit_recent *recent);
+/* Makes the next line the one that ends at or before the position. Call it before the first line.
+ * Returns false if the trail has no such file any more. */
+MUSTCHECK bool audit_recent_seek(struct audit_recent *recent, struct audit_position position);
 
 #endif

@@ -27,7 +27,7 @@ bool search_time_is_valid(const char *text) {
     return len >= 4 && len < sizeof(form);
 }
 
-static bool time_fits(const struct search_terms *terms, const char *time) {
+bool search_time_fits(const struct search_terms *terms, const char *time) {
     return (terms->since == NULL || strcmp(time, terms->since) >= 0) &&
            (terms->until == NULL || strncmp(time, terms->until, strlen(terms->until)) <= 0);
 }
@@ -122,7 +122,7 @@ static bool error_fits(const char *wanted, const char *error) {
 }
 
 static bool fits(const struct search_terms *terms, const json_t *record) {
-    return time_fits(terms, text_of(record, "eventTime")) &&
+    return search_time_fits(terms, text_of(record, "eventTime")) &&
            text_fits(terms->event, text_of(record, "eventName")) &&
            text_fits(terms->request, text_of(record, "requestID")) &&
            error_fits(terms->error, text_of(record, "errorCode")) &&

@@ -28,6 +28,8 @@ struct search_row {
 
 /* Digits and signs where a time has them. */
 MUSTCHECK bool search_time_is_valid(const char *text);
+/* Whether a record with this eventTime lies between `since` and `until`. */
+MUSTCHECK bool search_time_fits(const struct search_terms *terms, const char *time);
 /* False: it does not fit, or is no record. *ret is filled when it fits. */
 MUSTCHECK bool search_line(const struct search_terms *terms, const struct audit_line *line,
                            struct search_row *ret);

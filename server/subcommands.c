@@ -567,9 +567,10 @@ static const struct subcommand subcommands[] = {
     {"audit", "verify", "--config FILE | FILES... [--key PUBLIC] [--sink file|syslog|http]",
      "Find records of the audit trail that were changed, removed, moved or cut off", audit_cli},
     {"audit", "search",
-     "--config FILE | FILES... [--since TIME] [--until TIME] [--user NAME] [--event NAME] "
-     "[--secret NAME|ARN] [--error CODE|any] [--request ID] [--table]",
-     "Show records of the audit trail", audit_cli},
+     "--config FILE [--all-nodes] | --endpoint URL | FILES... [--since TIME] [--until TIME] "
+     "[--user NAME] [--event NAME] [--secret NAME|ARN] [--error CODE|any] [--request ID] [--table]",
+     "Show records of this node's audit trail; with --all-nodes or --endpoint, of the whole region",
+     audit_cli},
     {"audit", "key", "--config FILE", "Print the public key that this node's trail is signed by",
      audit_cli},
     {NULL, "operations", "--json | --markdown | --administration",

@@ -5,15 +5,15 @@
  *
  * Each node keeps the records of its own requests, so the node that is asked asks the others and
  * merges the answers. A page holds what was found within seconds: it can be empty and still have a
- * "next". Runs on the worker's thread, in turns. */
+ * "next". Its list "missing" names each node whose records are left out. Runs on the worker's
+ * thread, in turns. */
 #ifndef API_ADMIN_EVENTS_ENDPOINT_H
 #define API_ADMIN_EVENTS_ENDPOINT_H
 
 #include "api/admin/admin_request.h"
+#include "api/admin/events_wire.h"
 
 #define EVENTS_PATH "/v1/audit/events"
-
-extern const struct json_struct events_page_json;
 
 admin_fn events_read;
 

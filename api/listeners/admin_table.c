@@ -112,7 +112,7 @@ const struct admin_row admin_rows[] = {
      ADMIN_LOOKS("LookupEvents", REGION, ASKS(ASK_TERMS, ASK_SECRET_IF, ASK_AFTER),
                  events_page_json,
                  "Search the region's audit trail, the newest record first. `error` `any` finds "
-                 "every refused request")},
+                 "every refused request. `missing` names each node whose records are left out")},
 
     {"POST", "/v1/replication/regions", true, false, replication_regions_run, NULL, NULL, false,
      ADMIN_READS("ReadReplication", REGION, ASKS(ASK_REGION_IF), replication_json,

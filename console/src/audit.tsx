@@ -1,5 +1,5 @@
 // The audit trail of a region: search, and one record whole.
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useCall, useSession } from "./session";
 import { Badge, CopyButton, Dialog, Empty, ErrorBox, Loading, pretty, Scroll, useAct, useAsked } from "./ui";
 
@@ -11,6 +11,7 @@ interface Event {
 interface Page {
   events: Event[];
   next?: string;
+  missing?: { node: string; why: string }[]; // absent in the answer of a former release
 }
 interface Told {
   eventName: string;
@@ -55,25 +56,34 @@ function Row({ event, onOpen }: { event: Event; onOpen: () => void }) {
   );
 }
 
+function Missing({ page }: { page: Page }) {
+  if (page.missing === undefined) {
+    return <p role="status"><Badge tone="warn">Unchecked</Badge> The node that answered runs a former release, which does not say whether records are missing.</p>;
+  }
+  return <>{page.missing.map(({ node, why }) => <p key={node} role="status"><Badge tone="warn">Incomplete</Badge> Records of node <code>{node}</code> are missing: {why}</p>)}</>;
+}
+
 export function Audit() {
   const call = useCall();
   const { region } = useSession();
   const [terms, setTerms] = useState(NONE);
   const [search, setSearch] = useState(NONE);
-  const [more, setMore] = useState<Page>({ events: [] });
+  const [more, setMore] = useState<Page | null>(null); // the last page, with the events of all pages after the first
   const first = useAsked((signal) => call<Page>("redoubt.LookupEvents", asked(search), { signal }), [search, region]);
   const [open, setOpen] = useState<Event | null>(null);
   const act = useAct();
-  const events = [...(first.value?.events ?? []), ...more.events];
-  const next = more.events.length > 0 || more.next !== undefined ? more.next : first.value?.next;
+  const events = [...(first.value?.events ?? []), ...(more?.events ?? [])];
+  const last = more ?? first.value;
+  const next = last?.next;
+  useEffect(() => setMore(null), [region]);
   const submit = (event: globalThis.Event) => {
     event.preventDefault();
-    setMore({ events: [] });
+    setMore(null);
     setSearch({ ...terms });
   };
   const goOn = () => act.run(async () => {
     const page = await call<Page>("redoubt.LookupEvents", { ...asked(search), after: next });
-    setMore((now) => ({ events: [...now.events, ...page.events], ...(page.next === undefined ? {} : { next: page.next }) }));
+    setMore((now) => ({ ...page, events: [...(now?.events ?? []), ...page.events] }));
   });
   return (
     <>
@@ -87,6 +97,7 @@ export function Audit() {
       </form>
       <ErrorBox error={first.error ?? act.error} again={first.again} />
       {first.value === null && first.error === null && <Loading what="Reading the trail" />}
+      {last !== null && <Missing page={last} />}
       {events.length > 0 && (
         <Scroll label="Found records">
           <table>
@@ -95,7 +106,7 @@ export function Audit() {
           </table>
         </Scroll>
       )}
-      {first.value !== null && events.length === 0 && next === undefined && <Empty>Nothing of that kind is in the trail of {region}.</Empty>}
+      {last?.missing?.length === 0 && events.length === 0 && next === undefined && <Empty>Nothing of that kind is in the trail of {region}.</Empty>}
       {next !== undefined && <p><button disabled={act.busy} onClick={() => void goOn()}>{act.busy ? "Reading…" : "Older records"}</button></p>}
       {open !== null && (
         <Dialog title={open.time} onClose={() => setOpen(null)}>

@@ -5,6 +5,8 @@
 #include "audit/verify.h"
 #include "base/bytes.h"
 #include "base/print.h"
+#include "server/cli/audit_region.h"
+#include "server/cli/signed_client.h"
 #include "server/cli/text_table.h"
 #include "server/config/audit_paths.h"
 #include "server/config/config.h"
@@ -22,6 +24,7 @@ struct source {
     size_t n_files;
     struct audit_paths paths; /* of the server */
     unsigned kept;
+    bool is_region; /* the server is asked for the records of all nodes of its region */
 };
 
 /* The words in front of the first option are files. */
@@ -187,24 +190,38 @@ static bool show_line(void *arg, const struct audit_line *line) {
 static int search(struct source *source, const struct search_terms *terms, bool is_table) {
     struct text_table table;
     struct search work = {.terms = *terms, .table = is_table ? &table : NULL};
+    struct audit_gaps gaps = {.n = 0};
     struct err err;
-    enum errc code = source_open(source, &err);
+    enum errc code = source->is_region ? OK : source_open(source, &err);
+    bool is_whole;
 
     text_table_init(&table, "TIME,EVENT,SECRET,USER,FROM,ERROR");
-    if (code == OK) {
+    if (source->is_region) {
+        code = audit_region_each(source->config_path, terms, show_line, &work, &gaps, &err);
+    } else if (code == OK) {
         code = source_read(source, show_line, &work, &err);
     }
-    if (table.cells.failed) {
+    is_whole = !table.cells.failed;
+    if (!is_whole) {
         print(stderr, "redoubt: there is more than a table holds: search for less\n");
     }
     text_table_end(&table, code == OK && is_table ? stdout : NULL);
-    return cli_end(code, &err);
+    (void)fflush(stdout); /* a remark comes after the records */
+    if (code != OK) {
+        return cli_fail(&err);
+    }
+    if (source->is_region) {
+        is_whole = audit_gaps_print(&gaps) && is_whole;
+    } else if (source->config_path != NULL) {
+        audit_other_nodes_print(source->config_path, !is_table);
+    }
+    return is_whole ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 static int run_search(int argc, char **argv) {
     struct source source = {.config_path = NULL};
     struct search_terms terms = {.since = NULL};
-    const char *table = NULL;
+    const char *table = NULL, *endpoint = NULL, *all_nodes = NULL;
     const struct option_slot slots[] = {{"config", &source.config_path, OPTION_FREE},
                                         {"since", &terms.since, OPTION_FREE},
                                         {"until", &terms.until, OPTION_FREE},
@@ -213,10 +230,24 @@ static int run_search(int argc, char **argv) {
                                         {"secret", &terms.secret, OPTION_FREE},
                                         {"error", &terms.error, OPTION_FREE},
                                         {"request", &terms.request, OPTION_FREE},
-                                        {"table", &table, OPTION_FLAG}};
+                                        {"table", &table, OPTION_FLAG},
+                                        {"all-nodes", &all_nodes, OPTION_FLAG},
+                                        {"endpoint", &endpoint, OPTION_FREE}};
 
     take_files(&source, &argc, &argv);
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) || !source_is_one(&source)) {
+    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
+        return CLI_USAGE;
+    }
+    source.is_region = all_nodes != NULL || endpoint != NULL;
+    if (source.is_region &&
+        (source.n_files > 0 ||
+         (endpoint != NULL && (source.config_path != NULL || !signed_client_is_for(endpoint))))) {
+        print(stderr, "redoubt: to search all nodes, give either --config FILE or --endpoint URL, "
+                      "and no files\n");
+        return CLI_USAGE;
+    }
+    source.config_path = endpoint != NULL ? endpoint : source.config_path;
+    if (!source_is_one(&source)) {
         return CLI_USAGE;
     }
     if ((terms.since != NULL && !search_time_is_valid(terms.since)) ||
