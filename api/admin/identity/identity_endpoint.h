@@ -3,11 +3,12 @@
  *
  *   POST /v1/identities/apply   {"document", "how"}   identity_plan.h; `how`: none or more of the
  *       words dry-run, prune, exact, new. Answered with {"changes": [...], "done": false for a dry
- * run}. POST /v1/identities/export  {"account", "secret", "after"}   identity_export.h; `secret`:
- * the name of one entry POST /v1/identities/call    {"how", "account", "document"}   an operation
- * of IAM, its request, and its reply. Without an account it is that of the access key that the
- * request names. POST /v1/identities/end-sessions  {}   all temporary credentials end
- * (session_keys.h)
+ *       run}.
+ *   POST /v1/identities/export  {"account", "secret", "after"}   identity_export.h; `secret`: the
+ *       name of one entry
+ *   POST /v1/identities/call    {"how", "account", "document"}   an operation of IAM, its request,
+ *       and its reply. Without an account it is that of the access key that the request names.
+ *   POST /v1/identities/end-sessions  {}   all temporary credentials end (session_keys.h)
  *
  * Changes happen where the identities' home is: another region's nodes pass them on
  * (identity_regions.h). */

@@ -36,7 +36,7 @@ bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_
  * suffix than its replica, so the suffix alone does not show that. */
 static bool is_same_secret(const Redoubt__Secret *local, const char *from, const char *suffix) {
     return strcmp(local->suffix, suffix) == 0 || origin_is(local->promoted_from, from) ||
-           (local->successor != NULL && texts_are_equal(local->successor->region, from));
+           successors_find(local, from) != NULL;
 }
 
 bool replica_inherits_key(const Redoubt__Secret *local, const char *from, const char *suffix,

@@ -17,6 +17,7 @@
 #include "api/admin/events_endpoint.h"
 #include "api/admin/explain_endpoint.h"
 #include "api/admin/overview_endpoint.h"
+#include "api/admin/primaries_endpoint.h"
 #include "tests/unit/support/overwritten_endpoint_fake.h"
 
 const struct json_struct console_link_json, dev_answer_json, events_page_json, explanation_json;
@@ -38,6 +39,9 @@ void overview_region_handle(struct exchange *exchange, const struct service *ser
     fail();
 }
 void emergency_key_look(struct admin_request *admin) {
+    fail();
+}
+void primaries_handle(struct exchange *exchange, const struct service *service) {
     fail();
 }
 void console_link_read(struct admin_request *admin) {
