@@ -2,6 +2,7 @@
 
 #include "api/admin/backup_wire.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 void backup_brief_read(struct backup_manager *manager, struct backup_brief *ret) {
@@ -66,6 +67,15 @@ void backup_create_look(struct admin_request *admin) {
     }
 }
 
+static bool is_member(const struct node_status *status, uint64_t id) {
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void backup_job_read(struct admin_request *admin) {
     const struct node_status *seen = admin_look(admin);
     struct backup_job job;
@@ -73,7 +83,10 @@ void backup_job_read(struct admin_request *admin) {
     if (seen == NULL) {
         return;
     }
-    if (admin->ask.id != 0 && admin->ask.id != seen->id && !admin->is_forwarded) {
+    if (admin->ask.id != 0 && admin->ask.id != seen->id && !is_member(seen, admin->ask.id)) {
+        admin_fail(admin, ERR_RESOURCE_NOT_FOUND, "Node %016" PRIx64 " is no member of the region.",
+                   admin->ask.id);
+    } else if (admin->ask.id != 0 && admin->ask.id != seen->id && !admin->is_forwarded) {
         admin_forward(admin, admin->ask.id, NULL);
     } else if (backup_manager_job(admin->service->backups, admin->ask.backup, &job)) {
         admin_reply_json(admin, &backup_job_json, &job);

@@ -109,7 +109,7 @@ def test_the_command_line_from_anywhere(running):
     assert "nobody answers at its address" in cli(running, "node", "list", "--endpoint", "http://127.0.0.1:1")[1]
 
 
-def test_status(running):
+def test_status(running, root):
     endpoint = ("--endpoint", running.endpoint(EAST))
     eventually(lambda: cli(running, "status", *endpoint)[0] == 0, what="all is well")
     status, page = cli(running, "status", *endpoint)
@@ -119,6 +119,9 @@ def test_status(running):
     running.kill(lost)
     status, page = eventually(lambda: (found := cli(running, "status", *endpoint, "--endpoint", running.endpoint(WEST)))[0] == 3 and found)
     assert f"! {EAST} {name}: no answer" in page and f"redoubt node remove {name}" in page
+    # A request for the lost node in particular is refused, and the leader survives it.
+    status, answer = ask(running.endpoint(running.leader(EAST)), "ReadBackup", root, id=name, backup="00000000000000ab")
+    assert status == 503 and "cannot be reached" in answer["message"], answer
     running.start(lost)
     running.kill(WEST)
     problems = eventually(lambda: [row for row in json.loads(cli(running, "status", "--json", *endpoint)[1])["problems"] if row["region"] == WEST])
