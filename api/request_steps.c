@@ -110,6 +110,7 @@ static bool is_sent_home(const struct request *request, const struct sigv4_claim
     return request->from == FROM_REGION && request->op->administration != NULL &&
            request->service->identity_home != NULL && administration != NULL &&
            administration->goes_home(request->op) &&
+           !peer_regions_is_isolated(request->service->regions, claim->region) &&
            strcmp(claim->region, exchange_peer_region(request->waiter.exchange)) == 0;
 }
 

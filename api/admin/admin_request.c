@@ -405,7 +405,8 @@ static void call_back(struct admin_request *admin) {
 
     if (admin->then != NULL && (!is_json || call->status != 200)) {
         admin->then(admin);
-    } else if (is_json && call->status == admin_status_of(ERR_NOT_LEADER)) {
+    } else if (is_json && call->status == admin_status_of(ERR_NOT_LEADER) &&
+               admin->row->run != NULL) {
         admin_lead_again(admin);
     } else if (is_json) {
         admin_answer(admin, call->status, &call->response);
@@ -522,8 +523,12 @@ static void refuse_node(struct admin_request *admin) {
     wipe_free(admin->ask.signer);
     admin->ask.signer = NULL;
     if (admin->trust == NODE_UNVERIFIABLE) {
-        /* A sealed leader hands over, so the asking node looks for the leader again. */
-        admin_fail(admin, ERR_NOT_LEADER, "%s", errc_sentence(ERR_SEALED));
+        /* A sealed leader hands over, so the asking node looks for the leader again. A row without
+         * `run` was meant for this very node. */
+        admin_fail(
+            admin, admin->row->run != NULL ? ERR_NOT_LEADER : ERR_UNAVAILABLE,
+            "The node that has to answer is sealed, so it cannot verify a request from "
+            "another node. Unseal it (redoubt key unseal), or run the command on that node.");
         return;
     }
     /* A node that wants to rejoin asks another member after ERR_UNAVAILABLE. */

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from administrator import ask, ask_socket, error_of, make_user, records
-from cluster import ACCOUNT, Cluster, eventually
+from cluster import ACCOUNT, DOOR_OFFSETS, PORT_STEP, Cluster, eventually
 from releases import release_binary
 from runbook import members
 from test_attacks import at_the_peer_door
@@ -125,6 +125,18 @@ def test_a_sealed_node_reads_but_changes_nothing(running, region):
     assert shell("node", "token")
 
 
+def test_a_signed_request_for_a_sealed_node_is_refused(running):
+    """ReadBackup goes to the node that it names. The leader cannot run it in that node's place."""
+    leader, node = running.wait_leader(EAST), running.followers(EAST)[0]
+    seal(running, node)
+    try:
+        status, answer = ask(running.endpoint(leader), "ReadBackup", (running.access_key, running.secret_key), id=running.node_id(node),
+                             backup="00000000000000ab")
+        assert status == 503 and "redoubt key unseal" in json.dumps(answer), answer
+    finally:
+        unseal(running, node)
+
+
 def test_a_members_certificate_alone_changes_nothing(running):
     """These are the calls that a node without the root key could make with a program of its own."""
     leader, follower = running.wait_leader(EAST), running.followers(EAST)[0]
@@ -214,6 +226,10 @@ def test_regions_are_upgraded_one_by_one():
 
         restart(cluster, WEST)
         assert create_user(cluster, root, "forwarded")[0] == 200
+        address = f"127.0.0.1:{cluster.port + DOOR_OFFSETS[1] + PORT_STEP}"
+        for how, expected in (("isolated", 400), ("trusted", 200)):
+            assert ask_socket(cluster, EAST, "POST", "/v1/regions/add", "dan", region=WEST, addresses=address, how=how)[0] == 200
+            assert create_user(cluster, root, how)[0] == expected
         path = cluster.config(EAST)
         path.write_text(path.read_text().replace("[api]\n", "[api]\nadministrators = -\n"))
         restart(cluster, EAST)

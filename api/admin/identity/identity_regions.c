@@ -57,8 +57,8 @@ static void home_has_judged(struct admin_request *admin) {
                memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
         admin_fail(admin, ERR_INVALID_REQUEST,
                    "Identities change in the region %s, which takes no request that is signed for "
-                   "%s: it runs a former release, or does not share its identities. Sign the "
-                   "request for %s.",
+                   "%s: it runs a former release, or does not share its identities with that "
+                   "region. Sign the request for %s.",
                    admin->ask.region, admin->service->region, admin->ask.region);
     } else {
         admin_reply_forwarded(admin);
