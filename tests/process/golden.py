@@ -13,6 +13,7 @@ import time
 
 import golden_access
 import golden_level_7
+import golden_level_8
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -25,7 +26,7 @@ POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal"
 TAGS = [{"Key": "team", "Value": "golden"}, {"Key": "empty", "Value": ""}]
 WINDOW_DAYS = 30
 TURN_SECONDS = 600
-LEFT_OUT = ("LOG", "OPTIONS", "LOCK")  # of RocksDB: they name the machine, or are made anew
+LEFT_OUT = ("LOG", "OPTIONS", "LOCK", "root-account")  # they name the machine or its paths, and a start creates them again
 
 
 class Folder(Cluster):
@@ -110,6 +111,7 @@ def make(level):
         fill(folder)
         kept = golden_access.fill(folder)
         golden_level_7.fill(folder, kept)
+        golden_level_8.fill(folder, kept)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.

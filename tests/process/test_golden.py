@@ -14,6 +14,7 @@ import pytest
 import golden_access
 import golden_backup
 import golden_level_7
+import golden_level_8
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -78,7 +79,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7])
+@pytest.mark.parametrize("level", [6, 7, 8])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -124,12 +125,14 @@ def test_two_regions_of_a_former_release(level):
         look_at_access(folder, is_young)
         if level >= 7:
             golden_level_7.look(folder, json.loads((folder.data / "kept").read_text()))
+        if level >= 8:
+            golden_level_8.look(folder, json.loads((folder.data / "kept").read_text()), is_young)
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-@pytest.mark.parametrize("level", [6, 7])
+@pytest.mark.parametrize("level", [6, 7, 8])
 def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
     archive = GOLDEN / f"level_{level}" / "dev.tar.xz"
