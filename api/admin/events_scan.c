@@ -111,12 +111,27 @@ static void drop_last(struct events_scan *scan) {
     wipe_free(last->record);
 }
 
-static bool is_beyond_cursor(const struct events_scan *scan) {
+static bool is_beyond_cursor(const struct events_scan *scan, const struct event *event) {
     char place[EVENTS_CURSOR];
 
-    return scan->last.time[0] != '\0' &&
-           (scan->options.cursor[0] == '\0' ||
-            strcmp(event_time_cursor(&scan->last, place), scan->options.cursor) < 0);
+    return scan->options.cursor[0] == '\0' ||
+           strcmp(event_time_cursor(event, place), scan->options.cursor) < 0;
+}
+
+/* An event that sorts after all records of the second in which the scan stands. Ids are random, so
+ * a part that ends early must leave that whole second to the next page. */
+static struct event end_of_second(const struct events_scan *scan) {
+    struct event end = {.id = "z"};
+
+    memcpy(end.time, scan->last.time, sizeof(end.time));
+    return end;
+}
+
+/* A part that ended before its cursor would send the client in circles. */
+static bool has_advanced(const struct events_scan *scan) {
+    const struct event end = end_of_second(scan);
+
+    return !scan->options.by_time || (end.time[0] != '\0' && is_beyond_cursor(scan, &end));
 }
 
 /* If the part has too many events, the oldest one goes. */
@@ -126,11 +141,11 @@ static void insert(struct events_scan *scan, const struct audit_line *line) {
     struct event event;
 
     if (scan->is_full && order(&scan->last, &part->events[part->n - 1]) < 0) {
-        scan->n_older++;
+        scan->n_older += strcmp(scan->last.time, part->events[part->n - 1].time) < 0;
         return;
     }
     scan->n_older = 0;
-    if (!is_beyond_cursor(scan) || !copy_if_wanted(scan, line, &event)) {
+    if (!is_beyond_cursor(scan, &scan->last) || !copy_if_wanted(scan, line, &event)) {
         return;
     }
     while (at > 0 && order(&event, &part->events[at - 1]) > 0) {
@@ -149,12 +164,13 @@ static void insert(struct events_scan *scan, const struct audit_line *line) {
 
 static void end_by_time(struct events_scan *scan, bool is_at_beginning) {
     struct events_part *part = &scan->part;
+    const struct event end = end_of_second(scan);
 
-    if (scan->is_full) {
+    if (scan->is_full && (is_at_beginning || order(&part->events[part->n - 1], &end) > 0)) {
         (void)event_time_cursor(&part->events[part->n - 1], part->next);
     } else if (!is_at_beginning) {
-        (void)event_time_cursor(&scan->last, part->next);
-        while (part->n > 0 && order(&scan->last, &part->events[part->n - 1]) > 0) {
+        (void)event_time_cursor(&end, part->next);
+        while (part->n > 0 && order(&end, &part->events[part->n - 1]) > 0) {
             drop_last(scan);
         }
     }
@@ -211,8 +227,7 @@ bool events_scan_turn(struct events_scan *scan, bool is_late) {
             return true;
         }
     } while (++n < TURN_LINES && metric_clock_us() - began_us < TURN_US);
-    /* A part that ended before its cursor would send the client in circles. */
-    if (is_late && (!by_time || is_beyond_cursor(scan))) {
+    if (is_late && has_advanced(scan)) {
         end_part(scan, false);
         return true;
     }

@@ -343,8 +343,9 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
     const char *secrets = count_text(many, peer->duplicates, "secret was", "secrets were");
 
     (void)snprintf(fix, sizeof(fix),
-                   "write in one region only. Then delete the other secret, or make it a replica: "
-                   "redoubt region return %s. The log event primaries.duplicate names the secrets",
+                   "write in one region only, and delete or overwrite the other secret. If it was "
+                   "promoted from that region: redoubt region return %s. The log event "
+                   "primaries.duplicate names the secrets",
                    peer->region);
     if (peer->duplicates > 0 && peer->duplicates_unchecked[0] == '\0') {
         add(judge, PROBLEM_DUPLICATE_PRIMARIES, 0, fix,

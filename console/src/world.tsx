@@ -17,6 +17,7 @@ export interface Node {
   installing: boolean;
   version?: string;
   disk_free?: number;
+  checks?: { not_ready?: string };
 }
 export interface Link {
   region: string;
@@ -24,6 +25,7 @@ export interface Link {
   paused: boolean;
   waiting: number;
   failed: number;
+  unconfirmed?: boolean;
   lag_ms?: number;
   outage?: string;
   error?: string;
@@ -62,7 +64,9 @@ function stateOf(node: Node): readonly [tone: "good" | "warn" | "bad", word: str
   if (node.twin) return ["bad", "runs twice"];
   if (node.outdated) return ["bad", "outdated"];
   if (node.disk_full) return ["bad", "disk full"];
-  return node.installing ? ["warn", "gets the data"] : ["good", node.leader ? "leads" : node.voter ? "serves" : "learns"];
+  if (node.installing) return ["warn", "gets the data"];
+  if (node.checks?.not_ready !== undefined) return ["bad", "not ready"];
+  return node.version === undefined ? ["warn", "not checked"] : ["good", node.leader ? "leads" : node.voter ? "serves" : "learns"];
 }
 
 function NodeRow({ node }: { node: Node }) {
@@ -92,6 +96,7 @@ function RegionCard({ region }: { region: Region }) {
 function stateOfLink(link: Link, regions: readonly Region[]): readonly [tone: "good" | "warn" | "bad", word: string] {
   if (link.paused) return ["warn", "paused"];
   if (link.outage !== undefined) return ["bad", link.outage];
+  if (link.unconfirmed === true) return ["warn", "unconfirmed"];
   const isThere = regions.some((region) => region.region === link.region && region.answers);
   return link.failed > 0 ? ["warn", `${link.failed} failed`] : link.waiting > 0 ? ["warn", "is sent"] : [isThere ? "good" : "warn", "has all"];
 }

@@ -90,7 +90,7 @@ static void read_part(const struct client *client, struct events_source *source)
     }
     scan = events_scan_new(&options);
     assert_non_null(scan);
-    while (!events_scan_turn(scan, !client->is_former[node] || client->event != NULL)) {
+    while (!events_scan_turn(scan, true)) {
     }
     events_scan_take(scan, &source->part);
     events_scan_free(scan);
@@ -175,7 +175,8 @@ static void test_a_clock_that_went_back_hides_nothing(void **state) {
 static void test_a_part_by_time_is_merged_with_the_others(void **state) {
     struct client *client = *state;
 
-    client->is_former[0] = true;
+    write_trail(0, 1200, false);
+    client->is_former[0] = client->is_former[1] = true;
     read_rest(client);
     assert_complete(client);
     assert_false(client->is_unordered);
