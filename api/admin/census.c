@@ -307,11 +307,11 @@ static void send_question(struct round *round, size_t at) {
 }
 
 static void log_duplicates(const struct census_peer *peer, const struct buf *answer) {
-    const size_t len = answer->len - sizeof(uint64_t);
+    const size_t len = answer->len - PRIMARIES_COUNTS;
     char names[PRIMARIES_NAMES];
 
     (void)snprintf(names, sizeof(names), "%.*s", (int)(len < sizeof(names) ? len : sizeof(names)),
-                   (const char *)answer->data + sizeof(uint64_t));
+                   (const char *)answer->data + PRIMARIES_COUNTS);
     LOG_WARN("primaries.duplicate", F_STR("region", peer->region), F_U64("count", peer->duplicates),
              F_STR("secrets", names));
 }
@@ -321,12 +321,14 @@ static bool take_answer(struct round *round, size_t at) {
     const struct peer_call *call = round->questions[at].call;
     struct census_peer *peer = &round->result.peers[at];
     const bool is_answered = call != NULL && call->code == OK && call->status == 200 &&
-                             call->response.len >= sizeof(uint64_t) &&
-                             get_le64(call->response.data) <= PRIMARIES_MAX;
+                             call->response.len >= PRIMARIES_COUNTS &&
+                             get_le64(call->response.data) <= PRIMARIES_MAX &&
+                             get_le64(call->response.data + sizeof(uint64_t)) <= PRIMARIES_MAX;
     const char *why = round->has_too_many ? "there are too many promoted secrets" : "";
 
     if (is_answered) {
         peer->duplicates = get_le64(call->response.data);
+        peer->kept = get_le64(call->response.data + sizeof(uint64_t));
     } else if (call != NULL && call->code == OK && call->status == 404) {
         why = "it runs a former release";
     } else {

@@ -20,6 +20,7 @@ struct census_peer {
     /* Secrets that were promoted in this region and are writable in the peer too. Without an answer
      * this is the last known number, or that of the promotions which the peer has not heard of. */
     uint64_t duplicates;
+    uint64_t kept; /* further such secrets, of which an administrator has decided that both stay */
     char unchecked[CENSUS_WHY]; /* why the number may be wrong; "" if it is right */
 };
 

@@ -145,6 +145,7 @@ static void add_census(const struct census_result *result, struct overview_check
         for (size_t k = 0; k < result->n_peers; k++) {
             if (strcmp(result->peers[k].region, peer->region) == 0) {
                 peer->duplicates = result->peers[k].duplicates;
+                peer->kept = result->peers[k].kept;
                 (void)snprintf(peer->duplicates_unchecked, sizeof(peer->duplicates_unchecked), "%s",
                                result->peers[k].unchecked);
             }

@@ -362,6 +362,12 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
             "it was not checked whether secrets that were promoted here are writable in %s too: %s",
             peer->region, peer->duplicates_unchecked);
     }
+    if (peer->kept > 0) {
+        add(judge, PROBLEM_KEPT_PRIMARIES, 0,
+            "nothing needs to be done if they are meant to differ",
+            "%s promoted here and kept in %s too, and both can be written",
+            count_text(many, peer->kept, "secret was", "secrets were"), peer->region);
+    }
 }
 
 static void judge_replicas(struct judge *judge, const struct replication_region *to,

@@ -48,6 +48,7 @@ static const struct json_member peer_members[] = {
     {"region", MEMBER_TEXT, NEEDED(region)},
     {"differences", MEMBER_KNOWN, AT(differences)},
     {"duplicate_primaries", MEMBER_COUNT, AT(duplicates)},
+    {"kept_primaries", MEMBER_COUNT, AT(kept)},
     {"duplicates_unchecked", MEMBER_TEXT, AT(duplicates_unchecked)},
     {"aws", MEMBER_FLAG, AT(is_cloud)},
     {"aws_seen_ms", MEMBER_KNOWN, AT(cloud_seen_ms)},

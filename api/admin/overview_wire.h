@@ -51,7 +51,8 @@ struct overview_peer {
     char region[LIMIT_REGION_NAME + 1];
     int64_t differences; /* replicas that need a decision; -1 if no comparison has ended */
     uint64_t duplicates; /* secrets that were promoted here, and are writable in the peer too */
-    char duplicates_unchecked[OVERVIEW_WHY]; /* why that number may be wrong; "" if it is right */
+    uint64_t kept;       /* further such secrets, of which both were kept by a decision */
+    char duplicates_unchecked[OVERVIEW_WHY]; /* why the numbers may be wrong; "": they are right */
     bool is_cloud;                           /* the peer is AWS Secrets Manager */
     int64_t cloud_seen_ms;  /* its changes until this time have arrived; 0: none; -1: not read */
     int64_t cloud_delay_ms; /* the age that its settings allow */

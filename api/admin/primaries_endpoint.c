@@ -4,6 +4,7 @@
 #include "api/waiter.h"
 #include "base/bytes.h"
 #include "crypto/digest.h"
+#include "storage/origin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,30 +31,57 @@ int primary_fingerprint_order(const void *a, const void *b) {
 }
 
 struct lookup {
-    struct waiter waiter; /* must be the first member */
+    struct waiter waiter;    /* must be the first member */
+    const struct view *view; /* of the current turn */
     struct name_place last;
     size_t n_in_turn;
-    uint64_t matches;
+    uint64_t duplicates, kept;
     char names[PRIMARIES_NAMES];
+    enum errc code;
 };
 
-static bool match_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
-    struct lookup *lookup = arg;
+/* A primary with a link to the asking region has not heard of the promotion, and a primary with a
+ * successor waits for a decision. A secret that was promoted from a third region is no former
+ * primary of the asking region's secret, so nobody has decided about the two. */
+static bool is_kept(struct lookup *lookup, const char *account, const Redoubt__Secret *secret) {
+    const char *asker = exchange_peer_region(lookup->waiter.exchange);
+    Redoubt__Link *link = NULL;
+    bool has_link;
+
+    if (secret->successor != NULL ||
+        (secret->promoted_from != NULL && !origin_is(secret->promoted_from, asker))) {
+        return false;
+    }
+    lookup->code = view_link(lookup->view, account, secret->name, asker, &link);
+    has_link = link != NULL;
+    redoubt__link__free_unpacked(link, NULL);
+    return !has_link;
+}
+
+static bool is_asked_for(const struct lookup *lookup, const struct name_place *place,
+                         const Redoubt__Secret *secret) {
     const struct buf *asked = &exchange_request(lookup->waiter.exchange)->body;
     uint8_t key[sizeof(uint64_t)];
 
+    put_le64(key, primary_fingerprint(place, secret));
+    return bsearch(key, asked->data, asked->len / sizeof(key), sizeof(key),
+                   primary_fingerprint_order) != NULL;
+}
+
+static bool match_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
+    struct lookup *lookup = arg;
+    const bool is_match = primary_is_writable(secret) && is_asked_for(lookup, place, secret);
+
     lookup->last = *place;
-    if (primary_is_writable(secret)) {
-        put_le64(key, primary_fingerprint(place, secret));
-        if (bsearch(key, asked->data, asked->len / sizeof(key), sizeof(key),
-                    primary_fingerprint_order) != NULL) {
-            const size_t len = strlen(lookup->names);
-            (void)snprintf(lookup->names + len, sizeof(lookup->names) - len, "%s%s:%s",
-                           len > 0 ? " " : "", place->account, place->name);
-            lookup->matches++;
-        }
+    if (is_match && is_kept(lookup, place->account, secret)) {
+        lookup->kept++;
+    } else if (is_match) {
+        const size_t len = strlen(lookup->names);
+        (void)snprintf(lookup->names + len, sizeof(lookup->names) - len, "%s%s:%s",
+                       len > 0 ? " " : "", place->account, place->name);
+        lookup->duplicates++;
     }
-    return ++lookup->n_in_turn < PRIMARIES_TURN;
+    return ++lookup->n_in_turn < PRIMARIES_TURN && lookup->code == OK;
 }
 
 static enum errc read_turn(struct lookup *lookup) {
@@ -65,10 +93,11 @@ static enum errc read_turn(struct lookup *lookup) {
         return ERR_NO_MEMORY;
     }
     view_spare_cache(view);
+    lookup->view = view;
     lookup->n_in_turn = 0;
     code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, match_secret, lookup);
     view_free(view);
-    return code;
+    return code == OK ? lookup->code : code;
 }
 
 /* Runs after the read barrier and after each turn. The ticket keeps the barrier's result. */
@@ -85,8 +114,9 @@ static void lookup_resume(struct waiter *waiter) {
         waiter_pause(waiter, 0);
         return;
     }
-    buf_init(&answer, sizeof(uint64_t) + PRIMARIES_NAMES);
-    buf_append_le64(&answer, lookup->matches);
+    buf_init(&answer, PRIMARIES_COUNTS + PRIMARIES_NAMES);
+    buf_append_le64(&answer, lookup->duplicates);
+    buf_append_le64(&answer, lookup->kept);
     buf_append_str(&answer, lookup->names);
     waiter_answer(waiter, answer.failed ? ERR_NO_MEMORY : OK, &answer);
     buf_fini(&answer);

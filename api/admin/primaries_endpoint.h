@@ -1,8 +1,11 @@
 /* Tells another region which of the secrets that it has promoted are writable in this region too.
  *
  *   POST /v1/primaries   body:   fingerprints in ascending order, 8 bytes each, little-endian
- *                        answer: the number of matches in 8 such bytes, then the names of the first
- *                                matches as text
+ *                        answer: the number of duplicates and the number of kept secrets, in 8 such
+ *                                bytes each, then the names of the first duplicates as text
+ *
+ * A match is a kept secret if it is the former primary and an administrator has decided that both
+ * stay. Every other match is a duplicate.
  *
  * A fingerprint is a hash of a secret's account, name and suffix. So the question reveals no name
  * to a region that never had the secret, and the answer names only secrets that both regions have.
@@ -17,6 +20,7 @@
 
 enum {
     PRIMARIES_MAX = 128 * 1024, /* fingerprints in a question: half of LIMIT_HTTP_BODY */
+    PRIMARIES_COUNTS = 16,      /* bytes before the names in an answer */
     PRIMARIES_NAMES = 1024,     /* bytes of names in an answer */
     PRIMARIES_TURN = 1024,      /* secrets that are read from one view */
 };

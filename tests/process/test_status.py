@@ -29,6 +29,10 @@ def problems(cluster, node=EAST):
     return found
 
 
+def notices(cluster):
+    return {(row["region"], row["kind"]) for row in json.loads(status(cluster, EAST, "--json").stdout)["notices"]}
+
+
 def expect(cluster, *wanted, node=EAST):
     with contextlib.suppress(AssertionError):
         return eventually(lambda: problems(cluster, node) == set(wanted), every=0.1)
@@ -84,9 +88,8 @@ def healthy(deployment):
 def test_a_region_without_backups_gets_a_notice(healthy):
     done = status(healthy, EAST)
     assert done.returncode == 0 and f" - {WEST}: it has no backups\n" in done.stdout and done.stdout.endswith("\nNo problems.\n")
-    answer = json.loads(status(healthy, EAST, "--json").stdout)
-    assert answer["problems"] == []
-    assert {(row["region"], row["kind"]) for row in answer["notices"]} == {(region, "no_backups") for region in healthy.regions}
+    assert problems(healthy) == set()
+    assert notices(healthy) == {(region, "no_backups") for region in healthy.regions}
 
 
 def test_two_primaries_before_and_after_both_were_kept(healthy):
@@ -94,12 +97,14 @@ def test_two_primaries_before_and_after_both_were_kept(healthy):
     promote(healthy, WEST, "kept")
     expect(healthy, (EAST, "promoted_elsewhere"), (WEST, "duplicate_primaries"))
     assert healthy.metric(EAST, "redoubt_secrets_promoted_elsewhere") == 1
-    region_command(healthy, EAST, "rejoin", "--keep-all")
-    expect(healthy, (WEST, "duplicate_primaries"), node=EU)
     assert healthy.metric(WEST, f'redoubt_secrets_duplicate_primaries{{region="{EAST}"}}') == 1
     assert re.search(r"primaries\.duplicate.*123456789012:kept", healthy.tail(WEST))
+    region_command(healthy, EAST, "rejoin", "--keep-all")
+    expect(healthy, node=EU)
+    assert (WEST, "kept_primaries") in notices(healthy)
     delete(healthy, EAST, "kept")
     healthy.client(EAST, retries=3).create_secret(Name="kept", SecretString="the same name, but another secret")
+    eventually(lambda: (WEST, "kept_primaries") not in notices(healthy), what="the end of the notice")
     expect(healthy)
     delete(healthy, WEST, "kept")
 

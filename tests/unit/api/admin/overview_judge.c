@@ -270,6 +270,7 @@ static void test_notices_are_no_problems(void **state) {
 
     FINDS("(no_backups)",
           checks->has_backup_target = checks->is_backup_known = region.backup.is_there = false);
+    FINDS("(kept_primaries)", checks->peers[0].kept = 1);
     FINDS("(no_comparisons)", checks->peers[0].differences = -1; checks->compares = false);
     FINDS("(not_asked)", SAY(other.region, "ap-south-1");
           SAY(checks->peers[0].region, "ap-south-1"));
