@@ -12,6 +12,19 @@ enum account_status account_link_status(const Redoubt__AccountLink *link) {
     return link->acked_revision == link->revision ? ACCOUNT_IN_SYNC : ACCOUNT_IN_PROGRESS;
 }
 
+enum account_status account_link_shown(const Redoubt__Secret *primary, const char **ret_failure) {
+    const Redoubt__AccountLink *link = primary->account_link;
+
+    *ret_failure = link->failure;
+    if (primary->successor == NULL || link->detached || link->failure != NULL) {
+        return account_link_status(link);
+    }
+    *ret_failure = "Replication failed: A replica of the primary secret was promoted in another "
+                   "region, which may have newer values. An administrator decides with `redoubt "
+                   "region rejoin`.";
+    return ACCOUNT_FAILED;
+}
+
 bool account_link_is_between(const Redoubt__Secret *primary, const char *account,
                              const Redoubt__Secret *copy) {
     const Redoubt__AccountLink *link = primary != NULL ? primary->account_link : NULL;
@@ -38,9 +51,10 @@ enum errc account_copy_status(const struct view *view, const char *account,
     code = view_secret(view, origin->account, origin->name, &primary);
     *ret = ACCOUNT_DETACHED;
     if (code == OK && account_link_is_between(primary, account, copy)) {
-        *ret = account_link_status(primary->account_link);
-        *ret_failure = primary->account_link->failure;
-        primary->account_link->failure = NULL;
+        const char *failure = NULL;
+        *ret = account_link_shown(primary, &failure);
+        *ret_failure = failure != NULL ? strdup(failure) : NULL;
+        code = failure != NULL && *ret_failure == NULL ? ERR_NO_MEMORY : OK;
     }
     redoubt__secret__free_unpacked(primary, NULL);
     return code;

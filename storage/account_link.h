@@ -13,7 +13,13 @@
     "Operation not permitted on a cross-account replica secret. Call must be made on its primary " \
     "secret."
 
+/* Compares the copy with its primary. The state machine decides by this. */
 enum account_status account_link_status(const Redoubt__AccountLink *link);
+
+/* The status that clients and administrators are shown for the copy of `primary`, which has one. If
+ * another region has promoted the secret, the copy may be stale however well it follows `primary`,
+ * so it counts as failed. *ret_failure is the reason or NULL, and is borrowed. */
+enum account_status account_link_shown(const Redoubt__Secret *primary, const char **ret_failure);
 
 /* Is `copy`, of `account`, the one that `primary` (may be NULL) is linked to, and was it made for
  * that secret? Not once it was promoted. */

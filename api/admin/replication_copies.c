@@ -22,19 +22,20 @@ void replication_copy_add(const char *account, const Redoubt__Secret *secret, in
                           struct replication_report *report) {
     const Redoubt__AccountLink *link = secret->account_link;
     struct replication_copy *out = &report->copies[report->n_copies];
+    const char *failure = NULL;
 
     if (link == NULL || report->n_copies == REPLICATION_LINKS) {
         report->has_more = report->has_more || link != NULL;
         return;
     }
     report->n_copies++;
-    *out = (struct replication_copy){.status = account_link_status(link), .lag_ms = lag_ms};
+    *out =
+        (struct replication_copy){.status = account_link_shown(secret, &failure), .lag_ms = lag_ms};
     (void)snprintf(out->account, sizeof(out->account), "%s", account);
     (void)snprintf(out->name, sizeof(out->name), "%s", secret->name);
     (void)snprintf(out->to_account, sizeof(out->to_account), "%s", link->account);
     (void)snprintf(out->to_name, sizeof(out->to_name), "%s", link->name);
-    (void)snprintf(out->message, sizeof(out->message), "%s",
-                   link->failure != NULL ? link->failure : "");
+    (void)snprintf(out->message, sizeof(out->message), "%s", failure != NULL ? failure : "");
 }
 
 static bool see_row(void *arg, const struct name_place *place, int64_t since_ms) {

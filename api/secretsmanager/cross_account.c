@@ -166,12 +166,13 @@ enum errc copy_describe(struct op_context *context, const Redoubt__Secret *secre
     }
     replica = arena_alloc(context->arena, sizeof(*replica));
     if (replica != NULL) {
-        status = account_link_status(link);
+        const char *failure = NULL;
+        status = account_link_shown(secret, &failure);
         *replica = (struct op_account_replica){
             .arn = arn_in(context, link->account, link->name, link->suffix),
             .role = link->role_arn != NULL ? arena_strdup(context->arena, link->role_arn) : NULL,
             .status = account_status_name(status),
-            .message = message_of(context, status, link->failure)};
+            .message = message_of(context, status, failure)};
         out->account_replicas = (struct shape_list){.present = true, .items = replica, .n = 1};
     }
     return op_done(context);

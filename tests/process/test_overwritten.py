@@ -149,6 +149,12 @@ def secret_with_a_copy(cluster):
 def test_a_secret_with_a_copy_in_another_account_returns(cluster):
     here, there, primary, copy = secret_with_a_copy(cluster)
     cluster.client(WEST).put_secret_value(SecretId="shared/primary", SecretString="two")
+
+    # The copy is stale now, although it equals the former primary. Both owners are told.
+    eventually(lambda: account_copies.primary_of(there, copy)["ReplicationStatus"] == "Failed", what="the stale copy is not InSync")
+    assert "was promoted in another region" in account_copies.primary_of(there, copy)["StatusMessage"]
+    assert here.secretsmanager("DescribeSecret", SecretId=primary)["CrossAccountReplicas"][0]["ReplicationStatus"] == "Failed"
+
     send_back(cluster, "shared/primary")
     assert account_copies.primary_of(there, copy)["ReplicationStatus"] == "Detached" and account_copies.value(there, copy) == "one"
 
