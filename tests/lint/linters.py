@@ -30,7 +30,8 @@ def git(*arguments: str) -> list[str]:
 
 def files_since(commit: str, kinds: str) -> set[str]:
     """`kinds` are the letters of git's --diff-filter. Files that git does not track yet count as added."""
-    paths = git("diff", "--name-only", f"--diff-filter={kinds}", "-M", commit) + git("ls-files", "--others", "--exclude-standard")
+    # Without -l0, git stops looking for moved files when very many have been added, and reports old files as new.
+    paths = git("diff", "--name-only", f"--diff-filter={kinds}", "-M", "-l0", commit) + git("ls-files", "--others", "--exclude-standard")
     return {path for path in paths if (ROOT / path).is_file()}
 
 

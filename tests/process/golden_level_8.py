@@ -29,8 +29,8 @@ def fill(folder: Cluster, kept: dict[str, Any]) -> None:
     kept["viewer"] = credentials(iam.create_access_key(UserName="viewer")["AccessKey"])
 
     # `redoubt region add` wants the region to answer, so the request goes to the node's socket.
-    status, answer = ask_socket(folder, folder.wait_leader(EAST), "POST", "/v1/regions/add", "golden", region=REMOVED, addresses=f"{folder.host(EAST)}:9",
-                                how="isolated")
+    status, answer = ask_socket(folder, folder.wait_leader(EAST), "POST", "/v1/regions/add", "golden",
+                                region=REMOVED, addresses=f"{folder.host(EAST)}:9", how="isolated")
     assert status == 200, answer
     redoubt(folder, EAST, "region", "remove", REMOVED)
 
