@@ -5,11 +5,13 @@ The operations come from `redoubt operations --administration`, and their paths 
 from the names of the operation's required members. If a new operation fails here, give it a sample in `sample`, or list it below."""
 import collections
 import dataclasses
+import datetime
 import json
 import os
 import pathlib
 import re
 import subprocess
+import time
 
 import pytest
 
@@ -80,6 +82,7 @@ class Deployment:
         self.node_id = self.cluster.node_id(self.node)
         self.address = f"127.0.0.1:{self.cluster.port + DOOR_OFFSETS[1] + PORT_STEP * self.cluster.regions.index(self.other)}"
         self.prepared = {}  # operation: members that name what `prepare` has set up for it
+        self.before_change = None  # the time to which RestoreBackupSecrets goes back
         self.root_key = self.cluster.data / region / "root.key"
         client = self.cluster.client(region, retries=5)
         self.secret = client.create_secret(Name="sample", SecretString="first", AddReplicaRegions=[{"Region": self.other}])["ARN"]
@@ -146,14 +149,18 @@ class Deployment:
             eventually(lambda: json.loads(self.command("key", "status", "--json").stdout).get("in_force"), what="the region names its root key")
             subprocess.run([BINARY, "key", "next", "--file", self.root_key], check=True, stdout=subprocess.DEVNULL)
         elif operation.name == "RestoreBackupSecrets":
+            # The restore names a time, because the new value may be in the target too when it runs.
             backups.wait_safe(self.cluster, self.region)
+            self.before_change = datetime.datetime.now(datetime.timezone.utc).isoformat()
+            time.sleep(0.02)
             self.cluster.client(self.region, retries=5).put_secret_value(SecretId="sample", SecretString="second")
+            backups.wait_safe(self.cluster, self.region)
 
     def by_socket(self, operation, user_name):
         """Returns (status, answer). Where a request's body is hard to build, the command line sends it."""
         commands = {"CreateInvitation": (["invite", "127.0.0.1", "--ca-key", self.cluster.data / "ca.key"], ""),
                     "ImportSecrets": (["import", "env", "-"], "IMPORTED=value\n"),
-                    "RestoreBackupSecrets": (["backup", "restore-secret", "sample"], "")}
+                    "RestoreBackupSecrets": (["backup", "restore-secret", "sample", "--at", self.before_change], "")}
         if operation.name not in commands:
             return ask_socket(self.cluster, self.node, operation.method, operation.path, user_name, **self.sample(operation))
         words, text = commands[operation.name]
