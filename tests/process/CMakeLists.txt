@@ -43,8 +43,11 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     sandbox throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
-# These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, and the tests' helpers.
-set(WITH_THREADS any_node harness reload)
+# These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
+set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
+# These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
+# checks, and the tests' helpers.
+set(WITH_THREADS any_node harness reload status)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -68,7 +71,7 @@ needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;sk
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=400 upgrade=150 groups=60 crashpoints=280 databases=130 helm=130 history_members=105 console=100
+set(COSTS packages=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
     history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
     backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
     budget=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
@@ -97,10 +100,12 @@ foreach(source ${PROCESS_SOURCES})
   set(more "")
   if(what IN_LIST QUICK)
     list(APPEND more RELEASE quick)
-  elseif(what IN_LIST WITHOUT_SANITIZERS)
+  elseif(what IN_LIST WITHOUT_SANITIZERS OR what IN_LIST SANITIZED_LATE)
     list(APPEND more RELEASE ${tier})
   endif()
-  if(NOT what IN_LIST WITHOUT_SANITIZERS)
+  if(what IN_LIST SANITIZED_LATE)
+    list(APPEND more DEV all)
+  elseif(NOT what IN_LIST WITHOUT_SANITIZERS)
     list(APPEND more DEV ${tier})
   endif()
   if(what IN_LIST WITH_THREADS)
