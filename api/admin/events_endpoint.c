@@ -49,16 +49,6 @@ static void note_missing(struct events_source *source, const char *why) {
 
 /* --- the answer --- */
 
-static void reply_json(struct admin_request *admin, const struct json_struct *table,
-                       const void *answer) {
-    struct buf body;
-
-    buf_init(&body, ADMIN_ANSWER_MAX);
-    json_struct_write(&body, table, answer);
-    admin_reply(admin, &body);
-    buf_fini(&body);
-}
-
 static void take_part(const struct peer_call *call, struct events_source *source) {
     struct events_part *part = &source->part;
     char reason[EVENTS_WHY];
@@ -86,7 +76,7 @@ static void reply_page(struct admin_request *admin) {
     if (events_merge(search->sources, search->n_sources, &search->page) != OK) {
         admin_fail(admin, ERR_NO_MEMORY, "out of memory");
     } else {
-        reply_json(admin, &events_page_json, &search->page);
+        admin_reply_json(admin, &events_page_json, &search->page);
     }
 }
 
@@ -103,7 +93,7 @@ static void read_on(struct admin_request *admin) {
         reply_page(admin);
     } else {
         events_scan_take(search->scan, &part);
-        reply_json(admin, &events_part_json, &part);
+        admin_reply_json(admin, &events_part_json, &part);
         events_free(part.events, part.n);
     }
 }
