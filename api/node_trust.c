@@ -40,7 +40,8 @@ bool node_trust_admit(struct exchange *exchange, const struct service *service) 
     const enum node_trust trust = node_trust_of(exchange, service);
 
     if (trust == NODE_UNVERIFIABLE) {
-        /* A sealed leader hands over, so the caller should look for the leader again. */
+        /* A sealed leader gives up its leadership, so the caller should retry at the next
+         * leader. */
         response_send_text(exchange, PEER_MISDIRECTED, "this node is sealed");
         return false;
     }

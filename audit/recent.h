@@ -16,12 +16,12 @@ MUSTCHECK bool audit_recent_line(struct audit_recent *recent, struct audit_line 
 /* Whether lines were left out, because a file could not be read. */
 bool audit_recent_has_failed(const struct audit_recent *recent);
 
-/* A place in the trail. It stays valid when its file is put aside under another name. */
+/* A position in the audit trail. It stays valid when log rotation renames the file. */
 struct audit_position {
     uint32_t file; /* a hash of the file's inode and of its first line */
     uint64_t offset;
 };
-/* Where the last line that was given begins. */
+/* Returns the position of the start of the line that audit_recent_line returned last. */
 struct audit_position audit_recent_position(const struct audit_recent *recent);
 /* Makes the next line the one that ends at or before the position. Call it before the first line.
  * Returns false if the trail has no such file any more. */

@@ -40,8 +40,9 @@ enum policy_grant policy_statement_grant(const struct policy *policy,
     if (policy->use == POLICY_OF_IDENTITY) {
         return GRANT_DIRECT;
     }
-    /* As in AWS, a Deny with NotPrincipal spares nobody who has a permissions boundary (IAM User
-     * Guide, "AWS JSON policy elements: NotPrincipal"). */
+    /* As in AWS, a Deny with NotPrincipal always applies to a caller who has a permissions
+     * boundary, even if it lists that caller (IAM User Guide, "AWS JSON policy elements:
+     * NotPrincipal"). */
     if (statement->not_principal && statement->effect == POLICY_DENY && caller->has_boundary) {
         return GRANT_DIRECT;
     }

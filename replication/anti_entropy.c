@@ -165,8 +165,9 @@ static void look_at_contacts(struct anti_entropy *anti_entropy) {
     view_free(view);
 }
 
-/* Without these early rounds, `redoubt status` would know nothing for a minute after an election,
- * and would report differences for an hour after they were resolved. */
+/* Starts a comparison ahead of its schedule when `redoubt status` asks for one. Otherwise the
+ * status would have no result for a minute after an election, and would report differences for an
+ * hour after they were resolved. */
 static void serve_requests(struct anti_entropy *anti_entropy) {
     const bool is_requested = ship_board_take_comparison_request(anti_entropy->options.board);
     const uint64_t now = now_ms(anti_entropy);

@@ -305,7 +305,8 @@ bool rotation_attempt(const struct rotation_attempt *attempt) {
             take_run(&run);
             is_settled = run_steps(&run);
         } else {
-            /* The notice of a promotion may have been applied just before the beginning. */
+            /* begin() reads the secret again. Check the new record too, because another region's
+             * promotion may have paused the rotation since the check above. */
             is_settled = begin(&run) && !rotation_is_paused(run.secret) && run_steps(&run);
         }
     }

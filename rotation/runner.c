@@ -241,7 +241,7 @@ static bool must_wait(const struct look *look) {
     return look->runner->paced_ms > 0;
 }
 
-/* A paused rotation stays due. It gets no place, so that it does not delay the others. */
+/* A paused rotation stays due. It is given no worker, so that it does not delay the others. */
 static bool is_paused(const struct look *look, const struct due *due) {
     Redoubt__Secret *secret = NULL;
     const bool ret = view_secret(look->records, due->account, due->name, &secret) == OK &&

@@ -523,8 +523,9 @@ static void refuse_node(struct admin_request *admin) {
     wipe_free(admin->ask.signer);
     admin->ask.signer = NULL;
     if (admin->trust == NODE_UNVERIFIABLE) {
-        /* A sealed leader hands over, so the asking node looks for the leader again. A row without
-         * `run` was meant for this very node. */
+        /* A sealed leader gives up its leadership, so ERR_NOT_LEADER makes the caller retry at the
+         * next leader. An operation without `run` addresses this particular node, and no other node
+         * could answer it. */
         admin_fail(
             admin, admin->row->run != NULL ? ERR_NOT_LEADER : ERR_UNAVAILABLE,
             "The node that has to answer is sealed, so it cannot verify a request from "

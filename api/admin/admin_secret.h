@@ -4,7 +4,8 @@
 
 #include "api/admin/admin_request.h"
 
-/* The account of a secret that is given by its name alone. Borrowed from the service. */
+/* Returns the account to use when a request names a secret without an ARN or an account, or "" if
+ * the node has no default. The service owns the string. */
 const char *admin_default_account(const struct service *service);
 
 /* The primary that ask.secret means, a name or an ARN; ask.account is its account afterwards, which

@@ -19,7 +19,7 @@ enum {
 struct search {
     struct events_scan *scan; /* owned: of this node's trail */
     uint64_t until_ms;
-    /* Only at the node that the client has asked. */
+    /* The members below are used only at the node that received the client's request. */
     struct events_source sources[LIMIT_PEERS];
     size_t n_sources;
     struct events_source *own;            /* NULL if the page has no part from this node */

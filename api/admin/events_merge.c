@@ -110,7 +110,8 @@ static struct events_source *newest_source(struct events_source *sources, size_t
     return newest;
 }
 
-/* The page ends where a node has to read on before it is known which record is the next one. */
+/* Takes events, newest first. The page ends early if a node must read more of its trail before the
+ * next event is known. */
 static void take_events(struct events_source *sources, size_t n, struct events_page *page) {
     size_t bytes = 0;
 

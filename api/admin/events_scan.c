@@ -127,7 +127,8 @@ static struct event end_of_second(const struct events_scan *scan) {
     return end;
 }
 
-/* A part that ended before its cursor would send the client in circles. */
+/* Whether the scan has passed its starting cursor. If it stopped earlier, the client would request
+ * the same page forever. */
 static bool has_advanced(const struct events_scan *scan) {
     const struct event end = end_of_second(scan);
 

@@ -189,7 +189,8 @@ static void hand_out(struct admin_request *admin) {
     struct err err;
     enum errc code;
 
-    /* The answer would be withheld for lack of a record, and the invitation would be used up. */
+    /* Refuse before the invitation is deleted. Without a working audit sink the response would be
+     * withheld, and the invitation would be lost. */
     if (trail != NULL && !trail_is_working(trail)) {
         admin_fail(admin, ERR_UNAVAILABLE, "%s", errc_sentence(ERR_UNRECORDED));
         return;

@@ -18,7 +18,7 @@ static struct census *census_of(const struct service *service) {
 
 /* --- a node --- */
 
-/* Appends the label of a metric's place to a list with commas. */
+/* Appends one of a metric's label values to a comma-separated list. */
 static void list_label(char *list, size_t size, enum metric_dimension dimension, unsigned place) {
     const size_t len = strlen(list);
     char label[LIMIT_METRIC_LABEL + 1];

@@ -1,5 +1,6 @@
-/* Collects the facts of a node and of a leader that the alert rules get from metrics, so that
- * `redoubt status` knows the same failures. Worker's thread. */
+/* Reads the health data of a node and of a region's leader for `redoubt status`. The alert rules
+ * use the same data as metrics, so both report the same failures. The functions run on a worker
+ * thread. */
 #ifndef API_ADMIN_OVERVIEW_CHECKS_H
 #define API_ADMIN_OVERVIEW_CHECKS_H
 

@@ -17,7 +17,8 @@
 
 struct peer_regions;
 
-/* From this level on a Peer record has `isolated`, `removals` and `was_cloud`. */
+/* The first region level at which a Peer record (storage/record.proto) stores the fields
+ * `isolated`, `removals` and `was_cloud`. */
 enum { LEVEL_OF_PEER_MARKS = 8 };
 
 /* A line of the configuration. */

@@ -1,4 +1,5 @@
-/* Collects the regions that have promoted, and prints the operator's choices. */
+/* Collects the regions that promoted their replicas of this region's secrets, and prints the
+ * commands with which the operator can resolve the duplicates. */
 #include "server/cli/rejoin_advice.h"
 
 #include "base/check.h"

@@ -17,8 +17,9 @@ struct replica_write {
     const Redoubt__WireItem *item;
     bool was_there; /* the service has had the replica by this link before */
     bool is_copy;   /* no replica, but a secret of its own from then on: it gets no mark */
-    /* Optional. It is called when the secret exists in the service and before any value is written
-     * to it, possibly twice. If it fails, no value is written. */
+    /* An optional callback that sets the resource policy. replica_write calls it once or twice,
+     * after the secret exists at the destination and before writing a value. If the callback fails,
+     * no value is written. */
     enum errc (*protect)(void *arg, struct err *err);
     void *arg;
 };

@@ -146,7 +146,8 @@ void successor_note(struct txn *txn, const struct apply_context *context, const 
                     Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended) {
     const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
     Redoubt__Successor *known = successors_find(secret, told->region);
-    /* A region that keeps one successor may have dropped this one when its link ended. */
+    /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from this
+     * region may have been discarded. A later notice may then still add the region. */
     const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
     struct successor_list list;
     bool is_changed;
