@@ -7,12 +7,9 @@
 #include "cluster/calls/node_proof.h"
 
 static bool reports_sealed(const struct node_status *status, uint64_t id) {
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].id == id) {
-            return status->members[i].is_sealed;
-        }
-    }
-    return false;
+    const struct node_member *member = node_status_member(status, id);
+
+    return member != NULL && member->is_sealed;
 }
 
 enum node_trust node_trust_of(const struct exchange *exchange, const struct service *service) {

@@ -67,15 +67,6 @@ void backup_create_look(struct admin_request *admin) {
     }
 }
 
-static bool is_member(const struct node_status *status, uint64_t id) {
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].id == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void backup_job_read(struct admin_request *admin) {
     const struct node_status *seen = admin_look(admin);
     struct backup_job job;
@@ -83,7 +74,8 @@ void backup_job_read(struct admin_request *admin) {
     if (seen == NULL) {
         return;
     }
-    if (admin->ask.id != 0 && admin->ask.id != seen->id && !is_member(seen, admin->ask.id)) {
+    if (admin->ask.id != 0 && admin->ask.id != seen->id &&
+        node_status_member(seen, admin->ask.id) == NULL) {
         admin_fail(admin, ERR_RESOURCE_NOT_FOUND, "Node %016" PRIx64 " is no member of the region.",
                    admin->ask.id);
     } else if (admin->ask.id != 0 && admin->ask.id != seen->id && !admin->is_forwarded) {

@@ -165,14 +165,12 @@ static void plan_source(struct admin_request *admin, struct events_source *sourc
         search->own = source;
         return;
     }
-    for (size_t i = 0; i < status->n_members; i++) {
-        /* A node that the group takes for silent may have started a moment ago. */
-        if (status->members[i].id == source->node) {
-            ask_node(admin, source);
-            return;
-        }
+    /* A member that seems to be down is asked too, because it may have started a moment ago. */
+    if (node_status_member(status, source->node) != NULL) {
+        ask_node(admin, source);
+    } else {
+        note_missing(source, "it is no node of this region");
     }
-    note_missing(source, "it is no node of this region");
 }
 
 static void gather(struct admin_request *admin) {

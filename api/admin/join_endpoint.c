@@ -36,15 +36,6 @@ void join_ca_handle(struct exchange *exchange, const struct service *service) {
 
 /* --- the group that it belongs to now --- */
 
-static const struct node_member *member_of(const struct node_status *status, uint64_t id) {
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].id == id) {
-            return &status->members[i];
-        }
-    }
-    return NULL;
-}
-
 static void reply_group(struct admin_request *admin) {
     const struct node_status *status = admin_look(admin);
     struct buf more, body;
@@ -76,7 +67,7 @@ static void join_add(struct admin_request *admin) {
     if (status == NULL) {
         return;
     }
-    if (member_of(status, admin->ask.id) != NULL) {
+    if (node_status_member(status, admin->ask.id) != NULL) {
         reply_group(admin);
     } else {
         admin_change(admin, NODE_ADD, admin->ask.id, admin->ask.address, reply_group);
@@ -140,7 +131,7 @@ static struct token_fate fate_of(const struct admin_request *admin,
  * it. */
 static bool is_no_other(const struct admin_request *admin, const struct node_status *status,
                         const uint8_t digest[DIGEST_SIZE]) {
-    const struct node_member *member = member_of(status, admin->ask.id);
+    const struct node_member *member = node_status_member(status, admin->ask.id);
 
     return member == NULL ||
            (!member->is_voter && strcmp(member->address, admin->ask.address) == 0 &&
@@ -283,7 +274,7 @@ void rejoin_run(struct admin_request *admin) {
     }
     if (member_address_parse(admin->ask.address, &address) != OK) {
         admin_fail(admin, ERR_MALFORMED, "address: HOST:PORT,HOST:PORT");
-    } else if (member_of(status, admin->ask.id) != NULL) {
+    } else if (node_status_member(status, admin->ask.id) != NULL) {
         rejoin_permit(admin);
     } else if (admin->service->joins_by_certificate) {
         admin_change(admin, NODE_ADD, admin->ask.id, admin->ask.address, reply_group);

@@ -23,8 +23,8 @@ static void *new_work(struct admin_request *admin, size_t size) {
     return admin->work;
 }
 
-/* Compares digests to find the value under any version id. This works because a digest depends only
- * on the value and the secret's name. */
+/* Compares digests to find the value under any version id. This works because the version's id is
+ * no input of the digest. */
 static bool has_value(const Redoubt__Secret *secret, const Redoubt__Version *version) {
     for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
         if (version_has_digest(secret->versions[i], &version->digest)) {

@@ -1,8 +1,7 @@
 /* The tables of the JSON about overwritten secrets. */
 #include "api/admin/overwritten_wire.h"
 
-#include <stdlib.h>
-#include <string.h>
+#include "base/node_id.h"
 
 #define SELF struct overwritten_row
 static const struct json_member row_members[] = {
@@ -31,10 +30,6 @@ const struct json_struct overwritten_page_json = JSON_STRUCT(page_members);
 #undef SELF
 
 bool overwritten_id_read(const char *text, uint64_t *ret) {
-    if (strlen(text) != OVERWRITTEN_ID_DIGITS ||
-        strspn(text, "0123456789abcdefABCDEF") != OVERWRITTEN_ID_DIGITS) {
-        return false;
-    }
-    *ret = strtoull(text, NULL, 16);
-    return *ret != 0;
+    _Static_assert((int)OVERWRITTEN_ID_DIGITS == (int)NODE_ID_TEXT, "both ids have one format");
+    return node_id_read(text, ret);
 }

@@ -186,6 +186,16 @@ struct node_status {
 };
 /* A recent picture. Any thread. */
 void node_status(const struct node *node, struct node_status *ret);
+/* Returns the member with this id, borrowed from `status`, or NULL if there is none. */
+static inline const struct node_member *node_status_member(const struct node_status *status,
+                                                           uint64_t id) {
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].id == id) {
+            return &status->members[i];
+        }
+    }
+    return NULL;
+}
 bool node_is_leader(const struct node *node);
 /* It leads, and all that was acknowledged before it did is applied here: what is prepared from this
  * state and is committed, was prepared from one that was current. Any thread, cheap. */

@@ -151,10 +151,6 @@ static bool has_happened(struct admin_request *admin, admin_fn *again) {
 
 /* --- apply --- */
 
-static bool has_word(const struct admin_request *admin, const char *word) {
-    return admin_how_has(&admin->ask, word);
-}
-
 static void reply_changes(struct admin_request *admin) {
     struct work *work = admin->work;
 
@@ -200,7 +196,7 @@ static void done(struct admin_request *admin) {
 static void carry_out(struct admin_request *admin) {
     const struct work *work = admin->work;
 
-    if (work->change == NULL || has_word(admin, "dry-run")) {
+    if (work->change == NULL || admin_how_has(&admin->ask, "dry-run")) {
         reply_changes(admin);
     } else {
         propose(admin, proposal_new(COMMAND_DIRECTORY_CHANGE, &work->change->base), done);
@@ -241,9 +237,9 @@ static void ask_for_secrets(struct admin_request *admin) {
 static enum errc make_plan(struct admin_request *admin, const struct identity_ground *ground,
                            struct work *work, Redoubt__DirectoryChange **ret, struct err *err) {
     const char *document = admin->ask.document != NULL ? admin->ask.document : "";
-    unsigned how = (has_word(admin, "prune") ? IDENTITY_PRUNE : 0U) |
-                   (has_word(admin, "exact") ? IDENTITY_PRUNE | IDENTITY_PART : 0U) |
-                   (has_word(admin, "new") ? IDENTITY_NEW : 0U);
+    unsigned how = (admin_how_has(&admin->ask, "prune") ? IDENTITY_PRUNE : 0U) |
+                   (admin_how_has(&admin->ask, "exact") ? IDENTITY_PRUNE | IDENTITY_PART : 0U) |
+                   (admin_how_has(&admin->ask, "new") ? IDENTITY_NEW : 0U);
     struct pending_changes *pending = pending_changes_new();
     enum errc code = pending == NULL ? err_default(err, ERR_NO_MEMORY)
                                      : identity_home_check(admin->service, err);
@@ -267,8 +263,10 @@ static void plan_in_view(struct admin_request *admin, struct work *work,
 
     buf_append_str(&work->answer, "{\"changes\":");
     code = make_plan(admin, ground, work, &command, &err);
-    admin->event.is_nothing = has_word(admin, "dry-run") || (code == OK && command == NULL);
-    buf_printf(&work->answer, ",\"done\":%s}", has_word(admin, "dry-run") ? "false" : "true");
+    admin->event.is_nothing =
+        admin_how_has(&admin->ask, "dry-run") || (code == OK && command == NULL);
+    buf_printf(&work->answer, ",\"done\":%s}",
+               admin_how_has(&admin->ask, "dry-run") ? "false" : "true");
     buf_append_u8(&work->removed, '\0'); /* it is a text from here on */
     work->change = command;
     if (code != OK) {
