@@ -8,9 +8,9 @@
 #define CLUSTER_STATE_FSM_H
 
 #include "base/errc.h"
-#include "cluster/raft/core/core.h"
 #include "cluster/state/commands/command.h"
 #include "storage/engine/engine.h"
+#include "storage/log_entry.h"
 #include "storage/view.h"
 
 #include <stdbool.h>

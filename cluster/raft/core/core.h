@@ -17,39 +17,11 @@
 
 #include "base/check.h"
 #include "base/errc.h"
+#include "storage/log_entry.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-enum core_entry_type {
-    CORE_COMMAND = 1,
-    CORE_BARRIER = 2,
-    CORE_CHANGE = 3
-}; /* on disk: for ever */
-
-struct core_entry {
-    uint64_t term;
-    enum core_entry_type type;
-    const uint8_t *data;
-    size_t len;
-};
-
-/* The first entry of each term says whether the state goes on. A leader that has not followed a
- * running group since its process began cannot know that this state is the newest that the group
- * ever had: it may come out of a backup. Then the state begins a new life. */
-struct core_life {
-    uint64_t id;      /* random, never 0 */
-    int64_t began_ms; /* by the leader's wall clock */
-    uint64_t since;   /* from this index on the log may be another one than it was before */
-};
-/* False, *ret untouched: the entry begins none. */
-bool core_entry_life(const struct core_entry *entry, struct core_life *ret);
-
-struct core_bytes {
-    const uint8_t *data;
-    size_t len;
-};
 
 /* A snapshot as the log knows it. `manifest` names the checkpoint's files; it is opaque here and
  * travels in InstallSnapshot. */

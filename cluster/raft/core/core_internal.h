@@ -102,9 +102,6 @@ struct core_transfer {
  * of them. */
 #define CORE_LEAP_MAX (UINT64_C(1) << 40)
 
-/* What a leader puts into its barriers: the id of a new life and its time (u64, i64), or zeros. */
-enum { CORE_BARRIER_SIZE = 24 };
-
 struct core {
     struct raft raft;
     unsigned election_timeout_ms;

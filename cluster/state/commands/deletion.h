@@ -3,7 +3,7 @@
 #ifndef CLUSTER_STATE_COMMANDS_DELETION_H
 #define CLUSTER_STATE_COMMANDS_DELETION_H
 
-#include "cluster/raft/core/core.h"
+#include "storage/log_entry.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,10 +3,10 @@
 #ifndef CLUSTER_STATE_COMMANDS_LIVES_H
 #define CLUSTER_STATE_COMMANDS_LIVES_H
 
-#include "cluster/raft/core/core.h"
 #include "cluster/state/commands/command.h"
 #include "storage/directory.h"
 #include "storage/lives.h"
+#include "storage/log_entry.h"
 
 #include <stdint.h>
 

@@ -1,0 +1,41 @@
+/* An entry of the Raft log, as the consensus core produces it and the state machine applies it.
+ * Pure. */
+#ifndef STORAGE_LOG_ENTRY_H
+#define STORAGE_LOG_ENTRY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* These numbers are stored on disk and must never change. */
+enum core_entry_type { CORE_COMMAND = 1, CORE_BARRIER = 2, CORE_CHANGE = 3 };
+
+struct core_entry {
+    uint64_t term;
+    enum core_entry_type type;
+    const uint8_t *data;
+    size_t len;
+};
+
+struct core_bytes {
+    const uint8_t *data;
+    size_t len;
+};
+
+/* The first entry of each term is a barrier, which says whether the state continues. A leader that
+ * has not followed a running group since its process started cannot know that its state is the
+ * newest that the group ever had, because the state may come from a backup. Such a leader starts a
+ * new incarnation of the state. */
+struct core_life {
+    uint64_t id;      /* random, never 0 */
+    int64_t began_ms; /* by the leader's wall clock */
+    uint64_t since;   /* from this index on, the log may differ from that of earlier incarnations */
+};
+
+/* A barrier holds the three members of struct core_life in little-endian order, or zeros. */
+enum { CORE_BARRIER_SIZE = 24 };
+
+/* Returns false and leaves *ret untouched if the entry starts no incarnation. */
+bool core_entry_life(const struct core_entry *entry, struct core_life *ret);
+
+#endif
