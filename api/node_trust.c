@@ -4,7 +4,7 @@
 
 #include "api/peer_status.h"
 #include "api/response.h"
-#include "cluster/calls/node_proof.h"
+#include "net/node_proof.h"
 
 static bool reports_sealed(const struct node_status *status, uint64_t id) {
     const struct node_member *member = node_status_member(status, id);

@@ -1,6 +1,6 @@
 /* Decides whether to believe what another node of this region passes on: an administrator's change,
  * the time and the address of a client's request, or another region's batch. The node must prove
- * that it has the root key (cluster/calls/node_proof.h). Worker threads. */
+ * that it has the root key (net/node_proof.h). Worker threads. */
 #ifndef API_NODE_TRUST_H
 #define API_NODE_TRUST_H
 

@@ -33,11 +33,11 @@
 #include "api/operations/op.h"
 #include "api/throttle.h"
 #include "audit/trail.h"
-#include "cluster/calls/link_faults.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "cluster/raft/region_clock.h"
 #include "crypto/sigv4/signing_cache.h"
+#include "net/link_faults.h"
+#include "net/peer_client.h"
 #include "replication/ship_board.h"
 
 #include <stdatomic.h>

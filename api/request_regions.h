@@ -8,7 +8,7 @@
 #define API_REQUEST_REGIONS_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_regions.h"
+#include "net/peer_regions.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -5,8 +5,8 @@
 #include "api/protocol/aws_service.h"
 #include "base/buf.h"
 #include "base/world.h"
-#include "cluster/state/commands/command.h"
 #include "rotation/rotation_event.h"
+#include "state/commands/command.h"
 
 #include <stdint.h>
 

@@ -14,9 +14,9 @@
 
 #include "api/http/http_server.h"
 #include "audit/entry.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "cluster/root_key/root_key_manager.h"
+#include "net/peer_client.h"
 #include "rotation/functions.h"
 
 #include <stdatomic.h>

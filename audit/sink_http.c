@@ -2,7 +2,7 @@
 #include "audit/sinks.h"
 #include "base/limits.h"
 #include "base/metrics.h"
-#include "cluster/calls/http_post.h"
+#include "net/http_post.h"
 
 static enum errc http_take(void *self, const uint8_t *lines, size_t len,
                            const atomic_bool *is_cancelled, struct err *err) {

@@ -4,7 +4,7 @@
 #include "base/iso_time.h"
 #include "base/limits.h"
 #include "base/metrics.h"
-#include "cluster/calls/resolver.h"
+#include "net/resolver.h"
 
 #include <errno.h>
 #include <limits.h>

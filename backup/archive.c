@@ -4,7 +4,7 @@
 #include "backup/series.h"
 #include "base/crashpoint.h"
 #include "base/log.h"
-#include "cluster/state/commands/entry_date.h"
+#include "state/commands/entry_date.h"
 #include "storage/engine/log_store.h"
 #include "storage/view.h"
 

@@ -1,7 +1,7 @@
 #include "backup/history.h"
 
 #include "backup/series.h"
-#include "cluster/state/commands/entry_date.h"
+#include "state/commands/entry_date.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 #include "backup/load.h"
 
 #include "backup/rows.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 #include "storage/open.h"
 #include "storage/state_rows.h"
 #include "storage/view.h"

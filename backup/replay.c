@@ -4,8 +4,8 @@
 #include "backup/series.h"
 #include "backup/successor.h"
 #include "base/iso_time.h"
-#include "cluster/state/commands/command.h"
-#include "cluster/state/fsm.h"
+#include "state/commands/command.h"
+#include "state/fsm.h"
 
 #include <stdio.h>
 

@@ -2,9 +2,9 @@
 
 #include "backup/manifest.h"
 #include "backup/series.h"
-#include "cluster/state/commands/command.h"
-#include "cluster/state/commands/envelope.h"
 #include "crypto/digest.h"
+#include "state/commands/command.h"
+#include "state/commands/envelope.h"
 #include "storage/directory.h"
 
 #include <stdio.h>

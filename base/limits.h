@@ -252,7 +252,7 @@ enum {
     LIMIT_PEER_CONNECT_MS = 2000,
     LIMIT_PEER_CALL_MS = 20 * 1000,
     LIMIT_PEERS = 64,
-    /* Names of other machines (cluster/calls/resolver.h). While a name server is silent, each name
+    /* Names of other machines (net/resolver.h). While a name server is silent, each name
        that is looked up holds a thread. Addresses are used without a new look-up while they are
        fresh, during one while they are recent, and when none succeeds for as long as they are kept.
      */

@@ -2,7 +2,7 @@
  * here and nowhere else.
  *
  * Production has world_system(); the simulation and the tests inject their own. The state machine
- * (cluster/state/commands, model) must not see a world: the leader resolves what varies and the
+ * (state/commands, model) must not see a world: the leader resolves what varies and the
  * command carries it.
  */
 #ifndef BASE_WORLD_H

@@ -8,8 +8,8 @@
 #define REPLICATION_ANTI_ENTROPY_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
+#include "net/peer_client.h"
 #include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 

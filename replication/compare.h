@@ -16,9 +16,9 @@
 
 #include "base/buf.h"
 #include "base/errc.h"
-#include "cluster/state/commands/command.pb-c.h"
 #include "crypto/digest.h"
 #include "crypto/keyring.h"
+#include "state/commands/command.pb-c.h"
 #include "storage/view_names.h"
 
 #include <stdbool.h>

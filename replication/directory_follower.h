@@ -8,9 +8,9 @@
 #define REPLICATION_DIRECTORY_FOLLOWER_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
+#include "net/peer_client.h"
 #include "storage/engine/engine.h"
 
 #include <stdint.h>

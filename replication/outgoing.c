@@ -2,13 +2,13 @@
 
 #include "base/limits.h"
 #include "base/wipe.h"
-#include "cluster/state/commands/parts.h"
-#include "cluster/state/commands/replica_key.h"
 #include "model/replication_status.h"
 #include "model/stages.h"
 #include "replication/replicated_fields.h"
 #include "replication/standing.h"
 #include "replication/wire.h"
+#include "state/commands/parts.h"
+#include "state/commands/replica_key.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/errc.h"
 #include "base/limits.h"
-#include "cluster/state/commands/command.pb-c.h"
 #include "crypto/keyring.h"
+#include "state/commands/command.pb-c.h"
 #include "storage/view.h"
 
 #include <stdbool.h>

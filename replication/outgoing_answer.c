@@ -3,9 +3,9 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "cluster/state/commands/replica_key.h"
 #include "replication/standing.h"
 #include "replication/wire.h"
+#include "state/commands/replica_key.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,9 +8,9 @@
 
 #include "base/errc.h"
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
+#include "net/peer_client.h"
 #include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 

@@ -30,7 +30,7 @@ struct rotation_tools {
     const struct quotas *quotas;
     struct functions *functions;
     const char *region;      /* own */
-    const char *networks;    /* private ones that databases may be in (cluster/calls/outbound.h) */
+    const char *networks;    /* private ones that databases may be in (net/outbound.h) */
     const char *database_ca; /* file of their certificates' authorities; NULL: the system's */
     int64_t retry_ms;        /* from the first failure to the second attempt */
     /* Runs for what this node has done, after it is in the state. */

@@ -1,8 +1,8 @@
 /* Functions behind a Lambda Invoke endpoint: AWS's, an emulator's, or that of a container that
  * serves one function. */
-#include "cluster/calls/http_call.h"
 #include "crypto/sigv4/sigv4_client.h"
 #include "model/json_guard.h"
+#include "net/http_call.h"
 #include "rotation/function_way.h"
 #include "rotation/http_judge.h"
 

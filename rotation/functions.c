@@ -1,6 +1,6 @@
 #include "rotation/function_way.h"
 
-#include "cluster/calls/outbound.h"
+#include "net/outbound.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  *
  * By the configuration a function is a Lambda Invoke endpoint, a webhook, or a program of the
  * operator's; what is not listed is at the endpoint for all others, if there is one. Addresses are
- * judged after their names were resolved (cluster/calls/outbound.h), but for one that the
+ * judged after their names were resolved (net/outbound.h), but for one that the
  * configuration itself names. Functions have no policies here: where accounts do not trust each
  * other, the configuration says whose secrets one is for. What a function answers is not believed
  * and never repeated: it may quote secrets.
@@ -48,7 +48,7 @@ struct functions_settings {
     const struct function_setting *listed;
     size_t n;
     const char *lambda_endpoint;  /* of what is not listed; "": none */
-    const char *private_networks; /* cluster/calls/outbound.h */
+    const char *private_networks; /* net/outbound.h */
     const struct world *world;    /* until functions_free */
 };
 

@@ -2,14 +2,14 @@
 
 #include "base/limits.h"
 #include "base/log.h"
-#include "cluster/calls/outbound.h"
 #include "cluster/raft/decide.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "crypto/digest.h"
 #include "model/function_arn.h"
 #include "model/stages.h"
+#include "net/outbound.h"
 #include "rotation/database/database_password.h"
 #include "rotation/managed_values.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>

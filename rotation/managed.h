@@ -40,9 +40,9 @@ struct managed_context {
     const char *account;
     const char *name;
     const char *suffix;
-    const char *token;    /* id of the version that the rotation brings */
-    const char *function; /* RotationLambdaARN */
-    const char *networks; /* private ones that databases may be in (cluster/calls/outbound.h) */
+    const char *token;                /* id of the version that the rotation brings */
+    const char *function;             /* RotationLambdaARN */
+    const char *networks;             /* private ones that databases may be in (net/outbound.h) */
     const struct region_clock *clock; /* dates the secret's changes; NULL: the world's does */
     const char *ca; /* authorities of databases' certificates, a file; NULL, "": the system's */
     const atomic_bool *is_cancelled; /* looked at while it waits */

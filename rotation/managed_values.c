@@ -1,8 +1,8 @@
 #include "rotation/managed_values.h"
 
-#include "cluster/state/commands/secret_ops.h"
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 
 #include <string.h>

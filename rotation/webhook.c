@@ -3,9 +3,9 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "base/text_file.h"
-#include "cluster/calls/http_call.h"
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
+#include "net/http_call.h"
 #include "rotation/http_judge.h"
 
 #include <inttypes.h>

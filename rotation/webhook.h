@@ -18,7 +18,7 @@
 struct webhook;
 
 /* `key_path`: a file of mode 0600 whose first line is the key; "": nothing is signed. `networks`
- * (cluster/calls/outbound.h) and `world` are borrowed until webhook_free, the rest is copied.
+ * (net/outbound.h) and `world` are borrowed until webhook_free, the rest is copied.
  * Returns owned. ERR_INVALID_PARAMETER, or as key_file_read. */
 MUSTCHECK enum errc webhook_new(const char *url, const char *key_path, const char *networks,
                                 const struct world *world, struct webhook **ret, struct err *err);

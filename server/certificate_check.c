@@ -3,9 +3,9 @@
 #include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/world.h"
-#include "cluster/calls/peer_identity.h"
 #include "cluster/raft/transport/transport.h"
 #include "crypto/tls/tls_verify.h"
+#include "net/peer_identity.h"
 #include "server/certificates.h"
 #include "server/config/node_identity.h"
 

@@ -6,7 +6,7 @@
 
 #include "audit/trail.h"
 #include "base/world.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 
 /* All borrowed. */
 struct job_event {

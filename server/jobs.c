@@ -8,10 +8,10 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "server/config/last_time.h"
 #include "server/job_events.h"
 #include "server/key_jobs.h"
+#include "state/commands/secret_ops.h"
 #include "storage/overwritten.h"
 #include "storage/view.h"
 

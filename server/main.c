@@ -4,9 +4,9 @@
 
 #include "base/folder.h"
 #include "base/print.h"
-#include "cluster/aws/credential_fetch.h"
-#include "cluster/calls/proxy.h"
 #include "crypto/tls/tls.h"
+#include "net/aws/credential_fetch.h"
+#include "net/proxy.h"
 #include "server/full_disk_exit.h"
 
 #include <poll.h>

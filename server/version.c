@@ -2,9 +2,9 @@
 
 #include "api/libraries.h"
 #include "base/print.h"
-#include "cluster/calls/libraries.h"
-#include "cluster/state/commands/command.h"
+#include "cluster/libraries.h"
 #include "crypto/libraries.h"
+#include "state/commands/command.h"
 #include "transfer/libraries.h"
 
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The lives of a region's state, and whether the links to another region can be believed in the
  * present one: PROTOCOL.md, "When a region goes back in time".
  *
- * Any thread; the records are written by cluster/state/commands/contact.c alone. */
+ * Any thread; the records are written by state/commands/contact.c alone. */
 #ifndef STORAGE_LIVES_H
 #define STORAGE_LIVES_H
 

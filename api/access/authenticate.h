@@ -8,8 +8,8 @@
 #include "api/operations/caller.h"
 #include "base/arena.h"
 #include "base/errc.h"
-#include "cluster/calls/peer_regions.h"
 #include "crypto/sigv4/sigv4.h"
+#include "net/peer_regions.h"
 
 #include <stdbool.h>
 #include <stddef.h>

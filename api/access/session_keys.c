@@ -1,7 +1,7 @@
 #include "api/access/session_keys.h"
 
 #include "base/limits.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 #include "storage/directory.h"
 
 #include <stdio.h>

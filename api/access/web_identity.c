@@ -5,11 +5,11 @@
 #include "api/protocol/json_text.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "cluster/calls/web_fetch.h"
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
 #include "model/json_guard.h"
 #include "model/secret_id.h"
+#include "net/web_fetch.h"
 
 #include <inttypes.h>
 #include <jansson.h>

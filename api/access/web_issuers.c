@@ -4,8 +4,8 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/world.h"
-#include "cluster/calls/web_fetch.h"
 #include "model/json_guard.h"
+#include "net/web_fetch.h"
 
 #include <jansson.h>
 #include <pthread.h>

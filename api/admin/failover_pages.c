@@ -2,8 +2,8 @@
 
 #include "api/admin/compare_wire.h"
 #include "base/check.h"
-#include "cluster/state/commands/command.pb-c.h"
-#include "cluster/state/commands/link_message.h"
+#include "state/commands/command.pb-c.h"
+#include "state/commands/link_message.h"
 #include "storage/lives.h"
 #include "storage/origin.h"
 #include "storage/successors.h"

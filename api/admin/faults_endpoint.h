@@ -1,4 +1,4 @@
-/* The row of the administrator's listener for faults on purpose (cluster/calls/link_faults.h):
+/* The row of the administrator's listener for faults on purpose (net/link_faults.h):
  *
  *   POST /v1/faults   {"links": [{"region": "eu-west-1",
  *                                 "to":   {"cut": true},
@@ -12,7 +12,7 @@
 #define API_ADMIN_FAULTS_ENDPOINT_H
 
 #include "api/request.h"
-#include "cluster/calls/link_faults.h"
+#include "net/link_faults.h"
 
 #define FAULTS_PATH "/v1/faults"
 

@@ -1,13 +1,13 @@
 #include "api/admin/import_plan.h"
 
-#include "cluster/state/commands/secret_ops.h"
-#include "cluster/state/commands/state.h"
 #include "crypto/digest.h"
 #include "model/json_guard.h"
 #include "model/policy.h"
 #include "model/policy_retarget.h"
 #include "model/secret_id.h"
 #include "replication/inbound_check.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/vault.h"
 
 #include <inttypes.h>

@@ -4,7 +4,7 @@
 #include "api/admin/telemetry.h"
 #include "api/health.h"
 #include "base/metrics.h"
-#include "cluster/calls/cloud_address.h"
+#include "net/cloud_address.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* Both ends of the check that precedes a forced overwrite by an administrator. */
 #include "api/admin/overwrite_guard.h"
 
-#include "cluster/state/commands/secret_ops.h"
-#include "cluster/state/commands/state.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/origin.h"
 #include "storage/overwritten.h"
 

@@ -2,9 +2,9 @@
 #include "api/admin/overwritten_endpoint.h"
 
 #include "api/service_event.h"
-#include "cluster/state/commands/secret_ops.h"
-#include "cluster/state/commands/state.h"
 #include "model/secret_id.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/overwritten.h"
 
 #include <inttypes.h>

@@ -4,8 +4,8 @@
 #include "api/admin/region_wire.h"
 #include "api/protocol/json_text.h"
 #include "base/check.h"
-#include "cluster/calls/cloud_address.h"
 #include "model/secret_id.h"
+#include "net/cloud_address.h"
 #include "storage/origin.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
 #include "api/admin/backup_endpoint.h"
 #include "api/admin/replication_copies.h"
 #include "api/admin/replication_wire.h"
-#include "cluster/state/commands/link_message.h"
+#include "state/commands/link_message.h"
 #include "storage/lives.h"
 
 #include <stdio.h>

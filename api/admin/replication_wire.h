@@ -5,8 +5,8 @@
 #include "api/admin/backup_wire.h"
 #include "api/protocol/json_struct.h"
 #include "base/limits.h"
-#include "cluster/state/commands/link_message.h"
 #include "model/replication_status.h"
+#include "state/commands/link_message.h"
 
 enum {
     REPLICATION_ERROR = 256,

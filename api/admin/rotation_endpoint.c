@@ -6,9 +6,9 @@
 #include "api/secretsmanager/op_support.h"
 #include "api/service_event.h"
 #include "base/mailbox.h"
-#include "cluster/state/commands/rotation.h"
 #include "model/secret_id.h"
 #include "rotation/managed.h"
+#include "state/commands/rotation.h"
 #include "storage/rotation.h"
 
 #include <inttypes.h>

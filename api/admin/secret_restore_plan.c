@@ -1,9 +1,9 @@
 #include "api/admin/secret_restore_plan.h"
 
 #include "base/bytes.h"
-#include "cluster/state/commands/secret_ops.h"
-#include "cluster/state/commands/state.h"
 #include "crypto/digest.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/rotation.h"
 #include "storage/vault.h"
 

@@ -1,7 +1,7 @@
 #include "api/admin/secret_restore_wire.h"
 
 #include "base/check.h"
-#include "cluster/state/commands/secret_ops.h"
+#include "state/commands/secret_ops.h"
 
 #include <stdarg.h>
 #include <stdio.h>

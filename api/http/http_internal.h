@@ -8,7 +8,7 @@
 
 #include "api/http/http_server.h"
 #include "base/ticker.h"
-#include "cluster/calls/resolver.h"
+#include "net/resolver.h"
 
 #include <event2/bufferevent.h>
 #include <event2/event.h>

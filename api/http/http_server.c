@@ -3,7 +3,7 @@
 #include "base/local_socket.h"
 #include "base/open_files.h"
 #include "base/wipe.h"
-#include "cluster/calls/listening.h"
+#include "net/listening.h"
 
 #include <errno.h>
 #include <signal.h>

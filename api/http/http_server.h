@@ -53,7 +53,7 @@ struct listener_options {
 MUSTCHECK enum errc http_server_new(unsigned workers, struct http_server **ret, struct err *err);
 /* How many threads there will be. */
 size_t http_server_workers(const struct http_server *server);
-/* Before start. Binds at once; errors are those of cluster/calls/listening.h. */
+/* Before start. Binds at once; errors are those of net/listening.h. */
 MUSTCHECK enum errc http_server_listen(struct http_server *server,
                                        const struct listener_options *options, struct err *err);
 /* The port that the n-th listener (from 0, in the order of http_server_listen) is bound to. */

@@ -1,9 +1,9 @@
 #include "api/iam/iam_directory.h"
 
 #include "api/operations/pending_changes.h"
-#include "cluster/state/commands/directory_level.h"
 #include "model/aws_policies.h"
 #include "model/partition.h"
+#include "state/commands/directory_level.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -104,7 +104,7 @@ static const struct peer_path *find_path(const struct http_request *request) {
     return NULL;
 }
 
-/* The authority says which region and node it is; cluster/calls/peer_regions.h, which regions we
+/* The authority says which region and node it is; net/peer_regions.h, which regions we
  * let in, and the group's configuration, which nodes. So a region that was removed is shut out, and
  * a node that was, whatever certificate it still holds: at most it may ask to join again. */
 static unsigned who_asks(const struct exchange *exchange, const struct service *service) {

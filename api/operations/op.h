@@ -14,12 +14,12 @@
 #include "base/errc.h"
 #include "base/quotas.h"
 #include "base/world.h"
-#include "cluster/calls/peer_regions.h"
-#include "cluster/state/commands/command.h"
 #include "crypto/keyring.h"
 #include "crypto/sigv4/credentials.h"
 #include "model/policy.h"
+#include "net/peer_regions.h"
 #include "rotation/rotation_event.h"
+#include "state/commands/command.h"
 #include "storage/view.h"
 
 struct json_struct;

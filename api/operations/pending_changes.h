@@ -8,7 +8,7 @@
 #define API_OPERATIONS_PENDING_CHANGES_H
 
 #include "base/arena.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 #include "storage/directory.h"
 
 struct pending_changes;

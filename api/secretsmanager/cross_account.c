@@ -2,8 +2,8 @@
 
 #include "api/access/copy_access.h"
 #include "api/access/kms_key.h"
-#include "cluster/state/commands/link_message.h"
 #include "model/partition.h"
+#include "state/commands/link_message.h"
 #include "storage/account_link.h"
 
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 #include "api/secretsmanager/op_support.h"
 
 #include "api/access/key_access.h"
-#include "cluster/state/commands/link_message.h"
-#include "cluster/state/commands/replica_key.h"
 #include "model/partition.h"
 #include "model/tags.h"
+#include "state/commands/link_message.h"
+#include "state/commands/replica_key.h"
 #include "storage/account_link.h"
 #include "storage/lives.h"
 #include "storage/vault.h"

@@ -2,8 +2,8 @@
 
 #include "api/access/key_access.h"
 #include "api/secretsmanager/op_support.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "model/stages.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 
 #include <string.h>

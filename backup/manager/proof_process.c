@@ -3,8 +3,8 @@
 #include "base/child.h"
 #include "base/folder.h"
 #include "base/locked.h"
-#include "cluster/aws/credential_fetch.h"
-#include "cluster/calls/proxy.h"
+#include "net/aws/credential_fetch.h"
+#include "net/proxy.h"
 #include "storage/engine/full_disk.h"
 
 #include <signal.h>

@@ -7,8 +7,8 @@
 #include "base/limits.h"
 #include "base/pause.h"
 #include "base/world.h"
-#include "cluster/calls/curl_library.h"
 #include "crypto/tls/tls.h"
+#include "net/curl_library.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "backup/target/s3_key.h"
 
-#include "cluster/aws/aws_credentials.h"
+#include "net/aws/aws_credentials.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* The key that signs calls to a bucket (cluster/aws/aws_credentials.h).
+/* The key that signs calls to a bucket (net/aws/aws_credentials.h).
  *
  * `path` names a private file in the format of AWS's credentials file, whose profile [default]
  * counts. With NULL or "", the key comes from where AWS's tools find it. A stored key is read again
@@ -8,7 +8,7 @@
 #define BACKUP_TARGET_S3_KEY_H
 
 #include "backup/target/s3_place.h"
-#include "cluster/aws/aws_key.h"
+#include "net/aws/aws_key.h"
 
 /* Checks that a source of keys is configured. It runs no program and calls nobody.
  * ERR_INVALID_PARAMETER, ERR_IO. */

@@ -2,7 +2,7 @@
 
 #include "base/limits.h"
 #include "base/wipe.h"
-#include "cluster/state/fsm.h"
+#include "state/fsm.h"
 #include "storage/engine/log_store.h"
 #include "storage/view.h"
 

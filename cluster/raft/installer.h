@@ -12,8 +12,8 @@
 #define CLUSTER_RAFT_INSTALLER_H
 
 #include "base/errc.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/core/core.h"
+#include "net/peer_client.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 #include "cluster/raft/join_client.h"
 
 #include "base/limits.h"
-#include "cluster/calls/curl_library.h"
+#include "net/curl_library.h"
 
 #include <stdio.h>
 #include <string.h>

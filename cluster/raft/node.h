@@ -12,10 +12,10 @@
 #include "base/limits.h"
 #include "base/mailbox.h"
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/core/core.h"
 #include "cluster/raft/installer.h"
-#include "cluster/state/commands/command.h"
+#include "net/peer_client.h"
+#include "state/commands/command.h"
 #include "storage/engine/engine.h"
 
 #include <stdbool.h>

@@ -8,12 +8,12 @@
 #define CLUSTER_RAFT_NODE_INTERNAL_H
 
 #include "base/limits.h"
-#include "cluster/calls/link_faults.h"
 #include "cluster/raft/core/core.h"
 #include "cluster/raft/log_writer.h"
 #include "cluster/raft/node.h"
 #include "cluster/raft/transport/transport.h"
-#include "cluster/state/fsm.h"
+#include "net/link_faults.h"
+#include "state/fsm.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/engine/log_store.h"
 
@@ -286,7 +286,7 @@ void node_members_check(struct node *node); /* the configuration may have change
 void node_members_hello(struct node *node, const struct transport_hello *hello);
 void node_members_place(struct node *node, uint64_t id, const char *address);
 void node_members_tick(struct node *node);
-/* What the state says about other regions counts from now on (cluster/calls/peer_regions.h). */
+/* What the state says about other regions counts from now on (net/peer_regions.h). */
 void node_read_peers(struct node *node);
 /* NULL when it is no member. */
 struct node_peer *node_peer_find(struct node *node, uint64_t id);

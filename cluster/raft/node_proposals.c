@@ -3,8 +3,8 @@
 #include "cluster/raft/node_internal.h"
 
 #include "base/metrics.h"
-#include "cluster/state/commands/deletion.h"
-#include "cluster/state/commands/envelope.h"
+#include "state/commands/deletion.h"
+#include "state/commands/envelope.h"
 
 #include <stdlib.h>
 #include <sys/timerfd.h>

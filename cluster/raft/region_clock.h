@@ -10,8 +10,8 @@
 #define CLUSTER_RAFT_REGION_CLOCK_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
+#include "net/peer_client.h"
 
 struct region_clock;
 

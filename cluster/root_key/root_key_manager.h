@@ -13,11 +13,11 @@
 #include "base/errc.h"
 #include "base/mailbox.h"
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
 #include "crypto/root_key/recovery_key.h"
 #include "crypto/root_key/root_source.h"
+#include "net/peer_client.h"
 #include "storage/engine/engine.h"
 
 #include <stdbool.h>

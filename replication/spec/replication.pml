@@ -1,7 +1,7 @@
 /* The protocol between two regions (../PROTOCOL.md) as a model for SPIN: one name, the secrets that are
  * made under it one after the other, and a network that loses, doubles and reorders.
  *
- * It says what the code does, under the code's names: every inline is a function of cluster/state/commands/,
+ * It says what the code does, under the code's names: every inline is a function of state/commands/,
  * replication/ or storage/, where a command's `_apply` is left out; those that begin with spec_ are the
  * model's own. tests/spec/check.py holds it to that, searches every state of each configuration there,
  * and sees to it that each planted bug (PLANT_*) is found.

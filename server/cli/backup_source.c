@@ -5,8 +5,8 @@
 #include "base/locked.h"
 #include "base/print.h"
 #include "base/world.h"
-#include "cluster/calls/proxy.h"
 #include "crypto/root_key/root_source.h"
+#include "net/proxy.h"
 #include "server/cli/time_option.h"
 #include "server/cli/typed.h"
 

@@ -5,7 +5,6 @@
 
 #include "base/locked.h"
 #include "base/print.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "crypto/sigv4/credentials.h"
 #include "server/cli/emergency_cli.h"
 #include "server/cli/export_plain.h"
@@ -13,6 +12,7 @@
 #include "server/cli/server_place.h"
 #include "server/cli/signed_client.h"
 #include "server/cli/typed.h"
+#include "state/commands/secret_ops.h"
 #include "transfer/aws/service_policy.h"
 #include "transfer/aws/service_source.h"
 #include "transfer/files/sealed_file.h"

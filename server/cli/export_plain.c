@@ -2,8 +2,8 @@
 
 #include "api/protocol/json_text.h"
 #include "base/check.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "server/cli/env_names.h"
+#include "state/commands/secret_ops.h"
 
 #include <search.h>
 #include <stdio.h>

@@ -3,9 +3,9 @@
 #include "api/admin/admin_wire.h"
 #include "base/text_file.h"
 #include "base/wipe.h"
-#include "cluster/calls/curl_library.h"
-#include "cluster/calls/http_call.h"
 #include "crypto/key_file.h"
+#include "net/curl_library.h"
+#include "net/http_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 
 #include "api/health.h"
 #include "base/print.h"
-#include "cluster/calls/http_call.h"
+#include "net/http_call.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/server_place.h"
 

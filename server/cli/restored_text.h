@@ -5,8 +5,8 @@
 
 #include "backup/detour.h"
 #include "backup/since.h"
-#include "cluster/state/settle.h"
 #include "server/config/config.h"
+#include "state/settle.h"
 
 struct restored {
     int64_t at_ms; /* that was asked for; REBUILD_LATEST */

@@ -1,8 +1,8 @@
 #include "server/cli/signed_client.h"
 
 #include "api/admin/admin_request.h"
-#include "cluster/aws/aws_credentials.h"
-#include "cluster/calls/signed_call.h"
+#include "net/aws/aws_credentials.h"
+#include "net/signed_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

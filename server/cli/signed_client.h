@@ -1,5 +1,5 @@
 /* Sends administrators' requests to the API of a node, signed with the credentials of
- * cluster/aws/aws_credentials.h. admin_client.h uses it where it cannot use the node's socket. One
+ * net/aws/aws_credentials.h. admin_client.h uses it where it cannot use the node's socket. One
  * thread. */
 #ifndef SERVER_CLI_SIGNED_CLIENT_H
 #define SERVER_CLI_SIGNED_CLIENT_H

@@ -1,6 +1,6 @@
 #include "server/config/address_check.h"
 
-#include "cluster/calls/resolver.h"
+#include "net/resolver.h"
 #include "server/config/member_list.h"
 
 #include <ifaddrs.h>

@@ -2,8 +2,8 @@
 
 #include "base/arena.h"
 #include "base/ini_file.h"
-#include "cluster/calls/cloud_address.h"
 #include "model/secret_id.h"
+#include "net/cloud_address.h"
 #include "server/config/settings.h"
 
 #include <arpa/inet.h>

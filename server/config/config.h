@@ -10,7 +10,7 @@
 #include "base/errc.h"
 #include "base/limits.h"
 #include "base/quotas.h"
-#include "cluster/calls/peer_client.h"
+#include "net/peer_client.h"
 
 #include <limits.h>
 #include <stdbool.h>

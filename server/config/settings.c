@@ -1,9 +1,9 @@
 #include "server/config/settings.h"
 
 #include "base/log.h"
-#include "cluster/calls/outbound.h"
-#include "cluster/calls/proxy.h"
 #include "model/secret_id.h"
+#include "net/outbound.h"
+#include "net/proxy.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include "base/buf.h"
 #include "base/errc.h"
 #include "base/limits.h"
-#include "cluster/calls/link_faults.h"
+#include "net/link_faults.h"
 #include "server/dev/dev.h"
 
 #include <stdbool.h>
@@ -130,7 +130,7 @@ struct dev_target {
 bool dev_find_target(struct dev *dev, const char *name, struct dev_target *ret, struct buf *answer);
 
 /* dev_links.c: the network between the regions, and between the nodes of one. Each node acts by it
- * for what it sends itself (cluster/calls/link_faults.h), and is told again after a start. */
+ * for what it sends itself (net/link_faults.h), and is told again after a start. */
 /* A line of server/dev/fault.h: appends the answer. False: `verb` is none for links. With
  * `is_check` nothing is done. */
 bool dev_links_do(struct dev *dev, const char *verb, const char *rest, bool is_check,

@@ -2,8 +2,8 @@
 
 #include "api/admin/region_endpoint.h"
 #include "base/print.h"
-#include "cluster/calls/cloud_address.h"
 #include "cluster/raft/join_client.h"
+#include "net/cloud_address.h"
 #include "server/cli/admin_client.h"
 
 #include <string.h>

@@ -7,8 +7,8 @@
  * committed, so every input starts from an empty state. */
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "cluster/state/commands/command.h"
-#include "cluster/state/commands/envelope.h"
+#include "state/commands/command.h"
+#include "state/commands/envelope.h"
 #include "storage/engine/engine.h"
 #include "storage/open.h"
 #include "storage/txn.h"

@@ -2,7 +2,7 @@
  * functions and as a file of AWS's profiles. What is taken is whole; what is refused is refused
  * with a sentence that names the file. */
 #include "base/check.h"
-#include "cluster/aws/aws_file.h"
+#include "net/aws/aws_file.h"
 #include "server/config/config.h"
 #include "server/config/function_file.h"
 

@@ -23,21 +23,24 @@ MAY_USE = {
     "crypto": ["base"],
     "model": ["base"],
     "storage": ["base", "crypto", "model"],
-    "cluster": ["base", "crypto", "model", "storage"],
-    "replication": ["base", "crypto", "model", "storage", "cluster"],
-    "audit": ["base", "crypto", "model", "cluster"],
-    "rotation": ["base", "crypto", "model", "storage", "cluster"],
-    "backup": ["base", "crypto", "model", "storage", "cluster"],
-    "api": ["base", "crypto", "model", "storage", "cluster", "replication", "audit", "rotation", "backup"],
-    "transfer": ["base", "crypto", "model", "storage", "cluster", "replication", "api"],
-    "server": ["base", "crypto", "model", "storage", "cluster", "replication", "audit", "rotation", "backup", "api", "transfer"],
+    "net": ["base", "crypto", "model", "storage"],
+    "state": ["base", "crypto", "model", "storage", "net"],
+    "cluster": ["base", "crypto", "model", "storage", "net", "state"],
+    "replication": ["base", "crypto", "model", "storage", "net", "state", "cluster"],
+    "audit": ["base", "crypto", "model", "net"],
+    "rotation": ["base", "crypto", "model", "storage", "net", "state", "cluster"],
+    "backup": ["base", "crypto", "model", "storage", "net", "state", "cluster"],
+    "api": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "backup"],
+    "transfer": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "api"],
+    "server": ["base", "crypto", "model", "storage", "net", "state", "cluster", "replication", "audit", "rotation", "backup", "api", "transfer"],
 }
 # And within one: each of these may use those before it.
 LAYERS = {
     "crypto": ["crypto", "crypto/sigv4", "crypto/tls", "crypto/root_key"],
     "storage": ["storage/engine", "storage", "storage/checkpoint"],
-    "cluster": ["cluster/calls", "cluster/aws", "cluster/raft/core", "cluster/state/commands", "cluster/state", "cluster/raft/transport",
-                "cluster/raft", "cluster/root_key"],
+    "net": ["net", "net/aws"],
+    "state": ["state/commands", "state"],
+    "cluster": ["cluster/raft/core", "cluster/raft/transport", "cluster/raft", "cluster/root_key"],
     "rotation": ["rotation/database", "rotation"],
     "backup": ["backup/target", "backup", "backup/manager"],
     "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/sts", "api/kms", "api/secretsmanager", "api", "api/copies",
@@ -49,17 +52,17 @@ VENDORS = {  # pattern of the header: folders
     r"openssl/": ["crypto"],
     r"sodium\.h": ["crypto"],
     r"p11-kit/": ["crypto"],
-    r"jansson\.h": ["model", "cluster/aws", "audit", "rotation", "api", "transfer"],
+    r"jansson\.h": ["model", "net/aws", "audit", "rotation", "api", "transfer"],
     r"yaml\.h": ["transfer"],
     r"rocksdb/": ["storage"],
     r"raft(\.h|/)": ["cluster"],
     r"uv\.h": ["cluster"],
-    r"curl/": ["cluster", "backup"],
+    r"curl/": ["net", "cluster", "backup"],
     r"(event2/|event\.h|evhttp\.h)": ["api"],
     r"ini\.h": ["server"],
     r"libpq-fe\.h": ["rotation"],
     r"(mysql\.h|mysqld_error\.h|errmsg\.h|ma_pvio\.h|mysql/|mariadb/)": ["rotation"],
-    r"protobuf-c/": ["storage", "cluster", "replication", "backup"],
+    r"protobuf-c/": ["storage", "state", "cluster", "replication", "backup"],
 }
 BANNED = {
     "strcpy": "snprintf or memcpy with a bound", "strcat": "struct buf", "sprintf": "snprintf", "vsprintf": "vsnprintf",
@@ -70,7 +73,7 @@ BANNED = {
 }
 # The last word of what is compared, without what leads to its bytes.
 PROOF = re.compile(r"(digest|mac|signature|secret|password|passphrase|session_token|security_token)$")
-PURE = ["model", "cluster/state/commands"]
+PURE = ["model", "state/commands"]
 IMPURE = re.compile(r'"base/world\.h"|<time\.h>|\b(getenv|clock_gettime|gettimeofday|getrandom|time)\s*\(')
 # Patterns that hide a skip, or let chance or the load of the machine decide a test.
 TEST_RULES = {
@@ -156,7 +159,7 @@ def find_unguarded_json():
 def find_own_authorities():
     """A CA file that is given to libcurl directly adds to the system's authorities instead of replacing them."""
     for path in sources():
-        if path != "cluster/calls/curl_library.c":
+        if path != "net/curl_library.c":
             text = strip(read(path))
             for match in re.finditer(r"\bCURLOPT_CA(?:INFO|PATH)\w*", text):
                 yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)}: use curl_library_trust_only"

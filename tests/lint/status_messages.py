@@ -9,9 +9,9 @@ WORDS = {"{name}": "N", "{region}": "R", "{key}": "K"}
 
 
 def said():
-    table = (ROOT / "cluster" / "state" / "commands" / "link_message.def").read_text()
+    table = (ROOT / "state" / "commands" / "link_message.def").read_text()
     texts = re.findall(r'^M\(\w+, "(.*)"\)$', table, re.M)
-    texts += re.findall(r'^#define LINK_MESSAGE_IN_SYNC "(.*)"$', (ROOT / "cluster" / "state" / "commands" / "link_message.h").read_text(), re.M)
+    texts += re.findall(r'^#define LINK_MESSAGE_IN_SYNC "(.*)"$', (ROOT / "state" / "commands" / "link_message.h").read_text(), re.M)
     assert len(texts) == len(re.findall(r"^M\(", table, re.M)) + 1, "the table cannot be read"
     for word, letter in WORDS.items():
         texts = [text.replace(word, letter) for text in texts]

@@ -7,9 +7,9 @@ target_link_libraries(failing_disk PRIVATE ${CMAKE_DL_LIBS})
 # Likewise, by test_audit.py and test_history_machines.py.
 add_library(slow_disk MODULE slow_disk.c)
 set_target_properties(slow_disk PROPERTIES COMPILE_OPTIONS "-Wall;-Wextra" LINK_OPTIONS "")
-# Releases that do not exist yet, to upgrade to: cluster/state/commands/command.c is the only object that knows the level.
+# Releases that do not exist yet, to upgrade to: state/commands/command.c is the only object that knows the level.
 foreach(ahead 1 2)
-  add_executable(redoubt_ahead_${ahead} ${CMAKE_SOURCE_DIR}/server/main.c ${CMAKE_SOURCE_DIR}/cluster/state/commands/command.c)
+  add_executable(redoubt_ahead_${ahead} ${CMAKE_SOURCE_DIR}/server/main.c ${CMAKE_SOURCE_DIR}/state/commands/command.c)
   target_compile_definitions(redoubt_ahead_${ahead} PRIVATE REDOUBT_RELEASES_AHEAD=${ahead})
   target_compile_options(redoubt_ahead_${ahead} PRIVATE ${REDOUBT_WARNINGS})
   target_link_libraries(redoubt_ahead_${ahead} PRIVATE server)
@@ -18,7 +18,7 @@ endforeach()
 # The reader of AWS's credentials and the choice of a proxy, by test_aws_credentials.py and test_proxies.py.
 add_executable(credentials_program credentials_program.c)
 target_compile_options(credentials_program PRIVATE ${REDOUBT_WARNINGS})
-target_link_libraries(credentials_program PRIVATE cluster)
+target_link_libraries(credentials_program PRIVATE net)
 # A target for backups by itself, by test_backup_targets.py.
 add_executable(target_program target_program.c)
 target_compile_options(target_program PRIVATE ${REDOUBT_WARNINGS})

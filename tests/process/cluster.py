@@ -28,7 +28,7 @@ from timing import late
 
 BINARY = os.environ.get("REDOUBT_BINARY") or str(pathlib.Path(__file__).resolve().parents[2] / "build" / "redoubt")
 # Of commands that this release knows.
-LEVEL = int(re.search(r"NEWEST = (\d+)", (pathlib.Path(__file__).parents[2] / "cluster" / "state" / "commands" / "command.c").read_text()).group(1))
+LEVEL = int(re.search(r"NEWEST = (\d+)", (pathlib.Path(__file__).parents[2] / "state" / "commands" / "command.c").read_text()).group(1))
 REGIONS = ("us-east-1", "us-west-2", "eu-west-1")
 ACCOUNT = "123456789012"
 DOOR_OFFSETS = (0, 1000, 2000, 3000)  # API, peers, Raft, metrics: server/dev/dev.h
@@ -316,7 +316,7 @@ class Cluster:
             self.paused.discard(node)
 
     def spoil(self, links):
-        """What the running nodes of these regions do to their calls to others, {region: rows of cluster/calls/link_faults.h}; the rest is healthy.
+        """What the running nodes of these regions do to their calls to others, {region: rows of net/link_faults.h}; the rest is healthy.
         Their configuration has `[node] faults = true`."""
         for node in [node for node in self.nodes_of() if node in self.processes and node not in self.paused]:
             door = http.client.HTTPConnection("localhost", timeout=5)

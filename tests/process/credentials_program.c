@@ -4,8 +4,8 @@
  *     credentials_program proxy URL...    prints the proxy of each URL, or "direct"
  *
  * Each text has a line of its own. After a failure, standard error has the message. */
-#include "cluster/aws/credential_fetch.h"
-#include "cluster/calls/proxy.h"
+#include "net/aws/credential_fetch.h"
+#include "net/proxy.h"
 
 #include <stdio.h>
 #include <stdlib.h>

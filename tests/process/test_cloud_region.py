@@ -17,7 +17,7 @@ from cluster import ACCOUNT, BINARY, Cluster, eventually, statuses, wait_in_sync
 TAG = "redoubt:replica-of"
 CHANGES = ("CreateSecret", "DeleteSecret", "PutSecretValue", "RestoreSecret", "TagResource", "UntagResource", "UpdateSecret",
            "UpdateSecretVersionStage")
-MESSAGES = (pathlib.Path(__file__).resolve().parents[2] / "cluster/state/commands/link_message.def").read_text()
+MESSAGES = (pathlib.Path(__file__).resolve().parents[2] / "state/commands/link_message.def").read_text()
 SEEN = "redoubt_cloud_last_seen_timestamp_seconds"
 
 

@@ -9,8 +9,8 @@
 #include "base/buf.h"
 #include "base/errc.h"
 #include "cluster/raft/core/core.h"
-#include "cluster/state/commands/command.h"
 #include "failure.h"
+#include "state/commands/command.h"
 
 #include <stdint.h>
 

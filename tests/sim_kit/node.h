@@ -8,9 +8,9 @@
 #define TESTS_SIM_KIT_NODE_H
 
 #include "cluster/raft/core/core.h"
-#include "cluster/state/fsm.h"
 #include "disk.h"
 #include "queue.h"
+#include "state/fsm.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 #include "audit.h"
 
 #include "base/bytes.h"
-#include "cluster/state/commands/envelope.h"
 #include "copy_deed.h"
 #include "region.h"
+#include "state/commands/envelope.h"
 #include "storage/view.h"
 
 #include <inttypes.h>

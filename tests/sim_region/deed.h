@@ -5,7 +5,7 @@
 #define TESTS_SIM_REGION_DEED_H
 
 #include "base/buf.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 
 #include <stdbool.h>
 #include <stddef.h>

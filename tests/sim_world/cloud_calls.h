@@ -9,7 +9,7 @@
 
 #include "client.h"
 #include "cloud.h"
-#include "cluster/calls/peer_client.h"
+#include "net/peer_client.h"
 #include "tests/sim_kit/queue.h"
 
 #include <stdbool.h>

@@ -1,9 +1,9 @@
 #include "ledger.h"
 
 #include "cloud_watch.h"
-#include "cluster/state/commands/command.h"
-#include "cluster/state/commands/envelope.h"
 #include "past.h"
+#include "state/commands/command.h"
+#include "state/commands/envelope.h"
 #include "world.h"
 
 #include <inttypes.h>

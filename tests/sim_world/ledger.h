@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "client.h"
 #include "cluster/raft/core/core.h"
-#include "cluster/state/commands/command.pb-c.h"
+#include "state/commands/command.pb-c.h"
 #include "storage/view.h"
 
 #include <stdbool.h>

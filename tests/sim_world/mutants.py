@@ -20,14 +20,14 @@ FIRST = {"blind_trust": 193, "lagging_value": 83}  # these are rare: earlier see
 # name: (source, lines as they are, lines as they must not be, what the simulation says of it, its options)
 MUTANTS = {
     "lost_generation": (
-        "cluster/state/commands/tombstones.c",
+        "state/commands/tombstones.c",
         """    if (tombstone == NULL || tombstone->generation < generation) {
 """,
         """    if (tombstone == NULL) {
 """,
         "for no reason"),
     "wrong_snapshot": (
-        "cluster/state/commands/outcome_batch.c",
+        "state/commands/outcome_batch.c",
         """    uint64_t revision =
         answer->have_revision != 0 ? answer->have_revision : outcome->item->sent_revision;
 """,
@@ -35,14 +35,14 @@ MUTANTS = {
 """,
         "for acknowledged, and .* never had it|in sync with the service"),
     "no_force": (
-        "cluster/state/commands/inbound.c",
+        "state/commands/inbound.c",
         """    if (!may_take_name(in, item, local) || is_bound(in, item, local)) {
 """,
         """    if (is_bound(in, item, local)) {
 """,
         "was overwritten from .* without force"),
     "early_tombstone": (
-        "cluster/state/commands/links_remove.c",
+        "state/commands/links_remove.c",
         """    if (outbox_goes_first(present)) {
 """,
         """    if (!outbox_goes_first(present) && link->acked_revision == 0) {
@@ -53,7 +53,7 @@ MUTANTS = {
 """,
         "has forgotten its replica of|came back to"),
     "hasty_status": (
-        "cluster/state/commands/links.c",
+        "state/commands/links.c",
         """    link->acked_revision = 0;
 """,
         """    link->acked_revision = secret->revision;

@@ -1,8 +1,8 @@
 /* How a secret looks in a state: what travels as a digest, and every value opened once. */
 #include "ledger.h"
 
-#include "cluster/state/commands/secret_ops.h"
 #include "model/stages.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 #include "world.h"
 

@@ -45,7 +45,7 @@ struct world sim_server_clock(struct sim_server *server) {
     return (struct world){clock_wall_ms, clock_mono_ms, clock_random, &server->node};
 }
 
-/* ---- what the code under test takes for cluster/raft/node and cluster/calls/peer_client ---- */
+/* ---- what the code under test takes for cluster/raft/node and net/peer_client ---- */
 
 bool __wrap_node_is_leader(const struct node *node);
 void __wrap_node_status(const struct node *node, struct node_status *ret);

@@ -5,8 +5,8 @@
 #define TESTS_SIM_WORLD_SIM_SERVER_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
+#include "net/peer_client.h"
 #include "replication/shipper.h"
 #include "transfer/region/cloud_regions.h"
 

@@ -7,8 +7,8 @@
 #define TESTS_SIM_WORLD_WAN_H
 
 #include "base/buf.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
+#include "net/peer_client.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -105,8 +105,8 @@ def check_planted(compiler):
 def check_names():
     """`inline name(` and `#define name(` in lower case are functions; KINDS_ and VERDICTS_ have their enums' numbers."""
     model = MODEL.read_text()
-    sources = "\n".join(p.read_text() for folder in ("cluster/state/commands", "replication", "storage") for p in sorted((ROOT / folder).rglob("*.c")))
-    schema = (ROOT / "storage" / "record.proto").read_text() + (ROOT / "cluster" / "state" / "commands" / "command.proto").read_text()
+    sources = "\n".join(p.read_text() for folder in ("state/commands", "replication", "storage") for p in sorted((ROOT / folder).rglob("*.c")))
+    schema = (ROOT / "storage" / "record.proto").read_text() + (ROOT / "state" / "commands" / "command.proto").read_text()
     findings = []
     names = set(re.findall(r"^(?:inline|#define) ([a-z]\w*)\(", model, re.M))
     for name in sorted(n for n in names if not n.startswith("spec_")):

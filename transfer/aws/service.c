@@ -1,8 +1,8 @@
 #include "transfer/aws/service.h"
 
-#include "cluster/aws/aws_credentials.h"
-#include "cluster/calls/http_call.h"
 #include "model/partition.h"
+#include "net/aws/aws_credentials.h"
+#include "net/http_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* A Secrets Manager elsewhere: AWS's own, or whatever speaks its API. Where it is, and who we are
  * there.
  *
- * Credentials come from cluster/aws/aws_credentials.h. When the service says that they have
+ * Credentials come from net/aws/aws_credentials.h. When the service says that they have
  * expired, they are read again, so that whoever renews the file renews us. Any thread; reading a
  * profile and assuming a role wait. */
 #ifndef TRANSFER_AWS_SERVICE_H
@@ -9,7 +9,7 @@
 
 #include "base/errc.h"
 #include "base/limits.h"
-#include "cluster/aws/aws_key.h"
+#include "net/aws/aws_key.h"
 #include "transfer/aws/service_pace.h"
 
 #include <stdatomic.h>

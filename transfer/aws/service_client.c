@@ -2,8 +2,8 @@
 
 #include "api/protocol/json_text.h"
 #include "base/world.h"
-#include "cluster/calls/signed_call.h"
 #include "model/json_guard.h"
+#include "net/signed_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>

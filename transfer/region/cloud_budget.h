@@ -2,7 +2,7 @@
 #ifndef TRANSFER_REGION_CLOUD_BUDGET_H
 #define TRANSFER_REGION_CLOUD_BUDGET_H
 
-#include "cluster/calls/cloud_address.h"
+#include "net/cloud_address.h"
 
 #include <pthread.h>
 #include <stdbool.h>

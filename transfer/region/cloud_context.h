@@ -3,9 +3,9 @@
 #define TRANSFER_REGION_CLOUD_CONTEXT_H
 
 #include "base/world.h"
-#include "cluster/calls/cloud_address.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
+#include "net/cloud_address.h"
 #include "storage/engine/engine.h"
 #include "transfer/aws/service_client.h"
 #include "transfer/aws/service_lag.h"

@@ -2,11 +2,11 @@
 
 #include "base/log.h"
 #include "cluster/raft/decide.h"
-#include "cluster/state/commands/secret_ops.h"
-#include "cluster/state/commands/state.h"
 #include "model/stages.h"
 #include "replication/inbound.h"
 #include "replication/wire.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/origin.h"
 #include "transfer/aws/service_secret.h"
 #include "transfer/moved_item.h"

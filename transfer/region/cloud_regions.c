@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/ticker.h"
-#include "cluster/calls/cloud_address.h"
+#include "net/cloud_address.h"
 #include "replication/wire.h"
 #include "transfer/region/cloud_region.h"
 

@@ -1,4 +1,4 @@
-/* Peer regions that are AWS Secrets Manager itself (cluster/calls/cloud_address.h).
+/* Peer regions that are AWS Secrets Manager itself (net/cloud_address.h).
  *
  * To everything else they are regions like any other. What is sent to them takes a detour from the
  * peer client to here, and becomes calls of the service's API; what changes there is looked for now
@@ -8,9 +8,9 @@
 #define TRANSFER_REGION_CLOUD_REGIONS_H
 
 #include "base/world.h"
-#include "cluster/calls/peer_client.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
+#include "net/peer_client.h"
 #include "replication/ship_board.h"
 #include "replication/shipper.h"
 #include "storage/engine/engine.h"

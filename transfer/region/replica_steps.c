@@ -2,8 +2,8 @@
 #include "transfer/region/replica_writing.h"
 
 #include "base/log.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "crypto/digest.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 #include "transfer/aws/service_lag.h"
 #include "transfer/aws/service_secret.h"

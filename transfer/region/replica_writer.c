@@ -1,7 +1,7 @@
 #include "transfer/region/replica_writer.h"
 
 #include "base/log.h"
-#include "cluster/state/commands/secret_ops.h"
+#include "state/commands/secret_ops.h"
 #include "storage/lives.h"
 #include "transfer/aws/service_lag.h"
 #include "transfer/region/replica_writing.h"

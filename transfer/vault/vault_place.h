@@ -4,7 +4,7 @@
 #ifndef TRANSFER_VAULT_VAULT_PLACE_H
 #define TRANSFER_VAULT_VAULT_PLACE_H
 
-#include "cluster/calls/http_call.h"
+#include "net/http_call.h"
 #include "transfer/vault/vault_source.h"
 
 enum { VAULT_URL = LIMIT_ADDRESS + HTTP_PATH + 16 };

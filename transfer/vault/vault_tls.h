@@ -3,7 +3,7 @@
 #ifndef TRANSFER_VAULT_VAULT_TLS_H
 #define TRANSFER_VAULT_VAULT_TLS_H
 
-#include "cluster/calls/http_call.h"
+#include "net/http_call.h"
 
 /* Returns the value of BAO_`name`, or else of VAULT_`name`; NULL if neither is set. */
 const char *vault_variable(const char *name);

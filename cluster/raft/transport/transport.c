@@ -1,10 +1,10 @@
 #include "cluster/raft/transport/transport.h"
 
 #include "base/log.h"
-#include "cluster/calls/listening.h"
 #include "cluster/raft/transport/member.h"
 #include "cluster/raft/transport/transport_internal.h"
-#include "cluster/state/commands/command.h"
+#include "net/listening.h"
+#include "state/commands/command.h"
 
 #include <inttypes.h>
 #include <stdio.h>

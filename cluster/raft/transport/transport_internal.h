@@ -8,10 +8,10 @@
 #define CLUSTER_RAFT_TRANSPORT_TRANSPORT_INTERNAL_H
 
 #include "base/buf.h"
-#include "cluster/calls/resolver.h"
 #include "cluster/raft/transport/transport.h"
 #include "cluster/raft/transport/transport_frame.h"
 #include "cluster/raft/transport/transport_queue.h"
+#include "net/resolver.h"
 
 #include <sys/socket.h>
 

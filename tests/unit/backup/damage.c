@@ -6,7 +6,7 @@
 #include "backup/retention.h"
 #include "backup/series.h"
 #include "base/iso_time.h"
-#include "cluster/state/commands/envelope.h"
+#include "state/commands/envelope.h"
 
 #include <unistd.h>
 

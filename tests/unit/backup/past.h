@@ -4,11 +4,11 @@
 #define TESTS_UNIT_BACKUP_PAST_H
 
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "backup/archive.h"
 #include "backup/take.h"
-#include "cluster/state/fsm.h"
+#include "state/fsm.h"
 #include "storage/engine/log_store.h"
 #include "tests/unit/storage/scratch.h"
 

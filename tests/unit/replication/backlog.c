@@ -2,7 +2,7 @@
 #include "replication/backlog.h"
 #include "base/metrics.h" /* its table has a V too */
 
-#include "tests/unit/cluster/state/commands/regions.h"
+#include "tests/unit/state/commands/regions.h"
 
 /* --- in the place of the node and the clock --- */
 

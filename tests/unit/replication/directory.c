@@ -3,7 +3,7 @@
 #include "tests/unit/replication/directories.h"
 #include "tests/unit/support/seed.h"
 
-#include "cluster/state/commands/envelope.h"
+#include "state/commands/envelope.h"
 
 struct pair {
     struct region home, copy;

@@ -3,7 +3,7 @@
 #include "tests/unit/replication/directories.h"
 #include "tests/unit/support/proposals_fake.h"
 
-#include "cluster/calls/peer_client.h"
+#include "net/peer_client.h"
 #include "replication/directory_follower.h"
 
 enum { SITES = 3, STEP_MS = 50, TAKEOVER_MS = 30 * 1000, A_WHILE_MS = 25 * 1000 };

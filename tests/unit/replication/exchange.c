@@ -2,7 +2,7 @@
  * each verdict makes of the link. */
 #include "tests/unit/replication/regions.h"
 
-#include "cluster/state/commands/link_message.h"
+#include "state/commands/link_message.h"
 
 #define NAME   "app/db"
 #define SUFFIX "AbCdEf"

@@ -6,16 +6,16 @@
 #define TESTS_UNIT_REPLICATION_REGIONS_H
 
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "base/world.h"
 #include "cluster/raft/node.h"
-#include "cluster/state/commands/lives.h"
 #include "crypto/keyring.h"
 #include "model/replication_status.h"
 #include "replication/inbound.h"
 #include "replication/outgoing.h"
 #include "replication/wire.h"
+#include "state/commands/lives.h"
 #include "storage/vault.h"
 
 struct region {

@@ -1,8 +1,8 @@
 /* The primary's region learns which key a replica's own region has chosen, also when messages are
- * late (cluster/state/commands/replica_key.h). */
+ * late (state/commands/replica_key.h). */
 #include "tests/unit/replication/regions.h"
 
-#include "cluster/state/commands/replica_key.h"
+#include "state/commands/replica_key.h"
 
 #define NAME   "app/db"
 #define SUFFIX "AbCdEf"

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_REPLICATION_SHIPPER_FAKES_H
 #define TESTS_UNIT_REPLICATION_SHIPPER_FAKES_H
 
-#include "cluster/calls/peer_client.h"
+#include "net/peer_client.h"
 #include "replication/shipper.h"
 #include "tests/unit/replication/comparing.h"
 #include "tests/unit/support/peer_names.h"

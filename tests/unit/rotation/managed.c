@@ -3,14 +3,14 @@
  * help.
  */
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
-#include "tests/unit/cluster/state/commands/rotate.h"
+#include "tests/unit/state/commands/commands.h"
+#include "tests/unit/state/commands/rotate.h"
 #include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/proposals_fake.h"
 
-#include "cluster/state/commands/secret_ops.h"
 #include "rotation/database/database.h"
 #include "rotation/managed.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 
 #define SINGLE      "redoubt-single-user"

@@ -4,16 +4,16 @@
 #define TESTS_UNIT_ROTATION_PLAY_H
 
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
-#include "tests/unit/cluster/state/commands/rotate.h"
+#include "tests/unit/state/commands/commands.h"
+#include "tests/unit/state/commands/rotate.h"
 #include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/proposals_fake.h"
 
 #include "base/log.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "model/stages.h"
 #include "rotation/managed.h"
 #include "rotation/runner.h"
+#include "state/commands/secret_ops.h"
 #include "storage/rotation.h"
 
 #include <poll.h>

@@ -1,8 +1,8 @@
 /* The leader's jobs over a real store and state machine, with a clock and a node that the test
  * plays: what is proposed when, what is not, and what comes of it. */
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
 #include "tests/unit/server/jobs_fakes.h"
+#include "tests/unit/state/commands/commands.h"
 #include "tests/unit/support/timing.h"
 
 #include "server/jobs.h"

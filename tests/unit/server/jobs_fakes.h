@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_SERVER_JOBS_FAKES_H
 #define TESTS_UNIT_SERVER_JOBS_FAKES_H
 
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 #include "tests/unit/support/proposals_fake.h"
 
 #include "server/jobs.h"

@@ -3,7 +3,7 @@
 #define TESTS_UNIT_SUPPORT_COMMAND_TABLE_FAKE_H
 
 #include "base/check.h"
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 
 const struct command_levels command_levels = {.oldest = 6, .newest = 7};
 
@@ -11,7 +11,7 @@ const struct command_levels command_levels = {.oldest = 6, .newest = 7};
 const struct command_kind *command_kind_find(uint16_t type) {
     static const struct command_kind kinds[] = {
 #define X(number, symbol, message, required, text) {.type = (number), .level = (required)},
-#include "cluster/state/commands/command.def"
+#include "state/commands/command.def"
 #undef X
     };
 

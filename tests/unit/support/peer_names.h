@@ -2,7 +2,7 @@
 #ifndef TESTS_PEER_NAMES_H
 #define TESTS_PEER_NAMES_H
 
-#include "cluster/calls/peer_regions.h"
+#include "net/peer_regions.h"
 
 #include "base/check.h"
 

@@ -1,11 +1,11 @@
 /* Secrets of another place come into a region as they are there: the commands of an import are
  * applied to a region's state machine. */
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "api/admin/import_plan.h"
 #include "api/admin/secret_restore.pb-c.h"
 #include "base/world.h"
-#include "cluster/state/commands/secret_ops.h"
+#include "state/commands/secret_ops.h"
 #include "storage/vault.h"
 #include "transfer/moved_pack.h"
 

@@ -1,7 +1,7 @@
 /* The lists about a lost region over a real store: all accounts, the right secrets, each once,
  * whatever a page holds. */
 #include "api/admin/failover_pages.h"
-#include "cluster/state/commands/command.pb-c.h"
+#include "state/commands/command.pb-c.h"
 #include "storage/open.h"
 #include "storage/successors.h"
 #include "storage/txn.h"

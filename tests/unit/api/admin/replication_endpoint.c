@@ -1,7 +1,7 @@
 /* How replication stands, told at the administrator's listener: which links are shown, in which
  * order, and that what is written is read back. Over real state machines; the admin request and the
  * peer client are the test's. */
-#include "tests/unit/cluster/state/commands/regions.h"
+#include "tests/unit/state/commands/regions.h"
 #include "tests/unit/support/backup_endpoint_fake.h"
 #include "tests/unit/support/peer_names.h"
 

@@ -1,6 +1,6 @@
 /* How rotation stands, told at the administrator's listener, and a rotation that is begun there.
  * Over a real state machine; the admin request is the test's. */
-#include "tests/unit/cluster/state/commands/rotate.h"
+#include "tests/unit/state/commands/rotate.h"
 
 #include "api/admin/rotation_endpoint.h"
 #include "api/admin/rotation_wire.h"

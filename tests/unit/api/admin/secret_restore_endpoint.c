@@ -1,7 +1,7 @@
 /* What the audit trail and the person learn of secrets that come back: also where a command of one
  * was refused, and where nobody knows how it ended. The admin request and the plan are fakes. */
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "api/admin/admin_request.h"
 #include "api/admin/import_plan.h"

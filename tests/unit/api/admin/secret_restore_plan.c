@@ -1,13 +1,13 @@
 /* Secrets come back as they were: the commands of a plan are applied to a region's state machine,
  * and what comes of them is compared with what was there. */
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "api/admin/past_secrets.h"
 #include "api/admin/secret_restore_plan.h"
 #include "base/wipe.h"
-#include "cluster/state/commands/secret_ops.h"
 #include "crypto/digest.h"
+#include "state/commands/secret_ops.h"
 #include "storage/rotation.h"
 #include "storage/vault.h"
 

@@ -3,8 +3,8 @@
 #include "tests/unit/api/secretsmanager/ops_bench.h"
 
 #include "api/op_document.h"
-#include "cluster/state/commands/command.pb-c.h"
 #include "model/secret_id.h"
+#include "state/commands/command.pb-c.h"
 
 #include <stdlib.h>
 

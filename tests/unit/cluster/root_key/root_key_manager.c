@@ -2,7 +2,7 @@
  * what something still lies under. The node follows, so that nothing is given to another root key
  * meanwhile. */
 #define KIT_TWINS 1
-#include "tests/unit/cluster/state/commands/commands.h"
+#include "tests/unit/state/commands/commands.h"
 
 #include "cluster/root_key/root_key_manager.h"
 #include "storage/vault.h"

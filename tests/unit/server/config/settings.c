@@ -1,7 +1,7 @@
 /* The table of settings: suggestions for mistyped names, and what a reload does with a change. */
 #include "server/config/settings.h"
 
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -4,7 +4,7 @@
 #include "tests/unit/support/seed.h"
 #include "tests/unit/support/timing.h"
 
-#include "cluster/state/commands/command.h"
+#include "state/commands/command.h"
 
 /* ---- Messages that tell by themselves which they are ---- */
 

@@ -1,0 +1,34 @@
+/* Gets a role's credentials from STS. Any thread; it waits. */
+#ifndef NET_AWS_ASSUMED_ROLE_H
+#define NET_AWS_ASSUMED_ROLE_H
+
+#include "net/aws/aws_key.h"
+
+#include <stdatomic.h>
+
+/* All borrowed, and named as in a profile. All but `arn` may be NULL. */
+struct aws_role {
+    const char *arn, *session_name, *external_id, *duration_seconds, *mfa_serial;
+};
+
+/* All borrowed. */
+struct sts_place {
+    const char *endpoint; /* NULL: AWS's own in that region */
+    const char *region;
+    const char *ca;                  /* NULL: the machine's authorities */
+    const atomic_bool *is_cancelled; /* may be NULL */
+};
+
+/* For both functions, *ret must be empty, and is owned by the caller after OK. ERR_UNAVAILABLE: a
+ * later attempt may succeed. ERR_ACCESS_DENIED: STS has refused. */
+
+/* Calls AssumeRole, signed with `own`. `mfa_code` is NULL unless the role has an mfa_serial. */
+MUSTCHECK enum errc assumed_role_get(const struct sts_place *sts, const struct aws_role *role,
+                                     const char *mfa_code, const struct aws_key *own,
+                                     struct aws_key *ret, struct err *err);
+/* Calls AssumeRoleWithWebIdentity. The file is read each time, because its issuer replaces it. */
+MUSTCHECK enum errc assumed_role_get_by_token(const struct sts_place *sts,
+                                              const struct aws_role *role, const char *token_file,
+                                              struct aws_key *ret, struct err *err);
+
+#endif

@@ -1,0 +1,71 @@
+/* Finds a profile in AWS's files, and with it the region, the endpoints and the authorities that
+ * AWS's tools would use. credential_chain.h finds its credentials. Any thread, as long as nobody
+ * changes the environment. */
+#ifndef NET_AWS_AWS_PROFILE_H
+#define NET_AWS_AWS_PROFILE_H
+
+#include "base/limits.h"
+#include "net/aws/aws_file.h"
+
+#include <limits.h>
+
+enum { AWS_PROFILE_URL = 1024 };
+
+/* A profile or a file that somebody names overrides the credentials of the environment. Both are
+ * borrowed, and may be NULL. */
+struct aws_profile_choice {
+    const char *name;        /* instead of AWS_PROFILE */
+    const char *credentials; /* instead of ~/.aws/credentials */
+    bool is_own_file;        /* `credentials` is the only file that is read; see aws_file_read */
+};
+
+struct aws_files {
+    struct arena arena; /* holds all texts that come from the files */
+    struct aws_file config, credentials;
+    const char *name; /* of the chosen profile */
+};
+
+/* ERR_INVALID_PARAMETER: a file is malformed, or a profile that was named does not exist. Call
+ * aws_files_fini after any result. */
+MUSTCHECK enum errc aws_files_read(const struct aws_profile_choice *choice, struct aws_files *ret,
+                                   struct err *err);
+void aws_files_fini(struct aws_files *files);
+
+/* A section of one of the files. `name` is NULL if it does not exist. */
+struct aws_section {
+    const struct aws_file *file;
+    const char *name;
+};
+
+/* The sections of one profile. They borrow from the files. */
+struct aws_sections {
+    struct aws_section credentials, config;
+    /* [NAME] in the config file, or [profile NAME] in the credentials file. AWS's tools ignore it,
+     * but earlier releases did not, so it supplies what the profile lacks otherwise. */
+    struct aws_section misnamed;
+};
+
+/* False: there is no such profile. */
+bool aws_sections_find(const struct aws_files *files, const char *name, struct aws_sections *ret);
+/* These return NULL for what is missing or empty. */
+const char *aws_section_get(const struct aws_section *section, const char *key);
+/* The credentials file overrides the config file. The misnamed section does not count. */
+const char *aws_sections_get(const struct aws_sections *sections, const char *key);
+const char *aws_variable(const char *name);
+
+/* Variables override the profile. "" means that nothing is set. */
+struct aws_profile {
+    char region[LIMIT_REGION_NAME + 1];
+    char endpoint[AWS_PROFILE_URL]; /* of Redoubt's administration, or of Secrets Manager */
+    char sts_endpoint[AWS_PROFILE_URL];
+    char ca[PATH_MAX];
+};
+
+/* ERR_INVALID_PARAMETER: a value is too long. */
+MUSTCHECK enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
+                                   struct err *err);
+/* Reads the files, and calls aws_profile_of. `choice` may be NULL. */
+MUSTCHECK enum errc aws_profile_read(const struct aws_profile_choice *choice,
+                                     struct aws_profile *ret, struct err *err);
+
+#endif

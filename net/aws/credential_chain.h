@@ -1,0 +1,40 @@
+/* Decides where credentials come from, in the order of botocore:
+ *
+ *   1. AWS_ACCESS_KEY_ID, unless a profile or a file was chosen;
+ *   2. the profile's role_arn, with its source_profile or credential_source;
+ *   3. a web identity token, of the environment or the profile;
+ *   4. keys in the credentials file;
+ *   5. credential_process;
+ *   6. keys in the config file.
+ *
+ * It only reads the environment and the two files. No metadata service is ever asked. Any thread.
+ */
+#ifndef NET_AWS_CREDENTIAL_CHAIN_H
+#define NET_AWS_CREDENTIAL_CHAIN_H
+
+#include "net/aws/assumed_role.h"
+#include "net/aws/aws_profile.h"
+
+enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
+
+/* Exactly one of `key`, `command` and `token_file` is set. Texts are borrowed from the files or the
+ * environment. */
+struct credential_chain {
+    struct aws_files files;
+    bool has_files; /* they are not read if the environment has a key */
+    struct aws_key key;
+    const char *command;
+    const char *token_file;
+    struct aws_role web_role; /* that the token is for */
+    /* The roles to assume with these credentials, from the last of the array to the first. */
+    struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];
+    size_t n_roles;
+};
+
+/* ERR_MISSING_AUTHENTICATION: nothing is configured. ERR_INVALID_PARAMETER says what is wrong in a
+ * profile. Call credential_chain_fini after any result. */
+MUSTCHECK enum errc credential_chain_find(const struct aws_profile_choice *choice,
+                                          struct credential_chain *ret, struct err *err);
+void credential_chain_fini(struct credential_chain *chain);
+
+#endif

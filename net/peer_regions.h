@@ -1,0 +1,104 @@
+/* The other regions of the deployment, as this node knows them: what its configuration lists,
+ * overlaid by what the administrators of the region have said since, and by where the other regions
+ * say that their nodes are, which is state (Peer records).
+ *
+ * The one place that says who is a peer, where, and whether anything is to be sent there:
+ * listeners, clients' requests, the shipper and the peer client all ask here, so that a change
+ * counts everywhere at once. Any thread; under a lock that is held for a few instructions. */
+#ifndef NET_PEER_REGIONS_H
+#define NET_PEER_REGIONS_H
+
+#include "base/errc.h"
+#include "base/limits.h"
+#include "storage/view.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct peer_regions;
+
+/* The first region level at which a Peer record (storage/record.proto) stores the fields
+ * `isolated`, `removals` and `was_cloud`. */
+enum { LEVEL_OF_PEER_MARKS = 8 };
+
+/* A line of the configuration. */
+struct peer {
+    const char *region;
+    const char *address; /* "host:port", "[v6]:port"; several, separated by commas: nodes of the
+                            region, tried in turn until one takes the connection */
+};
+
+/* All that is known of one region. */
+struct peer_region {
+    char name[LIMIT_REGION_NAME + 1];
+    char *configured; /* its addresses in the configuration; NULL: it is not there */
+    char *added;      /* those that an administrator gave, which count before them; NULL: none */
+    char *learned;    /* where the region itself says that its nodes are; NULL: it has not said */
+    char *all;        /* those that are called: given ones, then learned ones; NULL: none */
+    bool is_paused;
+    bool is_removed;
+    bool is_isolated; /* it has no part in this region's identities */
+    unsigned level;   /* as the region said last; 0: not known */
+    size_t current;   /* place of the address that took the last connection */
+};
+
+/* Copies. ERR_INVALID_PARAMETER: a region that is given twice, or an address that is none;
+ * ERR_LIMIT_EXCEEDED. Returns owned. */
+MUSTCHECK enum errc peer_regions_new(const struct peer *configured, size_t n,
+                                     struct peer_regions **ret, struct err *err);
+/* Takes NULL too. */
+void peer_regions_free(struct peer_regions *regions);
+/* One thread at a time: what the state says counts from now on. On a failure nothing changes. */
+MUSTCHECK enum errc peer_regions_read(struct peer_regions *regions, const struct view *view);
+
+/* `name` is a peer: it may ask here, and be called. NULL knows nobody. */
+bool peer_regions_know(struct peer_regions *regions, const char *name);
+/* It is a peer, and AWS's service. NULL knows nobody. */
+bool peer_regions_have_cloud(struct peer_regions *regions, const char *name);
+/* The region may neither read nor change our identities, nor become their home. */
+bool peer_regions_is_isolated(struct peer_regions *regions, const char *name);
+/* Nothing is to be shipped there for now. */
+bool peer_regions_is_paused(struct peer_regions *regions, const char *name);
+/* Another one whenever anything has changed. */
+unsigned peer_regions_version(struct peer_regions *regions);
+/* How many are peers; at most LIMIT_PEERS. */
+size_t peer_regions_count(struct peer_regions *regions);
+/* Pure. */
+bool peer_region_is_peer(const struct peer_region *region);
+/* It is AWS's service (cloud_address.h), and no node of ours. Pure. */
+bool peer_region_is_cloud(const struct peer_region *region);
+/* All of them, removed ones too, the configuration's first. Under the lock: `each` borrows, and
+ * asks nothing here. */
+void peer_regions_each(struct peer_regions *regions,
+                       void (*each)(void *arg, const struct peer_region *region), void *arg);
+
+/* The home of the directory notes which level another region is at. What that one is not told of
+ * must not come to be. */
+void peer_regions_note_level(struct peer_regions *regions, const char *name, unsigned level);
+/* A peer that is known to be at a lower level, and at which one; false: there is none. NULL knows
+ * nobody. */
+MUSTCHECK bool peer_regions_find_below(struct peer_regions *regions, unsigned level,
+                                       char ret_name[LIMIT_REGION_NAME + 1], unsigned *ret_level);
+
+/* The first peer behind `after` in order of names ("": of all); "" when there is none. */
+void peer_regions_next(struct peer_regions *regions, const char *after,
+                       char out[LIMIT_REGION_NAME + 1]);
+
+/* Which address is tried: all zero before the first. */
+struct peer_turn {
+    size_t first, tried, n;
+};
+/* The next address to try, beginning with the one that took the last connection. False: it is no
+ * peer (any more), or each was tried. */
+MUSTCHECK bool peer_regions_address(struct peer_regions *regions, const char *name,
+                                    struct peer_turn *turn, char out[LIMIT_ADDRESS + 1]);
+/* The last one of `turn` took a connection: the next call begins there. */
+void peer_regions_prefer(struct peer_regions *regions, const char *name,
+                         const struct peer_turn *turn);
+
+/* One or more addresses, separated by commas. ERR_INVALID_PARAMETER, ERR_LIMIT_EXCEEDED. `region`
+ * is for the message. */
+MUSTCHECK enum errc peer_addresses_check(const char *region, const char *addresses,
+                                         struct err *err);
+
+#endif

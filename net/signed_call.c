@@ -1,0 +1,58 @@
+#include "net/signed_call.h"
+
+#include "base/world.h"
+
+#include <stdio.h>
+
+enum { HEADER = 192 };
+
+static const char *lines_token(const struct sigv4_lines *lines) {
+    return lines->token[0] != '\0' ? lines->token : NULL;
+}
+
+enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,
+                      struct http_answer *ret, struct err *err) {
+    const bool is_form = call->target == NULL;
+    char target[HEADER];
+    struct sigv4_lines lines;
+    struct http_url url;
+    enum errc code = http_url_read(call->endpoint, &url, err);
+
+    if (code != OK) {
+        return code;
+    }
+    (void)snprintf(target, sizeof(target), "X-Amz-Target: %s", is_form ? "" : call->target);
+    const struct sigv4_call signing = {.method = "POST",
+                                       .host = url.host,
+                                       .path = url.path[0] != '\0' ? url.path : "/",
+                                       .query = "",
+                                       .more = {{"x-amz-target", is_form ? NULL : call->target}},
+                                       .body = call->body,
+                                       .len = call->len,
+                                       .region = call->region,
+                                       .service = call->service,
+                                       .now_ms = world_wall_ms(world_system())};
+    if (!sigv4_call_sign(signer, &signing, &lines)) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    const char *const headers[] = {is_form ? "Content-Type: application/x-www-form-urlencoded"
+                                           : "Content-Type: application/x-amz-json-1.1",
+                                   lines.date,
+                                   lines.authorization,
+                                   is_form ? lines_token(&lines) : target,
+                                   is_form ? NULL : lines_token(&lines),
+                                   NULL};
+    const struct http_call http = {.url = call->endpoint,
+                                   .headers = headers,
+                                   .body = call->body,
+                                   .len = call->len,
+                                   .networks = HTTP_ANY_NETWORK,
+                                   .ca = call->ca,
+                                   .timeout_ms = call->timeout_ms,
+                                   .is_cancelled = call->is_cancelled,
+                                   .connections = call->connections,
+                                   .is_direct = call->is_direct};
+    code = http_call(&http, ret, err);
+    wipe(&lines, sizeof(lines));
+    return code;
+}

@@ -1,0 +1,11 @@
+/* The apply function of every command, declared from the one table. */
+#ifndef STATE_COMMANDS_APPLY_H
+#define STATE_COMMANDS_APPLY_H
+
+#include "state/commands/command.h"
+
+#define X(number, symbol, type, level, sentence) command_apply_fn type##_apply;
+#include "state/commands/command.def"
+#undef X
+
+#endif

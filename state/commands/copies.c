@@ -1,0 +1,272 @@
+/* COPY_CREATE, COPY_LINK, COPY_UNLINK, COPY_PUT: the life of a secret's copy in another account of
+ * the region. docs/reference/aws.md 4.7. */
+#include "state/commands/account_links.h"
+#include "state/commands/apply.h"
+#include "state/commands/link_message.h"
+#include "state/commands/links.h"
+#include "state/commands/lives.h"
+#include "state/commands/refuse.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/shipped_values.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+#include "storage/account_link.h"
+
+#include <string.h>
+
+static bool whole_ref_is_valid(const Redoubt__SecretRef *ref) {
+    return ref_is_valid(ref) && ref->suffix != NULL;
+}
+
+/* --- COPY_CREATE: what the copy's owner does. Whether there is such a primary is not looked at:
+ * who may create secrets would learn who has which. --- */
+
+static bool origin_is_valid(const Redoubt__AccountOrigin *origin, const char *account) {
+    return origin != NULL && account_is_valid(origin->account) &&
+           strcmp(origin->account, account) != 0 && text_is_within(origin->name, 1, LIMIT_NAME) &&
+           suffix_is_valid(origin->suffix) && !origin->has_generation;
+}
+
+static bool create_is_valid(const Redoubt__CopyCreate *copy) {
+    const Redoubt__SecretCreate *create = copy->create;
+
+    return create != NULL && whole_ref_is_valid(create->ref) && create->value == NULL &&
+           create->description == NULL && create->type == NULL && create->n_targets == 0 &&
+           create->kms_key_id != NULL && origin_is_valid(copy->primary, create->ref->account);
+}
+
+void copy_create_apply(struct txn *txn, const struct apply_context *context,
+                       const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__CopyCreate *copy = (const Redoubt__CopyCreate *)command;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    if (!create_is_valid(copy)) {
+        refuse_malformed(result);
+        return;
+    }
+    secret_create_apply(txn, context, &copy->create->base, result);
+    if (result->code != OK) {
+        return;
+    }
+    secret = state_secret(txn, copy->create->ref->account, copy->create->ref->name);
+    secret->account_origin = message_copy(&copy->primary->base);
+    txn_put_secret(txn, copy->create->ref->account, secret);
+}
+
+/* --- COPY_LINK and COPY_UNLINK: what the primary's owner does --- */
+
+static bool is_linked_to(const Redoubt__AccountLink *link, const Redoubt__SecretRef *copy) {
+    return link != NULL && strcmp(link->account, copy->account) == 0 &&
+           strcmp(link->name, copy->name) == 0 && strcmp(link->suffix, copy->suffix) == 0;
+}
+
+static bool is_made_for(const Redoubt__Secret *copy, const Redoubt__SecretRef *primary,
+                        const char *suffix) {
+    const Redoubt__AccountOrigin *origin = copy->account_origin;
+
+    return origin != NULL && strcmp(origin->account, primary->account) == 0 &&
+           strcmp(origin->name, primary->name) == 0 && strcmp(origin->suffix, suffix) == 0;
+}
+
+/* The secret has a copy, or had one until that was promoted. */
+static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *result) {
+    if (link->detached) {
+        refuse(result, ERR_INVALID_REQUEST,
+               "The cross-account replica of this secret is detached. Disassociate it before you "
+               "associate another one.");
+    } else {
+        refuse(result, ERR_LIMIT_EXCEEDED, "A secret can have only one cross-account replica.");
+    }
+}
+
+static void link_new(const struct apply_context *context, const Redoubt__CopyLink *add,
+                     Redoubt__Secret *secret, Redoubt__Secret *copy) {
+    Redoubt__AccountLink *link = must_calloc(1, sizeof(*link));
+
+    redoubt__account_link__init(link);
+    text_set(&link->account, add->copy->account);
+    text_set(&link->name, copy->name);
+    text_set(&link->suffix, copy->suffix);
+    link->has_generation = true;
+    link->generation = (context->seq << LINK_PLACE_BITS) + context->generations;
+    link->has_acked_revision = true;
+    secret->account_link = link;
+    copy->account_origin->has_generation = true;
+    copy->account_origin->generation = link->generation;
+}
+
+static void link_try(struct txn *txn, const Redoubt__CopyLink *add, Redoubt__Secret *secret) {
+    Redoubt__AccountLink *link = secret->account_link;
+
+    text_set(&link->failure, NULL);
+    link->has_by_service = false;
+    link->by_service = false;
+    link->has_revision = true;
+    link->revision = secret->revision;
+    txn_put_copying(txn, add->ref->account, secret->name, false, add->now_ms);
+}
+
+void copy_link_apply(struct txn *txn, const struct apply_context *context,
+                     const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__CopyLink *add = (const Redoubt__CopyLink *)command;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    AUTO(secret_release) Redoubt__Secret *copy = NULL;
+
+    if (!ref_is_valid(add->ref) || !whole_ref_is_valid(add->copy) ||
+        !text_is_at_most(add->role_arn, LIMIT_ROLE_ARN) ||
+        !time_is_valid(add->has_now_ms, add->now_ms)) {
+        refuse_malformed(result);
+        return;
+    }
+    secret = secret_find_writable(txn, add->ref, result);
+    if (secret == NULL) {
+        return;
+    }
+    copy = secret_find(txn, add->copy);
+    if (copy == NULL) {
+        refuse_default(result, ERR_RESOURCE_NOT_FOUND);
+        return;
+    }
+    if (!is_made_for(copy, add->ref, secret->suffix)) {
+        refuse(result, ERR_INVALID_REQUEST,
+               "Replica secret is setup with a different cross-account primary secret ARN");
+        return;
+    }
+    if (secret->account_link == NULL) {
+        link_new(context, add, secret, copy);
+        txn_put_secret(txn, add->copy->account, copy);
+    } else if (!is_linked_to(secret->account_link, add->copy) || secret->account_link->detached) {
+        refuse_second(secret->account_link, result);
+        return;
+    }
+    if (add->role_arn != NULL) {
+        text_set(&secret->account_link->role_arn, add->role_arn);
+    }
+    if (secret->account_link->acked_revision == 0 ||
+        account_link_status(secret->account_link) != ACCOUNT_IN_SYNC) {
+        link_try(txn, add, secret);
+    }
+    txn_put_secret(txn, add->ref->account, secret);
+    result_set_secret(result, secret);
+}
+
+void copy_unlink_apply(struct txn *txn, const struct apply_context *context,
+                       const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__CopyUnlink *remove = (const Redoubt__CopyUnlink *)command;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    if (!ref_is_valid(remove->ref) || !whole_ref_is_valid(remove->copy) ||
+        !time_is_valid(remove->has_now_ms, remove->now_ms)) {
+        refuse_malformed(result);
+        return;
+    }
+    secret = secret_find_writable(txn, remove->ref, result);
+    if (secret == NULL) {
+        return;
+    }
+    if (!is_linked_to(secret->account_link, remove->copy)) {
+        refuse(result, ERR_INVALID_REQUEST,
+               "The secret isn't associated with that cross-account replica.");
+        return;
+    }
+    redoubt__account_link__free_unpacked(secret->account_link, NULL);
+    secret->account_link = NULL;
+    txn_put_secret(txn, remove->ref->account, secret);
+    txn_delete_copying(txn, remove->ref->account, secret->name);
+    result_set_secret(result, secret);
+}
+
+/* --- COPY_PUT: what the leader does. One that was overtaken does nothing --- */
+
+static bool put_is_valid(const Redoubt__CopyPut *put) {
+    return whole_ref_is_valid(put->ref) && put->has_generation && put->has_revision &&
+           time_is_valid(put->has_now_ms, put->now_ms) &&
+           (put->failure != NULL
+                ? text_is_within(put->failure, 1, LINK_MESSAGE)
+                : shipped_secret_is_valid(put->secret) &&
+                      shipped_values_are_valid(put->secret, put->values, put->n_values));
+}
+
+/* Values that the copy has no longer. */
+static void drop_values(struct txn *txn, const char *account, const Redoubt__Secret *copy,
+                        const Redoubt__Secret *shipped) {
+    for (size_t i = 0; i < copy->n_versions; i++) {
+        const Redoubt__Version *mine = copy->versions[i];
+        if (mine->has_kind && shipped_stored(shipped, mine) == NULL) {
+            txn_delete_value(txn, account, copy->name, mine->id);
+        }
+    }
+}
+
+/* Returns whether it is all there now. Key, tags and policy are the copy's own. */
+static bool copy_become(struct txn *txn, const struct apply_context *context, const char *account,
+                        Redoubt__Secret *copy, const Redoubt__CopyPut *put) {
+    AUTO(secret_release) Redoubt__Secret *shipped = message_copy(&put->secret->base);
+    Redoubt__Version **versions = copy->versions;
+    const size_t n_versions = copy->n_versions;
+    const bool is_whole = shipped_leave_out_missing(shipped, put->values, put->n_values, copy) == 0;
+
+    drop_values(txn, account, copy, put->secret);
+    for (size_t i = 0; i < put->n_values; i++) {
+        txn_put_value(txn, account, copy->name, put->values[i]->version_id, put->values[i]->sealed);
+    }
+    for (size_t i = 0; i < shipped->n_versions; i++) {
+        Redoubt__Version *version = shipped->versions[i];
+        shipped_localize(version, shipped_value(put->values, put->n_values, version->id), copy);
+    }
+    text_set(&copy->description, shipped->description);
+    text_set(&copy->type, shipped->type);
+    copy->has_changed_ms = true;
+    copy->changed_ms = shipped->changed_ms;
+    copy->versions = shipped->versions;
+    copy->n_versions = shipped->n_versions;
+    shipped->versions = versions;
+    shipped->n_versions = n_versions;
+    secret_raise_revision(txn, context, account, copy);
+    if (copy->revision < put->revision) { /* its versions came with those */
+        copy->revision = put->revision;
+    }
+    txn_put_secret(txn, account, copy);
+    return is_whole;
+}
+
+static void note_failure(struct txn *txn, const Redoubt__CopyPut *put, Redoubt__Secret *primary) {
+    if (primary->account_link->revision == put->revision) {
+        text_set(&primary->account_link->failure, put->failure);
+        txn_put_secret(txn, put->ref->account, primary);
+        txn_put_copying(txn, put->ref->account, primary->name, true, put->now_ms);
+    }
+}
+
+void copy_put_apply(struct txn *txn, const struct apply_context *context,
+                    const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__CopyPut *put = (const Redoubt__CopyPut *)command;
+    AUTO(secret_release) Redoubt__Secret *primary = NULL;
+    AUTO(secret_release) Redoubt__Secret *copy = NULL;
+    Redoubt__AccountLink *link;
+
+    if (!put_is_valid(put)) {
+        refuse_malformed(result);
+        return;
+    }
+    primary = secret_find(txn, put->ref);
+    link = primary != NULL ? primary->account_link : NULL;
+    if (link == NULL || link->detached || link->generation != put->generation ||
+        link->acked_revision >= put->revision) {
+        return;
+    }
+    copy = state_secret(txn, link->account, link->name);
+    if (copy == NULL || !account_link_is_between(primary, link->account, copy)) {
+        return; /* it cannot go while it is linked */
+    }
+    result_set_secret(result, primary);
+    if (put->failure != NULL) {
+        note_failure(txn, put, primary);
+    } else if (copy_become(txn, context, link->account, copy, put)) {
+        link->acked_revision = put->revision;
+        txn_put_secret(txn, put->ref->account, primary);
+        if (link->acked_revision == link->revision) {
+            txn_delete_copying(txn, put->ref->account, primary->name);
+        }
+    }
+}

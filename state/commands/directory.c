@@ -1,0 +1,477 @@
+/* Entries of the directory, and how far it has come. */
+#include "storage/directory.h"
+#include "base/limits.h"
+#include "model/secret_id.h"
+#include "state/commands/apply.h"
+#include "state/commands/lives.h"
+#include "state/commands/refuse.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void directory_release(Redoubt__Directory **directory) {
+    redoubt__directory__free_unpacked(*directory, NULL);
+}
+
+static void directory_entry_release(Redoubt__DirectoryEntry **entry) {
+    redoubt__directory_entry__free_unpacked(*entry, NULL);
+}
+
+/* Other regions may have copies of a former store's directory. This one's revisions are above all
+ * of those: they begin with the time of the store's first life. If that life is over, changes of
+ * the directory may have been lost with it, and there is a gap. */
+static void begin_revisions(struct txn *txn, const struct apply_context *context,
+                            Redoubt__Directory *directory) {
+    AUTO(lives_release) Redoubt__Lives *lives = state_lives(txn);
+
+    if (context->revisions == 0 || lives == NULL || lives->n_items < 2) {
+        return;
+    }
+    directory->has_began = true;
+    directory->began = lives->items[1]->revisions;
+    directory->revision = directory->began;
+    if (directory->began < context->revisions) {
+        directory_raise_revision(directory, context->revisions);
+    }
+}
+
+/* Never NULL: where nothing was written yet, one whose home is this region. Owned by the caller,
+ * who puts it back when it has changed. */
+static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_context *context) {
+    Redoubt__Directory *directory = NULL;
+
+    CHECK(view_directory(txn_view(txn), &directory) == OK);
+    if (directory == NULL) {
+        directory = must_calloc(1, sizeof(*directory));
+        redoubt__directory__init(directory);
+        text_set(&directory->home, context->region);
+        directory->has_epoch = true;
+        directory->epoch = 1;
+        directory->has_revision = true;
+        begin_revisions(txn, context, directory);
+    }
+    return directory;
+}
+
+/* Owned by the caller; NULL when there is none. */
+static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
+    Redoubt__DirectoryEntry *entry = NULL;
+
+    CHECK(view_directory_entry(txn_view(txn), name, &entry) == OK);
+    return entry;
+}
+
+/* The next revision is that of the entry, which borrows; *directory counts on. */
+static void directory_put(struct txn *txn, Redoubt__Directory *directory,
+                          const Redoubt__DirectoryEntry *entry) {
+    Redoubt__DirectoryEntry dated = *entry; /* borrows all that it holds */
+
+    dated.has_revision = true;
+    dated.revision = ++directory->revision;
+    dated.has_epoch = true;
+    dated.epoch = directory->epoch;
+    txn_put_directory_entry(txn, &dated);
+}
+
+/* The entry brings no secret that lies under a former root key, unless it was there before: nothing
+ * more may come to need one. */
+static bool directory_secret_may_come(struct txn *txn, const Redoubt__DirectoryEntry *entry) {
+    AUTO(directory_entry_release) Redoubt__DirectoryEntry *former = NULL;
+    AUTO(root_release) Redoubt__Root *root = state_root(txn);
+    struct directory_secret secret, present;
+    struct directory_name name;
+
+    if (root == NULL || !directory_secret(entry, &secret) || root_seals(root, secret.sealed)) {
+        return true;
+    }
+    CHECK(directory_name_of(&name, entry));
+    former = state_directory_entry(txn, name.text);
+    return former != NULL && directory_secret(former, &present) &&
+           bytes_are_equal(secret.sealed, present.sealed);
+}
+
+struct oldest {
+    uint64_t revisions[LIMIT_DIRECTORY_COMMAND];
+    size_t n;
+    size_t wanted;
+};
+
+static bool note_oldest(void *arg, uint64_t revision, const char *name) {
+    struct oldest *oldest = arg;
+
+    (void)name;
+    oldest->revisions[oldest->n++] = revision;
+    return oldest->n < oldest->wanted;
+}
+
+/* In one scan: each looks at all that the command has changed. */
+static void forget_oldest(struct txn *txn, Redoubt__Directory *directory, size_t n) {
+    struct oldest oldest = {.wanted = n};
+
+    CHECK(n <= ARRAY_LEN(oldest.revisions));
+    CHECK(view_each_directory_change(txn_view(txn), directory->forgotten, true, note_oldest,
+                                     &oldest) == OK);
+    CHECK(oldest.n == n);
+    for (size_t i = 0; i < n; i++) {
+        txn_forget_directory_deletion(txn, oldest.revisions[i]);
+    }
+    directory->has_forgotten = true;
+    directory->forgotten = oldest.revisions[n - 1];
+}
+
+/* Likewise all that one command deletes, at most LIMIT_DIRECTORY_COMMAND; the oldest deletions that
+ * are too many to be remembered are forgotten. */
+static void directory_delete(struct txn *txn, Redoubt__Directory *directory, char *const *names,
+                             size_t n) {
+    size_t too_many = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        txn_delete_directory_entry(txn, names[i], ++directory->revision);
+        directory->has_deletions = true;
+        if (directory->deletions < LIMIT_DIRECTORY_DELETIONS) {
+            directory->deletions++;
+        } else {
+            too_many++;
+        }
+    }
+    if (too_many > 0) {
+        forget_oldest(txn, directory, too_many);
+    }
+}
+
+/* Two that are absent are equal. */
+static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
+                                       const Redoubt__DirectoryPlace *b) {
+    if (a == NULL || b == NULL) {
+        return a == b;
+    }
+    return a->epoch == b->epoch && a->revision == b->revision && a->level == b->level &&
+           texts_are_equal(a->after, b->after);
+}
+
+/* A copy; NULL: it has none. */
+static void directory_set_place(Redoubt__Directory *directory,
+                                const Redoubt__DirectoryPlace *place) {
+    if (directory->place != NULL) {
+        redoubt__directory_place__free_unpacked(directory->place, NULL);
+    }
+    directory->place = place != NULL ? message_copy(&place->base) : NULL;
+}
+
+/* DIRECTORY_CHANGE: users, keys, roles and policies come, change and go. What an operation decided,
+ * it decided on the entries that it names; where one of them is another now, nothing happens and
+ * the operation decides again. So this is the one command of all of them. */
+
+/* What is expected, by name: an administrator's change has thousands of entries. */
+struct names {
+    const char *items[LIMIT_DIRECTORY_COMMAND];
+    size_t n;
+};
+
+static int by_name(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static bool is_expected(const struct names *names, const char *name) {
+    return bsearch(&name, names->items, names->n, sizeof(names->items[0]), by_name) != NULL;
+}
+
+static bool note_names(const Redoubt__DirectoryChange *change, struct names *ret) {
+    if (change->n_expected > ARRAY_LEN(ret->items)) {
+        return false;
+    }
+    for (size_t i = 0; i < change->n_expected; i++) {
+        const char *name = change->expected[i]->name;
+        if (!text_is_within(name, 1, LIMIT_DIRECTORY_NAME) ||
+            directory_kind_of(name) == DIRECTORY_KINDS) {
+            return false;
+        }
+        ret->items[ret->n++] = name;
+    }
+    qsort(ret->items, ret->n, sizeof(ret->items[0]), by_name);
+    return true;
+}
+
+static bool put_is_valid(const struct names *names, const Redoubt__DirectoryEntry *entry) {
+    struct directory_name name;
+
+    return !entry->has_revision && !entry->has_epoch && directory_name_of(&name, entry) &&
+           redoubt__directory_entry__get_packed_size(entry) <= LIMIT_DIRECTORY_ENTRY &&
+           is_expected(names, name.text);
+}
+
+static bool counts_are_valid(const Redoubt__DirectoryChange *change) {
+    for (size_t i = 0; i < change->n_counts; i++) {
+        const Redoubt__GroupCount *count = change->counts[i];
+        if (!text_is_within(count->name, 1, LIMIT_DIRECTORY_NAME) || count->id == NULL ||
+            directory_kind_of(count->name) != DIRECTORY_GROUP ||
+            (count->by != 1 && count->by != -1)) {
+            return false;
+        }
+    }
+    return change->n_counts <= LIMIT_USER_GROUPS;
+}
+
+static bool change_is_valid(const Redoubt__DirectoryChange *change) {
+    struct names names = {.n = 0};
+
+    if (!time_is_valid(change->has_now_ms, change->now_ms) || !note_names(change, &names) ||
+        change->n_puts > change->n_expected || change->n_deletes > change->n_expected ||
+        !counts_are_valid(change)) {
+        return false;
+    }
+    for (size_t i = 0; i < change->n_puts; i++) {
+        if (!put_is_valid(&names, change->puts[i])) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < change->n_deletes; i++) {
+        if (!is_expected(&names, change->deletes[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_as_expected(struct txn *txn, const Redoubt__DirectoryExpected *expected) {
+    AUTO(directory_entry_release)
+    Redoubt__DirectoryEntry *entry = state_directory_entry(txn, expected->name);
+
+    return entry == NULL ? !expected->has_revision
+                         : expected->has_revision && expected->revision == entry->revision;
+}
+
+/* The group, while it is the one that was meant; NULL: it has gone, or would have fewer members
+ * than none. Owned. */
+static Redoubt__DirectoryEntry *counted_group(struct txn *txn, const Redoubt__GroupCount *count) {
+    Redoubt__DirectoryEntry *entry = state_directory_entry(txn, count->name);
+
+    if (entry != NULL && (strcmp(entry->group->id, count->id) != 0 ||
+                          (count->by < 0 && entry->group->members == 0))) {
+        redoubt__directory_entry__free_unpacked(entry, NULL);
+        return NULL;
+    }
+    return entry;
+}
+
+static bool groups_are_there(struct txn *txn, const Redoubt__DirectoryChange *change) {
+    for (size_t i = 0; i < change->n_counts; i++) {
+        AUTO(directory_entry_release)
+        Redoubt__DirectoryEntry *entry = counted_group(txn, change->counts[i]);
+        if (entry == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void count_members(struct txn *txn, Redoubt__Directory *directory,
+                          const Redoubt__DirectoryChange *change) {
+    for (size_t i = 0; i < change->n_counts; i++) {
+        AUTO(directory_entry_release)
+        Redoubt__DirectoryEntry *entry = counted_group(txn, change->counts[i]);
+        if (entry != NULL) { /* two counts of one change may be about one group */
+            entry->group->has_members = true;
+            entry->group->members += (uint32_t)change->counts[i]->by;
+            directory_put(txn, directory, entry);
+        }
+    }
+}
+
+void directory_change_apply(struct txn *txn, const struct apply_context *context,
+                            const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__DirectoryChange *change = (const Redoubt__DirectoryChange *)command;
+    AUTO(directory_release) Redoubt__Directory *directory = NULL;
+
+    if (!change_is_valid(change)) {
+        refuse_malformed(result);
+        return;
+    }
+    directory = state_directory(txn, context);
+    if (strcmp(directory->home, context->region) != 0) {
+        refuse(result, ERR_UNAVAILABLE, "Identities change in the region %s.", directory->home);
+        return;
+    }
+    for (size_t i = 0; i < change->n_expected; i++) {
+        if (!is_as_expected(txn, change->expected[i])) {
+            refuse_default(result, ERR_OUTDATED);
+            return;
+        }
+    }
+    for (size_t i = 0; i < change->n_puts; i++) {
+        if (!directory_secret_may_come(txn, change->puts[i])) {
+            refuse_default(result, ERR_OUTDATED);
+            return;
+        }
+    }
+    if (!groups_are_there(txn, change)) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    directory_delete(txn, directory, change->deletes, change->n_deletes);
+    count_members(txn, directory, change); /* first, so that a copy has the group before its user */
+    for (size_t i = 0; i < change->n_puts; i++) {
+        directory_put(txn, directory, change->puts[i]);
+    }
+    txn_put_directory(txn, directory);
+}
+
+/* DIRECTORY_COPY: a page of the home's directory, all of it or nothing. It counts only where it
+ * continues what is here, so that one which comes twice, late or after another leader's does
+ * nothing; never after a page of a later home; and never with secrets that were sealed under a
+ * former root key of this region: the page is asked for again. */
+
+static bool place_is_valid(const Redoubt__DirectoryPlace *place) {
+    return place->has_epoch && place->epoch > 0 && place->has_revision &&
+           (place->after == NULL || text_is_within(place->after, 1, LIMIT_DIRECTORY_NAME));
+}
+
+static bool copy_is_valid(const Redoubt__DirectoryCopy *copy) {
+    struct directory_name name;
+
+    if (!text_is_within(copy->home, 1, LIMIT_REGION_NAME) || !copy->has_revision ||
+        copy->to == NULL || !place_is_valid(copy->to) ||
+        (copy->from != NULL && !place_is_valid(copy->from)) ||
+        copy->n_puts > LIMIT_DIRECTORY_PAGE || copy->n_deletes > LIMIT_DIRECTORY_PAGE) {
+        return false;
+    }
+    for (size_t i = 0; i < copy->n_puts; i++) {
+        const Redoubt__DirectoryEntry *entry = copy->puts[i];
+        if (entry->has_revision || entry->has_epoch || !directory_name_of(&name, entry) ||
+            redoubt__directory_entry__get_packed_size(entry) > LIMIT_DIRECTORY_ENTRY) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < copy->n_deletes; i++) {
+        if (!text_is_within(copy->deletes[i], 1, LIMIT_DIRECTORY_NAME) ||
+            directory_kind_of(copy->deletes[i]) == DIRECTORY_KINDS) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool secrets_may_come(struct txn *txn, const Redoubt__DirectoryCopy *copy) {
+    for (size_t i = 0; i < copy->n_puts; i++) {
+        if (!directory_secret_may_come(txn, copy->puts[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void directory_copy_apply(struct txn *txn, const struct apply_context *context,
+                          const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__DirectoryCopy *copy = (const Redoubt__DirectoryCopy *)command;
+    AUTO(directory_release) Redoubt__Directory *directory = NULL;
+
+    if (!copy_is_valid(copy)) {
+        refuse_malformed(result);
+        return;
+    }
+    directory = state_directory(txn, context);
+    if (strcmp(directory->home, copy->home) != 0 || strcmp(copy->home, context->region) == 0 ||
+        !directory_places_are_equal(directory->place, copy->from) ||
+        directory->revision != copy->revision || copy->to->epoch < directory->epoch ||
+        !secrets_may_come(txn, copy)) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    directory->has_epoch = true;
+    directory->epoch = copy->to->epoch;
+    directory_delete(txn, directory, copy->deletes, copy->n_deletes);
+    for (size_t i = 0; i < copy->n_puts; i++) {
+        directory_put(txn, directory, copy->puts[i]);
+    }
+    directory_set_place(directory, copy->to);
+    directory->handed_over = false;
+    txn_put_directory(txn, directory);
+}
+
+/* DIRECTORY_HOME: the directory changes in another region from now on. The region that becomes the
+ * home goes on with what it has, in a new epoch, by which all others know that their copies do not
+ * go on from it. A copy of another home begins anew, over what is there. */
+
+static bool home_is_valid(const Redoubt__DirectoryHome *home) {
+    return region_name_is_valid(home->home) &&
+           text_is_within(home->former_home, 1, LIMIT_REGION_NAME) && home->has_former_epoch &&
+           home->has_epoch &&
+           (home->epoch == home->former_epoch || home->epoch == home->former_epoch + 1);
+}
+
+void directory_home_apply(struct txn *txn, const struct apply_context *context,
+                          const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__DirectoryHome *home = (const Redoubt__DirectoryHome *)command;
+    AUTO(directory_release) Redoubt__Directory *directory = NULL;
+
+    if (!home_is_valid(home)) {
+        refuse_malformed(result);
+        return;
+    }
+    directory = state_directory(txn, context);
+    if (strcmp(directory->home, home->former_home) != 0 || directory->epoch != home->former_epoch) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    if (strcmp(directory->home, home->home) != 0) {
+        directory->has_handed_over = true;
+        directory->handed_over = strcmp(directory->home, context->region) == 0;
+        text_set(&directory->home, home->home);
+        directory_set_place(directory, NULL);
+        directory->has_epoch = true;
+        directory->epoch = home->epoch;
+    }
+    directory->has_overruled = home->overruled;
+    directory->overruled = home->overruled;
+    txn_put_directory(txn, directory);
+}
+
+/* OWN_SEAL: secrets of the directory, sealed under the root key that is in force now. They stay
+ * what they are, and so do the entries' revisions: other regions have nothing to learn from it. A
+ * secret that was changed since the command was made is left alone; whoever changes the entry at
+ * the same time cannot bring the former one back (directory_secret_may_come). */
+
+static bool seal_is_valid(const Redoubt__OwnSeal *seal) {
+    for (size_t i = 0; i < seal->n_items; i++) {
+        const Redoubt__SealItem *item = seal->items[i];
+        if (!text_is_within(item->name, 1, LIMIT_DIRECTORY_NAME) || !item->has_was ||
+            !item->has_sealed || item->sealed.len == 0 || item->sealed.len != item->was.len) {
+            return false;
+        }
+    }
+    return seal->n_items > 0 && seal->n_items <= LIMIT_ROOT_BATCH;
+}
+
+static void seal_one(struct txn *txn, const Redoubt__SealItem *item) {
+    AUTO(directory_entry_release)
+    Redoubt__DirectoryEntry *entry = state_directory_entry(txn, item->name);
+    struct directory_secret secret;
+
+    if (entry != NULL && directory_secret(entry, &secret) &&
+        bytes_are_equal(secret.sealed, &item->was)) {
+        bytes_set(secret.sealed, &item->sealed);
+        txn_put_directory_entry(txn, entry);
+    }
+}
+
+void own_seal_apply(struct txn *txn, const struct apply_context *context,
+                    const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__OwnSeal *seal = (const Redoubt__OwnSeal *)command;
+    AUTO(root_release) Redoubt__Root *root = state_root(txn);
+
+    if (!seal_is_valid(seal)) {
+        refuse_malformed(result);
+        return;
+    }
+    for (size_t i = 0; i < seal->n_items; i++) {
+        if (root == NULL || !root_seals(root, &seal->items[i]->sealed)) {
+            refuse_default(result, ERR_OUTDATED);
+            return;
+        }
+    }
+    for (size_t i = 0; i < seal->n_items; i++) {
+        seal_one(txn, seal->items[i]);
+    }
+}

@@ -1,0 +1,83 @@
+#include "state/commands/entry_date.h"
+
+#include "state/commands/command.h"
+#include "state/commands/envelope.h"
+
+#include <stdbool.h>
+
+/* Protobuf's wire types. */
+enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
+
+struct wire {
+    const uint8_t *at, *end;
+};
+
+static bool read_varint(struct wire *wire, uint64_t *ret) {
+    *ret = 0;
+    for (unsigned shift = 0; shift < 64 && wire->at < wire->end; shift += 7) {
+        const uint8_t byte = *wire->at++;
+        *ret |= (uint64_t)(byte & 0x7f) << shift;
+        if ((byte & 0x80) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool skip(struct wire *wire, uint64_t len) {
+    if (len > (size_t)(wire->end - wire->at)) {
+        return false;
+    }
+    wire->at += len;
+    return true;
+}
+
+/* Only the message's own fields are looked at: values may be long, and are stepped over. */
+static int64_t find_int64(const uint8_t *data, size_t len, uint32_t id) {
+    struct wire wire = {data, data + len};
+    uint64_t tag, number;
+    int64_t found = 0;
+    bool goes_on = true;
+
+    while (goes_on && read_varint(&wire, &tag)) {
+        switch (tag & 7) {
+        case WIRE_VARINT:
+            goes_on = read_varint(&wire, &number);
+            if (goes_on && tag >> 3 == id) {
+                found = (int64_t)number;
+            }
+            break;
+        case WIRE_BYTES:
+            goes_on = read_varint(&wire, &number) && skip(&wire, number);
+            break;
+        case WIRE_FIXED64:
+            goes_on = skip(&wire, 8);
+            break;
+        case WIRE_FIXED32:
+            goes_on = skip(&wire, 4);
+            break;
+        default:
+            goes_on = false;
+        }
+    }
+    return found;
+}
+
+int64_t entry_date_ms(const uint8_t *data, size_t len) {
+    struct envelope envelope;
+    int64_t latest = 0;
+    size_t used = 0;
+
+    for (size_t at = 0; at < len && envelope_next(data + at, len - at, &envelope, &used) == OK;
+         at += used) {
+        const struct command_kind *kind = command_kind_find(envelope.type);
+        const ProtobufCFieldDescriptor *field =
+            kind == NULL
+                ? NULL
+                : protobuf_c_message_descriptor_get_field_by_name(kind->descriptor, "now_ms");
+        int64_t date =
+            field == NULL ? 0 : find_int64(envelope.payload, envelope.payload_len, field->id);
+        latest = date > latest ? date : latest;
+    }
+    return latest;
+}

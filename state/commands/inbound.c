@@ -1,0 +1,317 @@
+#include "state/commands/inbound.h"
+
+#include "state/commands/links.h"
+#include "state/commands/overwritten.h"
+#include "state/commands/rotation_work.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/seq.h"
+#include "state/commands/shipped_values.h"
+#include "state/commands/state.h"
+#include "state/commands/tombstones.h"
+#include "state/commands/valid.h"
+#include "storage/lives.h"
+#include "storage/origin.h"
+
+#include <string.h>
+
+bool secret_is_replica_of_item(const Redoubt__Secret *secret, const struct inbound *in,
+                               const Redoubt__InboundItem *item) {
+    return secret != NULL && origin_is(secret->replica_of, in->from) &&
+           strcmp(secret->suffix, item->suffix) == 0;
+}
+
+bool secret_is_promoted_from_item(const Redoubt__Secret *secret, const struct inbound *in,
+                                  const Redoubt__InboundItem *item) {
+    return secret != NULL && origin_is(secret->promoted_from, in->from) &&
+           strcmp(secret->suffix, item->suffix) == 0;
+}
+
+bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_key_id) {
+    return replica->has_own_kms_key && replica->own_kms_key &&
+           texts_are_equal(kms_key_or_default(replica->link_kms_key_id),
+                           kms_key_or_default(link_kms_key_id));
+}
+
+/* A promotion has separated `local` from the sender's secret. A secret in AWS's service has another
+ * suffix than its replica, so the suffix alone does not show that. */
+static bool is_same_secret(const Redoubt__Secret *local, const char *from, const char *suffix) {
+    return strcmp(local->suffix, suffix) == 0 || origin_is(local->promoted_from, from) ||
+           successors_find(local, from) != NULL;
+}
+
+bool replica_inherits_key(const Redoubt__Secret *local, const char *from, const char *suffix,
+                          const char *link_kms_key_id) {
+    return local->replica_of == NULL && kms_key_or_default(local->kms_key_id) != NULL &&
+           kms_key_or_default(link_kms_key_id) == NULL && is_same_secret(local, from, suffix);
+}
+
+static bool keeps_overwritten(const struct inbound *in) {
+    return in->context->level >= LEVEL_OF_OVERWRITTEN;
+}
+
+static const Redoubt__NewValue *value_of(const Redoubt__InboundItem *item, const char *id) {
+    return shipped_value(item->values, item->n_values, id);
+}
+
+static bool upsert_is_valid(const Redoubt__InboundItem *item) {
+    const Redoubt__Secret *secret = item->secret;
+
+    return item->has_revision && item->revision <= INT64_MAX && shipped_secret_is_valid(secret) &&
+           (secret->name == NULL || strcmp(secret->name, item->name) == 0) &&
+           (secret->suffix == NULL || strcmp(secret->suffix, item->suffix) == 0) &&
+           shipped_values_are_valid(secret, item->values, item->n_values);
+}
+
+static bool is_part(const Redoubt__InboundItem *item) {
+    return item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
+}
+
+/* Of a part they are expected to be. */
+static bool values_are_missing(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
+    for (size_t i = 0; !is_part(item) && i < item->secret->n_versions; i++) {
+        if (shipped_is_missing(item->values, item->n_values, item->secret->versions[i], base)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void set_origin(Redoubt__Secret *secret, const char *region,
+                       const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
+    Redoubt__Origin *origin = must_calloc(1, sizeof(*origin));
+
+    redoubt__origin__init(origin);
+    text_set(&origin->region, region);
+    origin->has_generation = true;
+    origin->generation = item->generation;
+    origin->has_revision = true;
+    origin->revision = item->revision;
+    if (is_part(item)) {
+        bool is_same = base != NULL && base->replica_of->generation == item->generation;
+        origin->revision = is_same ? base->replica_of->revision : 0;
+        origin->has_part_revision = true;
+        origin->part_revision = item->revision;
+    }
+    redoubt__origin__free_unpacked(secret->replica_of, NULL);
+    secret->replica_of = origin;
+    redoubt__origin__free_unpacked(secret->promoted_from, NULL);
+    secret->promoted_from = NULL;
+}
+
+/* The link's key, or the one that this region chose since. */
+static void localize_key(Redoubt__Secret *secret, const Redoubt__Secret *base) {
+    bool is_own = base != NULL && replica_keeps_own_key(base, secret->kms_key_id);
+
+    text_set(&secret->link_kms_key_id, is_own ? base->link_kms_key_id : NULL);
+    text_set(&secret->kms_key_id, is_own ? base->kms_key_id : secret->kms_key_id);
+    secret->has_own_kms_key = is_own;
+    secret->own_kms_key = is_own;
+}
+
+/* The replica's record: the sender's, with what belongs to this region. `base` is the replica that
+ * was here, or NULL. */
+static Redoubt__Secret *replica_record(const struct inbound *in, const Redoubt__InboundItem *item,
+                                       const Redoubt__Secret *base, size_t place) {
+    Redoubt__Secret *secret = message_copy(&item->secret->base);
+
+    text_set(&secret->name, item->name);
+    text_set(&secret->suffix, item->suffix);
+    (void)shipped_leave_out_missing(secret, item->values, item->n_values, base);
+    localize_key(secret, base);
+    set_origin(secret, in->from, item, base);
+    secret->has_revision = true;
+    secret->revision = item->revision;
+    secret->has_created_seq = true;
+    secret->created_seq = base != NULL ? base->created_seq : created_seq_of(in->context, place);
+    secret->has_last_accessed_day = base != NULL && base->has_last_accessed_day;
+    secret->last_accessed_day = base != NULL ? base->last_accessed_day : 0;
+    for (size_t i = 0; i < secret->n_versions; i++) {
+        Redoubt__Version *version = secret->versions[i];
+        shipped_localize(version, value_of(item, version->id), base);
+    }
+    return secret;
+}
+
+/* Values that the new record no longer has. */
+static void drop_values(const struct inbound *in, const Redoubt__InboundItem *item,
+                        const Redoubt__Secret *base) {
+    for (size_t i = 0; i < base->n_versions; i++) {
+        const Redoubt__Version *mine = base->versions[i];
+        const Redoubt__Version *theirs = version_find(item->secret, mine->id);
+        if (mine->has_kind && (theirs == NULL || !theirs->has_kind)) {
+            txn_delete_value(in->txn, item->account, item->name, mine->id);
+        }
+    }
+}
+
+static void put_replica(const struct inbound *in, const Redoubt__InboundItem *item,
+                        const Redoubt__Secret *secret) {
+    txn_put_secret(in->txn, item->account, secret);
+    for (size_t i = 0; i < item->n_values; i++) {
+        txn_put_value(in->txn, item->account, item->name, item->values[i]->version_id,
+                      item->values[i]->sealed);
+    }
+}
+
+/* The replica has a value that its primary never had, and the item would destroy it. A version that
+ * an ordinary item leaves out was pruned. */
+static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
+    for (size_t i = 0; item->is_only_copy && i < base->n_versions; i++) {
+        const Redoubt__Version *mine = base->versions[i];
+        if (mine->has_kind && shipped_stored(item->secret, mine) == NULL) {
+            return true;
+        }
+    }
+    for (size_t i = 0; i < item->n_values; i++) {
+        const Redoubt__Version *mine = version_find(base, item->values[i]->version_id);
+        if (mine != NULL && mine->has_kind && !version_holds(mine, item->values[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The batch has kept as much as one command may. NEED_VALUES makes the sender repeat the item. */
+static bool is_batch_full(const struct inbound *in) {
+    return *in->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES;
+}
+
+static void keep(const struct inbound *in, const Redoubt__InboundItem *item,
+                 const Redoubt__Secret *local, size_t place) {
+    *in->kept_bytes +=
+        overwritten_keep(in->txn, in->context, item->account, local, in->from, place);
+}
+
+static Redoubt__Verdict apply_upsert(const struct inbound *in, const Redoubt__InboundItem *item,
+                                     const Redoubt__Secret *base, size_t place) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    if (values_are_missing(item, base)) {
+        return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+    }
+    if (base != NULL && keeps_overwritten(in) && destroys_value(item, base)) {
+        if (!overwritten_has_room(in->txn, item->account)) {
+            return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
+        }
+        if (is_batch_full(in)) {
+            return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+        }
+        keep(in, item, base, place);
+    }
+    secret = replica_record(in, item, base, place);
+    if (base != NULL) {
+        drop_values(in, item, base);
+    }
+    put_replica(in, item, secret);
+    return REDOUBT__VERDICT__VERDICT_APPLIED;
+}
+
+static void end_rotation(const struct inbound *in, const char *account, Redoubt__Secret *secret) {
+    Redoubt__Result ended = REDOUBT__RESULT__INIT;
+
+    rotation_work_end(in->txn, account, secret, REDOUBT__ROTATION_OUTCOME__ROTATION_ABANDONED,
+                      "a replica took the secret's place", in->now_ms, &ended);
+    rotation_add_ended(in->result, account, secret, ended.ended_rotation);
+}
+
+static bool may_take_name(const struct inbound *in, const Redoubt__InboundItem *item,
+                          const Redoubt__Secret *local) {
+    return (item->has_force && item->force) || name_is_given(local, in->from);
+}
+
+/* It has replicas, or a copy in another account, or is such a copy. Where overwritten secrets are
+ * kept, a copy does not hold up the return of the same secret: the copy becomes Detached. */
+static bool is_bound(const struct inbound *in, const Redoubt__InboundItem *item,
+                     const Redoubt__Secret *local) {
+    const bool detaches = keeps_overwritten(in) && is_same_secret(local, in->from, item->suffix);
+
+    return (local->account_link != NULL && !detaches) || local->account_origin != NULL ||
+           secret_has_links(in->txn, item->account, item->name);
+}
+
+static void replace_standalone(const struct inbound *in, const Redoubt__InboundItem *item,
+                               Redoubt__Secret *local, size_t place) {
+    AUTO(secret_release) Redoubt__Secret *secret = replica_record(in, item, NULL, place);
+
+    end_rotation(in, item->account, local);
+    if (keeps_overwritten(in)) {
+        keep(in, item, local, place);
+        txn_delete_copying(in->txn, item->account, local->name);
+        if (replica_inherits_key(local, in->from, item->suffix, item->secret->kms_key_id)) {
+            text_set(&secret->kms_key_id, local->kms_key_id);
+            secret->has_own_kms_key = secret->own_kms_key = true;
+        }
+    }
+    secret_bury(in->txn, item->account, local, in->now_ms);
+    put_replica(in, item, secret);
+}
+
+/* A standalone secret has the name. Only force or a gift of its owner takes it away, and never from
+ * a secret that has replicas of its own. */
+static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt__InboundItem *item,
+                                         Redoubt__Secret *local, size_t place) {
+    if (secret_is_promoted_from_item(local, in, item) &&
+        local->promoted_from->generation >= item->generation) {
+        return REDOUBT__VERDICT__VERDICT_PROMOTED;
+    }
+    if (!may_take_name(in, item, local) || is_bound(in, item, local)) {
+        return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
+    }
+    if (keeps_overwritten(in) && !overwritten_has_room(in->txn, item->account)) {
+        return REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
+    }
+    if (values_are_missing(item, NULL) || is_batch_full(in)) {
+        return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+    }
+    replace_standalone(in, item, local, place);
+    return REDOUBT__VERDICT__VERDICT_APPLIED;
+}
+
+/* The replica came to its revision in a time that its primary's region has lost. */
+static bool has_lost_change(const Redoubt__InboundItem *item, const Redoubt__Origin *origin) {
+    return gaps_have(item->gaps, item->n_gaps,
+                     origin->part_revision > origin->revision ? origin->part_revision
+                                                              : origin->revision);
+}
+
+Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__InboundItem *item,
+                                size_t place) {
+    AUTO(secret_release) Redoubt__Secret *local = NULL;
+    const Redoubt__Origin *origin;
+
+    if (!upsert_is_valid(item)) {
+        return REDOUBT__VERDICT__VERDICT_REFUSED;
+    }
+    switch (tombstone_judge(in->txn, item->account, item->name, item->suffix, in->from,
+                            item->generation)) {
+    case TOMBSTONE_NONE:
+        break;
+    case TOMBSTONE_DEAD:
+        return REDOUBT__VERDICT__VERDICT_STALE;
+    case TOMBSTONE_PROMOTED:
+        return REDOUBT__VERDICT__VERDICT_PROMOTED;
+    }
+    local = state_secret(in->txn, item->account, item->name);
+    if (local == NULL) {
+        return apply_upsert(in, item, NULL, place);
+    }
+    origin = local->replica_of;
+    if (origin == NULL) {
+        return judge_standalone(in, item, local, place);
+    }
+    if (!origin_is(origin, in->from)) {
+        return REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY;
+    }
+    if (strcmp(local->suffix, item->suffix) != 0) {
+        return REDOUBT__VERDICT__VERDICT_OTHER_ARN;
+    }
+    if (item->generation < origin->generation ||
+        (item->generation == origin->generation &&
+         (item->revision <= origin->revision || item->revision < origin->part_revision))) {
+        return REDOUBT__VERDICT__VERDICT_STALE;
+    }
+    if (in->context->level >= LEVEL_OF_LIVES && has_lost_change(item, origin)) {
+        return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
+    }
+    return apply_upsert(in, item, local, place);
+}

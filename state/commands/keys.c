@@ -1,0 +1,259 @@
+/* KMS keys and their aliases. Their grants are in grants.c. */
+#include "base/limits.h"
+#include "state/commands/apply.h"
+#include "state/commands/grants.h"
+#include "state/commands/refuse.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* KEY_CREATE: a KMS key under an alias. Where the alias exists nothing changes, so that two nodes
+ * that miss the same default key may both ask for it. One that was made under a former root key is
+ * ERR_OUTDATED, and made anew. */
+
+enum { KEY_ID_MAX = 64, WRAPPED_MAX = 1024 };
+
+static bool key_is_valid(const Redoubt__Key *key) {
+    return key != NULL && text_is_within(key->id, 1, KEY_ID_MAX) && key->has_state &&
+           key->state >= REDOUBT__KEY_STATE__KEY_ENABLED &&
+           key->state <= REDOUBT__KEY_STATE__KEY_PENDING_DELETION && key->n_versions == 1 &&
+           key->versions[0]->has_number && key->versions[0]->has_wrapped &&
+           key->versions[0]->wrapped.len > 0 && key->versions[0]->wrapped.len <= WRAPPED_MAX &&
+           time_is_valid(key->has_created_ms, key->created_ms) &&
+           text_is_at_most(key->description, LIMIT_DESCRIPTION);
+}
+
+void key_create_apply(struct txn *txn, const struct apply_context *context,
+                      const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__KeyCreate *create = (const Redoubt__KeyCreate *)command;
+    AUTO(text_release) char *present = NULL;
+    AUTO(key_release) Redoubt__Key *same_id = NULL;
+
+    if (!account_is_valid(create->account) || !kms_name_is_valid(create->alias) ||
+        !key_is_valid(create->key)) {
+        refuse_malformed(result);
+        return;
+    }
+    present = state_alias(txn, create->account, create->alias);
+    if (present != NULL) {
+        return;
+    }
+    /* Ids are random: a key of this id means a replayed or forged command, and writing it would
+     * destroy what every value under the key needs. */
+    same_id = state_key(txn, create->account, create->key->id);
+    if (same_id != NULL) {
+        refuse_default(result, ERR_RESOURCE_EXISTS);
+        return;
+    }
+    if (!state_root_has(txn, create->key, 0)) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    txn_put_key(txn, create->account, create->key);
+    txn_put_alias(txn, create->account, create->alias, create->key->id);
+}
+
+/* KEY_PUT: a KMS key is made, or replaced as a whole.
+ *
+ * What may become of a key is decided by who prepares the command. Here is held that nobody undoes
+ * what happened to the record meanwhile, that no version is lost: what it sealed would be gone; and
+ * that none comes which lies under a former root key. */
+
+static bool keeps_versions(const Redoubt__Key *was, const Redoubt__Key *key) {
+    if (key->n_versions < was->n_versions) {
+        return false;
+    }
+    for (size_t i = 0; i < was->n_versions; i++) {
+        if (key->versions[i]->number != was->versions[i]->number) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool may_replace(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Result *result) {
+    AUTO(key_release) Redoubt__Key *was = state_key(txn, put->account, put->key->id);
+
+    if (was == NULL || was->revision != put->from_revision ||
+        !state_root_has(txn, put->key, was->n_versions)) {
+        refuse_default(result, ERR_OUTDATED);
+        return false;
+    }
+    if (put->key->revision != put->from_revision + 1 || !keeps_versions(was, put->key) ||
+        put->key->grants != was->grants) {
+        refuse_malformed(result);
+        return false;
+    }
+    return true;
+}
+
+static bool may_create(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Result *result) {
+    AUTO(key_release) Redoubt__Key *same_id = state_key(txn, put->account, put->key->id);
+    size_t keys;
+    size_t aliases;
+
+    if (same_id != NULL) { /* ids are random: a replayed or forged command */
+        refuse_default(result, ERR_KMS_ALREADY_EXISTS);
+        return false;
+    }
+    if (!state_root_has(txn, put->key, 0)) {
+        refuse_default(result, ERR_OUTDATED);
+        return false;
+    }
+    state_key_count(txn, put->account, &keys, &aliases);
+    if (keys >= LIMIT_KEYS) {
+        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The account has %d keys in this region already.",
+               LIMIT_KEYS);
+        return false;
+    }
+    return true;
+}
+
+/* What its owner is told of it. */
+static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
+    Redoubt__Key told = *key;
+
+    told.n_versions = 0;
+    told.n_tags = 0;
+    told.n_rotations = 0;
+    told.policy = NULL;
+    result->key = message_copy(&told.base);
+}
+
+void key_put_apply(struct txn *txn, const struct apply_context *context,
+                   const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__KeyPut *put = (const Redoubt__KeyPut *)command;
+
+    if (!account_is_valid(put->account) || !kms_key_is_valid(put->key)) {
+        refuse_malformed(result);
+        return;
+    }
+    if (put->has_from_revision ? may_replace(txn, put, result) : may_create(txn, put, result)) {
+        txn_put_key(txn, put->account, put->key);
+        tell_key(put->key, result);
+    }
+}
+
+/* KEY_PURGE: the end of a KMS key's waiting period. Its material goes, and with it whatever was
+ * sealed under it; so do its aliases and grants.
+ *
+ * The leader's job proposes it from what it saw; whatever happened to the key meanwhile (its
+ * deletion was cancelled, or scheduled anew) wins, and then nothing is done. A key with very many
+ * grants takes several commands. The result tells the key's id when it is gone. */
+
+struct aliases {
+    const char *key_id;
+    char **items;
+    size_t n;
+};
+
+static bool collect_alias(void *arg, const char *alias, const char *key_id) {
+    struct aliases *aliases = arg;
+
+    if (strcmp(key_id, aliases->key_id) == 0) {
+        aliases->items = must_realloc(aliases->items, aliases->n + 1, sizeof(*aliases->items));
+        aliases->items[aliases->n++] = text_dup(alias);
+    }
+    return true;
+}
+
+static void delete_aliases(struct txn *txn, const char *account, const char *key_id) {
+    struct aliases aliases = {.key_id = key_id};
+
+    /* Over a transaction a failure does not come back. */
+    CHECK(view_each_alias(txn_view(txn), account, "", collect_alias, &aliases) == OK);
+    for (size_t i = 0; i < aliases.n; i++) {
+        txn_delete_alias(txn, account, aliases.items[i]);
+        free(aliases.items[i]);
+    }
+    free(aliases.items);
+}
+
+static bool is_due(const Redoubt__KeyPurge *purge, const Redoubt__Key *key) {
+    return key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION && key->has_deletion_ms &&
+           key->deletion_ms == purge->deletion_ms && purge->now_ms >= key->deletion_ms;
+}
+
+void key_purge_apply(struct txn *txn, const struct apply_context *context,
+                     const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__KeyPurge *purge = (const Redoubt__KeyPurge *)command;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    if (!account_is_valid(purge->account) || !kms_name_is_valid(purge->key_id) ||
+        !time_is_valid(purge->has_deletion_ms, purge->deletion_ms) ||
+        !time_is_valid(purge->has_now_ms, purge->now_ms)) {
+        refuse_malformed(result);
+        return;
+    }
+    key = state_key(txn, purge->account, purge->key_id);
+    if (key == NULL || !is_due(purge, key)) {
+        return;
+    }
+    if (!grants_delete(txn, purge->account, key)) {
+        return; /* the job finds the key again */
+    }
+    delete_aliases(txn, purge->account, purge->key_id);
+    txn_delete_key(txn, purge->account, purge->key_id);
+    text_set(&result->name, purge->key_id);
+}
+
+/* ALIAS_PUT: an alias of a KMS key is made, or names another key.
+ *
+ * Who prepares the command words what is wrong with it. What has come between is ERR_OUTDATED, and
+ * the command is prepared again. */
+
+static bool has_room(struct txn *txn, const char *account) {
+    size_t keys;
+    size_t aliases;
+
+    state_key_count(txn, account, &keys, &aliases);
+    return aliases < LIMIT_KEY_ALIASES;
+}
+
+void alias_put_apply(struct txn *txn, const struct apply_context *context,
+                     const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__AliasPut *put = (const Redoubt__AliasPut *)command;
+    AUTO(text_release) char *present = NULL;
+    AUTO(key_release) Redoubt__Key *key = NULL;
+
+    if (!account_is_valid(put->account) || !kms_name_is_valid(put->alias) ||
+        !kms_name_is_valid(put->key_id)) {
+        refuse_malformed(result);
+        return;
+    }
+    present = state_alias(txn, put->account, put->alias);
+    key = state_key(txn, put->account, put->key_id);
+    if (key == NULL || key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION ||
+        (present != NULL) == put->is_new) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    if (put->is_new && !has_room(txn, put->account)) {
+        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The account has %d aliases in this region already.",
+               LIMIT_KEY_ALIASES);
+        return;
+    }
+    txn_put_alias(txn, put->account, put->alias, put->key_id);
+}
+
+/* ALIAS_DELETE: an alias of a KMS key goes; the key stays as it is. One that is gone already is
+ * ERR_OUTDATED: who prepares the command again words it. */
+
+void alias_delete_apply(struct txn *txn, const struct apply_context *context,
+                        const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__AliasDelete *alias = (const Redoubt__AliasDelete *)command;
+    AUTO(text_release) char *present = NULL;
+
+    if (!account_is_valid(alias->account) || !kms_name_is_valid(alias->alias)) {
+        refuse_malformed(result);
+        return;
+    }
+    present = state_alias(txn, alias->account, alias->alias);
+    if (present == NULL) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    txn_delete_alias(txn, alias->account, alias->alias);
+}

@@ -1,0 +1,23 @@
+/* Keeps a secret that replication is about to overwrite, so that an administrator can restore it.
+ *
+ * The record and the ciphertexts are kept as they are, and come back only under the same ARN. So
+ * the resource policy, the tags and the KMS key that protected a value protect it again after a
+ * restore. Callers check for LEVEL_OF_OVERWRITTEN. Raft thread. */
+#ifndef STATE_COMMANDS_OVERWRITTEN_H
+#define STATE_COMMANDS_OVERWRITTEN_H
+
+#include "state/commands/command.h"
+#include "storage/overwritten.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* The account has fewer than LIMIT_OVERWRITTEN overwritten secrets. */
+bool overwritten_has_room(struct txn *txn, const char *account);
+
+/* Copies the secret and its values, which the caller then deletes or replaces. `place` is the
+ * secret's place in its command. Returns the bytes of ciphertext that were copied. */
+size_t overwritten_keep(struct txn *txn, const struct apply_context *context, const char *account,
+                        const Redoubt__Secret *secret, const char *by_region, size_t place);
+
+#endif

@@ -1,0 +1,151 @@
+/* What administrators, and the regions themselves, say of other regions. */
+#include "base/limits.h"
+#include "model/secret_id.h"
+#include "net/peer_regions.h"
+#include "state/commands/apply.h"
+#include "state/commands/links.h"
+#include "state/commands/parts.h"
+#include "state/commands/refuse.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+
+#include <string.h>
+
+/* PEER_SET: another region is added, under other addresses, is paused or goes on, or says itself
+ * where its nodes are. A region that was removed comes back by being given addresses; of one that
+ * is not known here only the configuration can know where it is. */
+
+static bool peer_is_valid(const Redoubt__Peer *peer) {
+    return peer != NULL && region_name_is_valid(peer->name) &&
+           (peer->addresses == NULL || text_is_within(peer->addresses, 1, LIMIT_PEER_ADDRESSES)) &&
+           (peer->learned == NULL || text_is_within(peer->learned, 1, LIMIT_PEER_ADDRESSES)) &&
+           !peer->has_removed;
+}
+
+static Redoubt__Peer *peer_new(const char *name) {
+    Redoubt__Peer *peer = must_calloc(1, sizeof(*peer));
+
+    redoubt__peer__init(peer);
+    text_set(&peer->name, name);
+    return peer;
+}
+
+/* Owned by the caller. NULL: the state has no room for one more, and `result` says so. */
+static Redoubt__Peer *peer_find_or_new(struct txn *txn, const char *name, Redoubt__Result *result) {
+    Redoubt__Peer *peer = state_peer(txn, name);
+
+    if (peer != NULL) {
+        return peer;
+    }
+    if (state_peer_count(txn) >= LIMIT_PEERS) {
+        refuse(result, ERR_LIMIT_EXCEEDED,
+               "The region knows of %d others already, those that were removed among them.",
+               LIMIT_PEERS);
+        return NULL;
+    }
+    return peer_new(name);
+}
+
+void peer_set_apply(struct txn *txn, const struct apply_context *context,
+                    const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__Peer *given = ((const Redoubt__PeerSet *)command)->peer;
+    AUTO(peer_release) Redoubt__Peer *peer = NULL;
+
+    if (!peer_is_valid(given)) {
+        refuse_malformed(result);
+        return;
+    }
+    if (strcmp(given->name, context->region) == 0) {
+        refuse(result, ERR_INVALID_PARAMETER, "%s is this region itself.", given->name);
+        return;
+    }
+    peer = peer_find_or_new(txn, given->name, result);
+    if (peer == NULL) {
+        return;
+    }
+    if (peer->removed && given->addresses == NULL) {
+        refuse(result, ERR_INVALID_REQUEST, "The region %s was removed. Add it again.",
+               given->name);
+        return;
+    }
+    if (given->addresses != NULL) {
+        text_set(&peer->addresses, given->addresses);
+        text_set(&peer->learned, NULL); /* it may be another deployment's region of that name */
+        peer->has_removed = false;
+        peer->removed = false;
+        peer->has_was_cloud = false;
+    }
+    if (given->has_isolated && context->level >= LEVEL_OF_PEER_MARKS) {
+        peer->has_isolated = given->isolated;
+        peer->isolated = given->isolated;
+    }
+    if (given->learned != NULL) {
+        text_set(&peer->learned, given->learned);
+    }
+    if (given->has_paused) {
+        peer->has_paused = given->paused;
+        peer->paused = given->paused;
+    }
+    txn_put_peer(txn, peer);
+}
+
+/* PEER_REMOVE: another region is no peer any more, whatever configurations say; what is left of it
+ * stays. The links of the secrets that the command names are due again: so the shipper finds that
+ * they fail, which it would else do after the next change of each secret. */
+
+static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
+    return region_name_is_valid(remove->name) && refs_are_valid(remove->refs, remove->n_refs) &&
+           time_is_valid(remove->has_now_ms, remove->now_ms);
+}
+
+/* Its addresses go with it: who adds it again says where it is. An isolated region stays isolated,
+ * because its certificates are valid again as soon as it is added. */
+static bool forget_peer(struct txn *txn, const struct apply_context *context,
+                        const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
+    AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);
+    Redoubt__Peer removed = REDOUBT__PEER__INIT;
+
+    if (peer == NULL || peer->removed) {
+        return peer != NULL;
+    }
+    removed.name = peer->name;
+    removed.has_removed = true;
+    removed.removed = true;
+    if (context->level >= LEVEL_OF_PEER_MARKS) {
+        removed.has_isolated = peer->has_isolated;
+        removed.isolated = peer->isolated;
+        removed.has_removals = true;
+        removed.removals = peer->removals + 1;
+        removed.has_was_cloud = remove->has_was_cloud || peer->learned != NULL;
+        removed.was_cloud = remove->was_cloud;
+    }
+    txn_put_peer(txn, &removed);
+    return true;
+}
+
+void peer_remove_apply(struct txn *txn, const struct apply_context *context,
+                       const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__PeerRemove *remove = (const Redoubt__PeerRemove *)command;
+
+    if (!remove_is_valid(remove)) {
+        refuse_malformed(result);
+        return;
+    }
+    if (strcmp(remove->name, context->region) == 0) {
+        refuse(result, ERR_INVALID_PARAMETER, "%s is this region itself.", remove->name);
+        return;
+    }
+    if (!forget_peer(txn, context, remove, result)) {
+        return;
+    }
+    for (size_t i = 0; i < remove->n_refs; i++) {
+        const Redoubt__SecretRef *ref = remove->refs[i];
+        AUTO(secret_release) Redoubt__Secret *secret = state_secret(txn, ref->account, ref->name);
+        AUTO(link_release)
+        Redoubt__Link *link = state_link(txn, ref->account, ref->name, remove->name);
+        if (secret != NULL && link != NULL) {
+            link_forget_acked(link);
+            link_put_dirty(txn, context, ref->account, secret, link);
+        }
+    }
+}

@@ -1,0 +1,314 @@
+#include "state/commands/promotion.h"
+
+#include "base/limits.h"
+#include "model/secret_id.h"
+#include "state/commands/account_links.h"
+#include "state/commands/apply.h"
+#include "state/commands/links.h"
+#include "state/commands/refuse.h"
+#include "state/commands/rotation.h"
+#include "state/commands/rotation_work.h"
+#include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+#include "storage/origin.h"
+#include "storage/successors.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The secret had a link of its own to that region once, whose delete notice has not been answered
+ * (the other region had taken the secret by force meanwhile): it follows the notice. */
+static void keep_delete_notice(struct txn *txn, const char *account, const Redoubt__Secret *secret,
+                               Redoubt__Outbox *notice) {
+    AUTO(outbox_release)
+    Redoubt__Outbox *present = state_outbox(txn, secret->promoted_from->region, account, secret);
+
+    if (present == NULL) {
+        return;
+    }
+    if (present->kind == REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
+        notice->has_delete_generation = true;
+        notice->delete_generation = present->generation;
+    } else if (present->has_delete_generation) {
+        notice->has_delete_generation = true;
+        notice->delete_generation = present->delete_generation;
+    }
+    notice->has_since_ms = notice->has_delete_generation && present->has_since_ms;
+    notice->since_ms = notice->has_since_ms ? present->since_ms : 0;
+}
+
+static void tell_old_primary(struct txn *txn, const char *account, const Redoubt__Secret *secret,
+                             int64_t now_ms) {
+    const Redoubt__Origin *origin = secret->promoted_from;
+    Redoubt__Outbox notice =
+        outbox_entry(REDOUBT__OUTBOX_KIND__OUTBOX_PROMOTED, origin->generation);
+    notice.has_revision = true;
+    notice.revision = origin->revision;
+    notice.has_promoted_ms = true;
+    notice.promoted_ms = now_ms;
+    keep_delete_notice(txn, account, secret, &notice);
+    txn_put_outbox(txn, origin->region, account, secret->name, secret->suffix, &notice);
+}
+
+/* The replica is standalone at once, written, and remembers what it was; its old primary will be
+ * told. Values, labels and all else stay. */
+static void replica_promote(struct txn *txn, const char *account, Redoubt__Secret *secret,
+                            int64_t now_ms) {
+    redoubt__origin__free_unpacked(secret->promoted_from, NULL);
+    secret->promoted_from = secret->replica_of;
+    secret->replica_of = NULL;
+    secret->has_own_kms_key = false; /* there is no other's to obey any more */
+    text_set(&secret->link_kms_key_id, NULL);
+    rotation_leave_primary(secret);
+    secret->has_changed_ms = true;
+    secret->changed_ms = now_ms;
+    txn_put_secret(txn, account, secret);
+    tell_old_primary(txn, account, secret, now_ms);
+}
+
+/* The link may be found to be over before the notice comes, which knows more. */
+static bool successor_complete(Redoubt__Successor *known, const Redoubt__Successor *told) {
+    if (known->has_promoted_ms || !told->has_promoted_ms) {
+        return false;
+    }
+    known->has_revision = told->has_revision;
+    known->revision = told->revision;
+    known->has_promoted_ms = true;
+    known->promoted_ms = told->promoted_ms;
+    return true;
+}
+
+/* The successors of a secret as a flat list, while a command changes them. The list owns them. */
+struct successor_list {
+    Redoubt__Successor *items[SUCCESSORS_MAX];
+    size_t n;
+};
+
+/* Moves the successors out of the secret. */
+static void successors_take(Redoubt__Secret *secret, struct successor_list *ret) {
+    Redoubt__Successor *first = secret->successor;
+
+    ret->n = successors_count(secret);
+    CHECK(ret->n <= SUCCESSORS_MAX);
+    for (size_t i = 0; i < ret->n; i++) {
+        ret->items[i] = successors_at(secret, i);
+    }
+    if (first != NULL) {
+        free(first->others);
+        first->others = NULL;
+        first->n_others = 0;
+    }
+    secret->successor = NULL;
+}
+
+/* Moves the list into the secret. The successor with the highest revision becomes the first. */
+static void successors_put(Redoubt__Secret *secret, const struct successor_list *list) {
+    Redoubt__Successor *first = NULL;
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (first == NULL || list->items[i]->revision > first->revision) {
+            first = list->items[i];
+        }
+    }
+    if (list->n > 1) {
+        first->others = must_calloc(list->n - 1, sizeof(*first->others));
+        for (size_t i = 0; i < list->n; i++) {
+            if (list->items[i] != first) {
+                first->others[first->n_others++] = list->items[i];
+            }
+        }
+    }
+    secret->successor = first;
+}
+
+/* A full list keeps the successors with the highest revisions. False: the list is unchanged. */
+static bool successors_add(struct successor_list *list, size_t max,
+                           const Redoubt__Successor *told) {
+    size_t lowest = 0;
+
+    if (list->n < max) {
+        list->items[list->n++] = message_copy(&told->base);
+        return true;
+    }
+    for (size_t i = 1; i < list->n; i++) {
+        lowest = list->items[i]->revision < list->items[lowest]->revision ? i : lowest;
+    }
+    if (told->revision <= list->items[lowest]->revision) {
+        return false;
+    }
+    redoubt__successor__free_unpacked(list->items[lowest], NULL);
+    list->items[lowest] = message_copy(&told->base);
+    return true;
+}
+
+void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
+                    Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended) {
+    const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
+    Redoubt__Successor *known = successors_find(secret, told->region);
+    /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from this
+     * region may have been discarded. A later notice may then still add the region. */
+    const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
+    struct successor_list list;
+    bool is_changed;
+
+    if (secret->replica_of != NULL || (known == NULL && !may_add)) {
+        return;
+    }
+    successors_take(secret, &list);
+    is_changed = known != NULL ? successor_complete(known, told)
+                               : successors_add(&list, keeps_all ? SUCCESSORS_MAX : 1, told);
+    successors_put(secret, &list);
+    if (is_changed) {
+        txn_put_secret(txn, account, secret);
+    }
+}
+
+void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
+                      const char *region) {
+    Redoubt__Successor *known = successors_find(secret, region);
+    struct successor_list list;
+    size_t n = 0;
+
+    if (known == NULL) {
+        return;
+    }
+    successors_take(secret, &list);
+    for (size_t i = 0; i < list.n; i++) {
+        if (list.items[i] != known) {
+            list.items[n++] = list.items[i];
+        }
+    }
+    list.n = n;
+    redoubt__successor__free_unpacked(known, NULL);
+    successors_put(secret, &list);
+    txn_put_secret(txn, account, secret);
+}
+
+void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given) {
+    for (size_t i = 0; context->level >= LEVEL_OF_GIFTS && i < successors_count(secret); i++) {
+        Redoubt__Successor *successor = successors_at(secret, i);
+        successor->has_given = successor->given = is_given && i == 0;
+    }
+}
+
+static void successors_forget(struct txn *txn, const char *account, Redoubt__Secret *secret) {
+    if (secret->successor != NULL) {
+        redoubt__successor__free_unpacked(secret->successor, NULL);
+        secret->successor = NULL;
+        txn_put_secret(txn, account, secret);
+    }
+}
+
+/* SECRET_PROMOTE: a replica becomes a standalone secret at once, and remembers what it was; its old
+ * primary is told. Works while the primary is dead. docs/reference/aws.md 4.6,
+ * replication/PROTOCOL.md. */
+
+void secret_promote_apply(struct txn *txn, const struct apply_context *context,
+                          const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__SecretPromote *promote = (const Redoubt__SecretPromote *)command;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    if (!ref_is_valid(promote->ref) || !time_is_valid(promote->has_now_ms, promote->now_ms)) {
+        refuse_malformed(result);
+        return;
+    }
+    secret = secret_find(txn, promote->ref);
+    if (secret == NULL) {
+        refuse_default(result, ERR_RESOURCE_NOT_FOUND);
+        return;
+    }
+    if (secret->account_origin != NULL) {
+        account_copy_promote(txn, promote->ref->account, secret, promote->now_ms);
+        result_set_secret(result, secret);
+        return;
+    }
+    if (secret->replica_of == NULL && secret->has_deletion_ms) {
+        refuse_scheduled(result); /* as every operation on such a secret says; a replica has none */
+        return;
+    }
+    if (secret->replica_of == NULL) {
+        refuse(result, ERR_INVALID_PARAMETER,
+               "Operation permitted only on a replica secret. Call must be made in the replica's "
+               "region.");
+        return;
+    }
+    result->ended_rotation = rotation_tell_promoted(secret, promote->now_ms);
+    replica_promote(txn, promote->ref->account, secret, promote->now_ms);
+    result_set_secret(result, secret);
+}
+
+/* SECRETS_PROMOTE: replicas whose primary's region is lost become standalone secrets, some hundred
+ * at once.
+ *
+ * One verdict a secret, in order: APPLIED, it was promoted now; PROMOTED, it is standalone here
+ * since an earlier promotion; REFUSED, there is no such replica of that region (any more). So a
+ * page may be repeated, and may race with anything. */
+
+static bool promote_is_valid(const struct apply_context *context,
+                             const Redoubt__SecretsPromote *promote) {
+    bool is_valid = region_name_is_valid(promote->from_region) &&
+                    strcmp(promote->from_region, context->region) != 0 && promote->n_refs > 0 &&
+                    refs_are_valid(promote->refs, promote->n_refs) &&
+                    time_is_valid(promote->has_now_ms, promote->now_ms);
+
+    for (size_t i = 0; is_valid && i < promote->n_refs; i++) {
+        is_valid = promote->refs[i]->suffix != NULL;
+    }
+    return is_valid;
+}
+
+static Redoubt__ItemVerdict *promote_one(struct txn *txn, const Redoubt__SecretsPromote *promote,
+                                         const Redoubt__SecretRef *ref, Redoubt__Result *result) {
+    Redoubt__ItemVerdict *verdict = must_calloc(1, sizeof(*verdict));
+    AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, ref);
+
+    redoubt__item_verdict__init(verdict);
+    verdict->has_verdict = true;
+    if (secret != NULL && origin_is(secret->replica_of, promote->from_region)) {
+        rotation_add_ended(result, ref->account, secret,
+                           rotation_tell_promoted(secret, promote->now_ms));
+        replica_promote(txn, ref->account, secret, promote->now_ms);
+        verdict->verdict = REDOUBT__VERDICT__VERDICT_APPLIED;
+    } else if (secret != NULL && origin_is(secret->promoted_from, promote->from_region)) {
+        verdict->verdict = REDOUBT__VERDICT__VERDICT_PROMOTED;
+    } else {
+        verdict->verdict = REDOUBT__VERDICT__VERDICT_REFUSED;
+    }
+    return verdict;
+}
+
+void secrets_promote_apply(struct txn *txn, const struct apply_context *context,
+                           const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__SecretsPromote *promote = (const Redoubt__SecretsPromote *)command;
+
+    if (!promote_is_valid(context, promote)) {
+        refuse_malformed(result);
+        return;
+    }
+    result->verdicts = must_calloc(promote->n_refs, sizeof(*result->verdicts));
+    for (size_t i = 0; i < promote->n_refs; i++) {
+        result->verdicts[i] = promote_one(txn, promote, promote->refs[i], result);
+        result->n_verdicts++;
+    }
+}
+
+/* SECRETS_KEEP: primaries of which another region has promoted its replicas stay as they are, and
+ * nobody is asked about them any more. What has nothing to be asked about is passed over. */
+
+void secrets_keep_apply(struct txn *txn, const struct apply_context *context,
+                        const ProtobufCMessage *command, Redoubt__Result *result) {
+    const Redoubt__SecretsKeep *keep = (const Redoubt__SecretsKeep *)command;
+
+    if (keep->n_refs == 0 || !refs_are_valid(keep->refs, keep->n_refs) ||
+        !time_is_valid(keep->has_now_ms, keep->now_ms)) {
+        refuse_malformed(result);
+        return;
+    }
+    for (size_t i = 0; i < keep->n_refs; i++) {
+        AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, keep->refs[i]);
+        if (secret != NULL) {
+            successors_forget(txn, keep->refs[i]->account, secret);
+        }
+    }
+}
