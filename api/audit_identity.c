@@ -1,9 +1,9 @@
 #include "api/audit_identity.h"
 
 #include "api/audit_shape.h"
-#include "api/protocol/json_text.h"
 #include "base/iso_time.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 #include "api/audit_shape.h"
 
-#include "api/protocol/json_text.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <string.h>
 #include <time.h>

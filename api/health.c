@@ -1,6 +1,6 @@
 #include "api/health.h"
 
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 #include <string.h>
 

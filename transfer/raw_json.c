@@ -1,7 +1,7 @@
 #include "transfer/raw_json.h"
 
-#include "api/protocol/json_text.h"
 #include "base/buf.h"
+#include "model/json_text.h"
 
 #include <ctype.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 #include "api/access/web_claims.h"
 
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "model/partition.h"
 
 #include <string.h>

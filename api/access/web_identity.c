@@ -2,12 +2,12 @@
 
 #include "api/access/open_id_provider.h"
 #include "api/access/web_keys.h"
-#include "api/protocol/json_text.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 #include "net/web_fetch.h"
 

@@ -2,9 +2,9 @@
 
 #include "api/admin/admin_request.h"
 #include "api/operations/op.h"
-#include "api/protocol/json_text.h"
 #include "base/iso_time.h"
 #include "base/wipe.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "api/admin/admin_wire.h"
 
-#include "api/protocol/json_text.h"
 #include "base/wipe.h"
+#include "model/json_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* What is said at the administrator's listener and between a node that joins and its group: structs
- * and their JSON, which both ends read and write by one table (api/protocol/json_struct.h), as all
+ * and their JSON, which both ends read and write by one table (model/json_struct.h), as all
  * that is named _wire here. Pure but for memory; any thread. */
 #ifndef API_ADMIN_ADMIN_WIRE_H
 #define API_ADMIN_ADMIN_WIRE_H

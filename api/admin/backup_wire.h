@@ -3,8 +3,8 @@
 #ifndef API_ADMIN_BACKUP_WIRE_H
 #define API_ADMIN_BACKUP_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "backup/manager/backup_manager.h"
+#include "model/json_struct.h"
 
 extern const struct json_struct backup_status_json; /* struct backup_status */
 extern const struct json_struct backup_job_json;    /* struct backup_job */

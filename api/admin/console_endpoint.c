@@ -1,10 +1,10 @@
 #include "api/admin/console_endpoint.h"
 
 #include "api/admin/console_links.h"
-#include "api/protocol/json_text.h"
 #include "api/sts/sts_session.h"
 #include "base/iso_time.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 #include "model/partition.h"
 
 #include <string.h>

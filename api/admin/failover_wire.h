@@ -7,8 +7,8 @@
 #ifndef API_ADMIN_FAILOVER_WIRE_H
 #define API_ADMIN_FAILOVER_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 #include "replication/ship_board.h"
 
 enum {

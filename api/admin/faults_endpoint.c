@@ -1,9 +1,9 @@
 #include "api/admin/faults_endpoint.h"
 
 #include "api/admin/admin_wire.h"
-#include "api/protocol/json_struct.h"
 #include "api/response.h"
 #include "base/log.h"
+#include "model/json_struct.h"
 
 #include <string.h>
 

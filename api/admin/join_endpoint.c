@@ -1,12 +1,12 @@
 #include "api/admin/join_endpoint.h"
 
-#include "api/protocol/json_text.h"
 #include "api/response.h"
 #include "base/crashpoint.h"
 #include "base/node_id.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/digest.h"
 #include "crypto/tls/tls.h"
+#include "model/json_text.h"
 #include "storage/view.h"
 
 #include <errno.h>

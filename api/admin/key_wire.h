@@ -3,8 +3,8 @@
 #ifndef API_ADMIN_KEY_WIRE_H
 #define API_ADMIN_KEY_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "cluster/root_key/root_key_manager.h"
+#include "model/json_struct.h"
 
 enum { KEY_ID_TEXT = 2 * KEYRING_ROOT_ID };
 

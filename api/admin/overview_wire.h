@@ -4,8 +4,8 @@
 #define API_ADMIN_OVERVIEW_WIRE_H
 
 #include "api/admin/replication_wire.h"
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 
 enum {
     OVERVIEW_NODES = LIMIT_PEERS,

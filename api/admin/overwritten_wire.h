@@ -2,8 +2,8 @@
 #ifndef API_ADMIN_OVERWRITTEN_WIRE_H
 #define API_ADMIN_OVERWRITTEN_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 
 #define OVERWRITTEN_LIST_PATH    "/v1/overwritten/list"
 #define OVERWRITTEN_RESTORE_PATH "/v1/overwritten/restore"

@@ -2,8 +2,8 @@
 
 #include "api/admin/invitations.h"
 #include "api/admin/region_wire.h"
-#include "api/protocol/json_text.h"
 #include "base/check.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "storage/origin.h"

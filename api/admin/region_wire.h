@@ -3,7 +3,7 @@
 #define API_ADMIN_REGION_WIRE_H
 
 #include "api/admin/failover_wire.h"
-#include "api/protocol/json_struct.h"
+#include "model/json_struct.h"
 
 /* The values of `how` when a region is added. Without `how` a region stays what it was. */
 #define REGION_ISOLATED "isolated"

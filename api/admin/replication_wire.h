@@ -3,8 +3,8 @@
 #define API_ADMIN_REPLICATION_WIRE_H
 
 #include "api/admin/backup_wire.h"
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 #include "model/replication_status.h"
 #include "state/commands/link_message.h"
 

@@ -1,7 +1,7 @@
 #include "api/admin/resource_policy_endpoint.h"
 
 #include "api/admin/admin_secret.h"
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 #include "storage/view_names.h"
 

@@ -3,8 +3,8 @@
 #define API_ADMIN_RESOURCE_POLICY_WIRE_H
 
 #include "api/access/lockout.h"
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 
 #define LOCKOUT_LIST_PATH  "/v1/resource-policies/lockouts"
 #define POLICY_REMOVE_PATH "/v1/resource-policies/remove"

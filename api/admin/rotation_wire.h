@@ -3,8 +3,8 @@
 #ifndef API_ADMIN_ROTATION_WIRE_H
 #define API_ADMIN_ROTATION_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 #include "storage/successors.h"
 
 enum {

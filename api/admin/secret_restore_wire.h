@@ -3,8 +3,8 @@
 #ifndef API_ADMIN_SECRET_RESTORE_WIRE_H
 #define API_ADMIN_SECRET_RESTORE_WIRE_H
 
-#include "api/protocol/json_struct.h"
 #include "base/limits.h"
+#include "model/json_struct.h"
 #include "storage/record.pb-c.h"
 
 #include <stdbool.h>

@@ -2,7 +2,7 @@
 #include "api/admin/backup_endpoint.h"
 #include "api/admin/telemetry.h"
 #include "api/health.h"
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <string.h>

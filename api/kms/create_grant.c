@@ -1,7 +1,7 @@
 /* CreateGrant: somebody may do some things with a key from now on, besides what policies say. */
 #include "api/kms/op_kms_grants.h"
-#include "api/protocol/json_text.h"
 #include "base/bytes.h"
+#include "model/json_text.h"
 
 #include <stdio.h>
 #include <string.h>

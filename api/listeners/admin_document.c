@@ -3,7 +3,7 @@
 #include "api/admin/admin_operation.h"
 #include "api/admin/admin_request.h"
 #include "api/op_document.h"
-#include "api/protocol/json_struct.h"
+#include "model/json_struct.h"
 
 #include <string.h>
 

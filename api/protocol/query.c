@@ -1,9 +1,9 @@
 #include "api/protocol/query.h"
 
-#include "api/protocol/json_text.h"
 #include "api/protocol/literal.h"
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <stdlib.h>
 #include <string.h>

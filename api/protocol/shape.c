@@ -2,11 +2,11 @@
  * the checks that the service makes later, in its order. */
 #include "api/protocol/shape.h"
 
-#include "api/protocol/json_text.h"
 #include "api/protocol/violations.h"
 #include "base/format.h"
 #include "base/limits.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* Encoding: replies as JSON, written straight into the buffer, so that a secret passes through no
  * other memory. */
-#include "api/protocol/json_text.h"
 #include "api/protocol/shape.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "api/protocol/violations.h"
 
-#include "api/protocol/json_text.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 #include "api/protocol/xml_reply.h"
 
-#include "api/protocol/json_text.h"
 #include "base/iso_time.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,8 +1,8 @@
 #include "server/cli/backup_coverage.h"
 
-#include "api/protocol/json_struct.h"
 #include "base/iso_time.h"
 #include "base/print.h"
+#include "model/json_struct.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/text_table.h"
 

@@ -1,6 +1,5 @@
 #include "server/cli/backup_list_cli.h"
 
-#include "api/protocol/json_struct.h"
 #include "backup/choice.h"
 #include "backup/rebuild.h"
 #include "backup/verify.h"
@@ -9,6 +8,7 @@
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "base/priority.h"
+#include "model/json_struct.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/age_text.h"
 #include "server/cli/backup_advice.h"

@@ -1,7 +1,7 @@
 #include "server/cli/export_plain.h"
 
-#include "api/protocol/json_text.h"
 #include "base/check.h"
+#include "model/json_text.h"
 #include "server/cli/env_names.h"
 #include "state/commands/secret_ops.h"
 

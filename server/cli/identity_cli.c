@@ -2,10 +2,10 @@
 
 #include "api/admin/identity/identity_parts.h"
 #include "api/admin/identity/identity_wire.h"
-#include "api/protocol/json_text.h"
 #include "base/print.h"
 #include "base/text_file.h"
 #include "crypto/sigv4/credentials.h"
+#include "model/json_text.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/client_env.h"
 #include "server/cli/identity_rows.h"

@@ -1,7 +1,7 @@
 #include "server/cli/identity_rows.h"
 
-#include "api/protocol/json_struct.h"
 #include "base/print.h"
+#include "model/json_struct.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/text_table.h"
 

@@ -1,9 +1,9 @@
 #include "server/cli/restored_text.h"
 
-#include "api/protocol/json_struct.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "base/world.h"
+#include "model/json_struct.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/age_text.h"
 

@@ -1,8 +1,8 @@
 /* A request body against a shape with every kind of member that requests have: whatever comes in is
  * refused with a sentence or decoded; what was decoded encodes to JSON that decodes to the same. */
-#include "api/protocol/json_text.h"
 #include "api/protocol/shape.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <string.h>
 

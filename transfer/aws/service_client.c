@@ -1,8 +1,8 @@
 #include "transfer/aws/service_client.h"
 
-#include "api/protocol/json_text.h"
 #include "base/world.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 #include "net/signed_call.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "transfer/aws/service_policy.h"
 
-#include "api/protocol/json_text.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 #include "model/policy_retarget.h"
 #include "model/secret_id.h"
 

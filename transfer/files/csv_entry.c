@@ -1,6 +1,6 @@
 #include "transfer/files/csv_entry.h"
 
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/spreadsheet.h"
 

@@ -3,7 +3,7 @@
  * The rows are read twice, because a name depends on the titles of all other rows. A row that
  * cannot be read is reported by its line and does not stop the others. No field of such a row is
  * shown, because any of them may be a value. */
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 #include "transfer/files/csv_entry.h"
 #include "transfer/files/entry_names.h"

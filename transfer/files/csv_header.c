@@ -1,6 +1,6 @@
 #include "transfer/files/csv_header.h"
 
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "transfer/files/csv_layouts.h"
 #include "transfer/files/file_reader.h"
 

@@ -1,8 +1,8 @@
 #include "transfer/files/entry_names.h"
 
-#include "api/protocol/json_text.h"
 #include "base/wipe.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 
 #include <assert.h>

@@ -1,5 +1,5 @@
 /* Files of environment variables. */
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "transfer/files/env_variable.h"
 #include "transfer/files/file_reader.h"
 

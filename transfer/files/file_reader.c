@@ -1,8 +1,8 @@
 #include "transfer/files/file_reader.h"
 
-#include "api/protocol/json_text.h"
 #include "base/text_file.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 #include "model/stages.h"
 #include "model/tags.h"

@@ -1,6 +1,6 @@
 /* Manifests of Kubernetes, of which the Secrets are read: YAML or JSON, one behind the other or in
  * a List. */
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/json_entry.h"
 #include "transfer/files/yaml_json.h"

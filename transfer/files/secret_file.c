@@ -1,8 +1,8 @@
 #include "transfer/files/secret_file.h"
 
-#include "api/protocol/json_text.h"
 #include "base/buf.h"
 #include "base/text_file.h"
+#include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 
 #include <stdint.h>

@@ -1,7 +1,7 @@
 #include "transfer/files/yaml_json.h"
 
-#include "api/protocol/json_text.h"
 #include "base/wipe.h"
+#include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/yaml_writer.h"
 

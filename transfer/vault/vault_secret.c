@@ -1,9 +1,9 @@
 #include "transfer/vault/vault_secret.h"
 
-#include "api/protocol/json_text.h"
 #include "base/bytes.h"
 #include "base/iso_time.h"
 #include "crypto/digest.h"
+#include "model/json_text.h"
 #include "model/stages.h"
 #include "model/tags.h"
 

@@ -8,9 +8,9 @@
 #include "api/audit_shape.h"
 #include "api/iam/iam_shapes.h"
 #include "api/operations/op.h"
-#include "api/protocol/json_text.h"
 #include "base/log.h"
 #include "crypto/sigv4/credentials.h"
+#include "model/json_text.h"
 #include "storage/directory.h"
 
 #include <stdio.h>

@@ -2,8 +2,8 @@
 
 #include "api/access/user_groups.h"
 #include "api/iam/iam_resources.h"
-#include "api/protocol/json_text.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 #include "api/admin/identity/identity_parts.h"
 
-#include "api/protocol/json_text.h"
 #include "base/limits.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -12,7 +12,7 @@
 #include "api/iam/iam_shapes.h"
 #include "api/operations/op.h"
 #include "api/operations/pending_changes.h"
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 enum { IDENTITY_PLACE = 640 };
 

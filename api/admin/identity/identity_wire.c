@@ -1,8 +1,8 @@
 #include "api/admin/identity/identity_wire.h"
 
-#include "api/protocol/json_text.h"
 #include "base/print.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -19,10 +19,10 @@
 #include "api/listeners/peer_listener.h"
 #include "api/peer_status.h"
 #include "api/protocol/error_body.h"
-#include "api/protocol/json_text.h"
 #include "api/protocol/wire.h"
 #include "api/response.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 #include "tests/unit/support/peer_names.h"
 
 /* 2026-01-15T12:30:45Z, as in docs/reference/aws.md 1.9. */

@@ -8,7 +8,7 @@
 #include "api/admin/replication_wire.h"
 #include "api/admin/rotation_wire.h"
 #include "api/admin/secret_restore_wire.h"
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -8,9 +8,9 @@
 #include <cmocka.h>
 
 #include "api/http/http_chars.h"
-#include "api/protocol/json_text.h"
 #include "base/limits.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 
 enum { LEN = 19, ROOM = 64 };
 

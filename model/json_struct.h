@@ -4,8 +4,8 @@
  *
  * A reader skips members that it does not know. One that is missing is as the kind says; one of
  * another type, or that does not fit, makes the whole object ERR_MALFORMED. Any thread. */
-#ifndef API_PROTOCOL_JSON_STRUCT_H
-#define API_PROTOCOL_JSON_STRUCT_H
+#ifndef MODEL_JSON_STRUCT_H
+#define MODEL_JSON_STRUCT_H
 
 #include "base/buf.h"
 #include "base/errc.h"

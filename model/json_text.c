@@ -1,4 +1,4 @@
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 #include "base/bytes.h"
 #include "base/wipe.h"

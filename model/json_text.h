@@ -3,8 +3,8 @@
  * A body is refused before it is parsed when it is too deep or holds too many values, and when it
  * repeats a member. Everything that the JSON library allocates is wiped when it is freed. No text
  * of a body ever gets into an error. Any thread. */
-#ifndef API_PROTOCOL_JSON_TEXT_H
-#define API_PROTOCOL_JSON_TEXT_H
+#ifndef MODEL_JSON_TEXT_H
+#define MODEL_JSON_TEXT_H
 
 #include "base/buf.h"
 #include "base/errc.h"

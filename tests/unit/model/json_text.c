@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "api/protocol/json_text.h"
+#include "model/json_text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

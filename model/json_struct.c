@@ -1,10 +1,10 @@
-#include "api/protocol/json_struct.h"
+#include "model/json_struct.h"
 
-#include "api/protocol/json_text.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/node_id.h"
 #include "base/wipe.h"
+#include "model/json_text.h"
 
 #include <errno.h>
 #include <inttypes.h>
