@@ -101,7 +101,7 @@ enum {
     LIMIT_DIRECTORY_NAME = 160,
     LIMIT_DIRECTORY_ENTRY = 128 * 1024,
     LIMIT_DIRECTORY_CHANGES = 16, /* entries that one operation looks at, and may change */
-    /* The same of one command: what an administrator applies (api/admin/identity/identity_plan.h)
+    /* The same of one command: what an administrator applies (api/iam/apply/identity_plan.h)
      * happens whole or not at all. The region's writes wait for it, some 50 ms at most, and one
      * worker decides it in 200 ms. */
     LIMIT_DIRECTORY_COMMAND = 4096,
@@ -351,6 +351,8 @@ enum {
        sent for it: the largest is a request for a certificate, of some 500 bytes. */
     LIMIT_ADMIN_MS = 60 * 1000,
     LIMIT_ADMIN_BODY = 16 * 1024,
+    /* The cursor of a paged administrative operation. The longest is that of ListRotations. */
+    LIMIT_ADMIN_CURSOR = 2 + 20 + 1 + LIMIT_ACCOUNT + 1 + LIMIT_NAME,
     LIMIT_SIGNER = 16 * 1024, /* who has signed an administrator's request, as records tell it */
     LIMIT_ADDRESS = 256,      /* of a node, both listeners: see cluster/raft/transport/member.h */
     /* Between nodes. A queue holds what fits, and at least one message. */

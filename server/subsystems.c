@@ -1,6 +1,5 @@
 #include "server/subsystems.h"
 
-#include "api/admin/telemetry.h"
 #include "api/copies/copier.h"
 #include "api/first_reads.h"
 #include "api/http/http_server.h"
@@ -9,6 +8,7 @@
 #include "api/listeners/peer_listener.h"
 #include "api/request.h"
 #include "api/request_regions.h"
+#include "api/status/telemetry.h"
 #include "backup/manager/backup_manager.h"
 #include "base/folder.h"
 #include "base/log.h"

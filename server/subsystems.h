@@ -2,9 +2,9 @@
 #ifndef SERVER_SUBSYSTEMS_H
 #define SERVER_SUBSYSTEMS_H
 
-#include "api/admin/telemetry.h"
 #include "api/request.h"
 #include "api/request_regions.h"
+#include "api/status/telemetry.h"
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/root_key/root_source.h"
 #include "server/certificates.h"

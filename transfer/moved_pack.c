@@ -1,6 +1,6 @@
 #include "transfer/moved_pack.h"
 
-#include "api/admin/secret_restore.pb-c.h"
+#include "api/restore/past_secrets.pb-c.h"
 #include "replication/wire.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Secrets on their way as the document that a region imports (api/admin/secret_restore.proto). One
+/* Secrets on their way as the document that a region imports (api/restore/past_secrets.proto). One
  * thread. */
 #ifndef TRANSFER_MOVED_PACK_H
 #define TRANSFER_MOVED_PACK_H

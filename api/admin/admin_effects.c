@@ -3,9 +3,9 @@
 #include "api/access/authorize.h"
 #include "api/admin/admin_operation.h"
 #include "api/admin/admin_secret.h"
-#include "api/admin/failover_wire.h"
 #include "model/partition.h"
 #include "model/secret_id.h"
+#include "replication/failover_report.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,12 +4,12 @@
 #ifndef API_ADMIN_ADMIN_WIRE_H
 #define API_ADMIN_ADMIN_WIRE_H
 
-#include "api/admin/failover_wire.h"
-#include "api/admin/rotation_wire.h"
+#include "api/status/rotation_report.h"
 #include "base/buf.h"
 #include "base/errc.h"
 #include "base/limits.h"
 #include "cluster/raft/node.h"
+#include "replication/failover_report.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,31 +1,9 @@
 #include "api/admin/backup_endpoint.h"
 
-#include "api/admin/backup_wire.h"
+#include "api/status/backup_report.h"
 
 #include <inttypes.h>
 #include <string.h>
-
-void backup_brief_read(struct backup_manager *manager, struct backup_brief *ret) {
-    struct backup_status status = {.leads = false};
-
-    if (manager != NULL) {
-        backup_manager_status(manager, &status);
-    }
-    *ret = (struct backup_brief){.is_there = status.leads};
-    if (status.leads) {
-        ret->lag_ms = status.lag_ms;
-        ret->newest_ms = status.newest_ms;
-        ret->proven_ms = status.proven_ms;
-        ret->is_failing = status.error[0] != '\0' || status.log_error[0] != '\0' ||
-                          status.proof_error[0] != '\0' || status.recovery_error[0] != '\0' ||
-                          status.check_error[0] != '\0';
-        ret->is_unchecked = status.checked_ms == 0;
-        ret->is_damaged = status.is_damaged;
-        ret->is_unrepaired = status.is_unrepaired;
-        ret->faults = status.faults;
-        ret->locked = status.locked;
-    }
-}
 
 static void reply_status(struct admin_request *admin) {
     struct backup_status status;

@@ -8,15 +8,12 @@
 #define API_ADMIN_BACKUP_ENDPOINT_H
 
 #include "api/admin/admin_request.h"
-#include "api/admin/backup_wire.h"
+#include "api/status/backup_report.h"
 
 #define BACKUP_STATUS_PATH "/v1/backup/status"
 #define BACKUP_CREATE_PATH "/v1/backup/create"
 #define BACKUP_JOB_PATH    "/v1/backup/job"
 
 admin_fn backup_status_read, backup_create_look, backup_create_run, backup_job_read;
-
-/* For those who tell of the region as a whole. `manager` may be NULL. */
-void backup_brief_read(struct backup_manager *manager, struct backup_brief *ret);
 
 #endif

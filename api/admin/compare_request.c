@@ -5,9 +5,9 @@
  * Where the other region answers for a part of the range only, its links are counted again before
  * the command: the others belong to the next piece. */
 #include "api/admin/compare_endpoints.h"
-#include "api/admin/compare_wire.h"
 #include "api/response.h"
 #include "model/secret_id.h"
+#include "replication/compare_report.h"
 
 #include <inttypes.h>
 #include <stdio.h>

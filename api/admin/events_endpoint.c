@@ -1,7 +1,7 @@
 #include "api/admin/events_endpoint.h"
 
-#include "api/admin/events_merge.h"
-#include "api/admin/events_scan.h"
+#include "audit/events_merge.h"
+#include "audit/events_scan.h"
 
 #include <stdio.h>
 #include <stdlib.h>

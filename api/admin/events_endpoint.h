@@ -11,7 +11,7 @@
 #define API_ADMIN_EVENTS_ENDPOINT_H
 
 #include "api/admin/admin_request.h"
-#include "api/admin/events_wire.h"
+#include "audit/events_page.h"
 
 #define EVENTS_PATH "/v1/audit/events"
 

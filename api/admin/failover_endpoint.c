@@ -1,12 +1,12 @@
 #include "api/admin/failover_endpoint.h"
 
-#include "api/admin/failover_pages.h"
 #include "api/admin/overwrite_guard.h"
 #include "api/admin/witnesses.h"
 #include "api/service_event.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "model/secret_id.h"
+#include "replication/failover_pages.h"
 #include "storage/successors.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "api/admin/key_endpoint.h"
 
-#include "api/admin/key_wire.h"
 #include "api/response.h"
+#include "api/status/key_report.h"
 #include "base/log.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* Rows of the administrator's listener about root keys (cluster/root_key/root_key_manager.h). All
- * but the last are about this node alone, and answer with api/admin/key_wire.h.
+ * but the last are about this node alone, and answer with api/status/key_report.h.
  *
  *   GET  /v1/key/status
  *   POST /v1/key/unseal   {"typed"}

@@ -1,10 +1,10 @@
 #include "api/admin/overview_endpoint.h"
 
 #include "api/admin/backup_endpoint.h"
-#include "api/admin/overview_checks.h"
 #include "api/admin/replication_endpoint.h"
-#include "api/admin/telemetry.h"
 #include "api/admin/witnesses.h"
+#include "api/status/overview_checks.h"
+#include "api/status/telemetry.h"
 #include "base/metrics.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* The state of the whole deployment (api/admin/overview_wire.h), from any node.
+/* The state of the whole deployment (api/status/overview.h), from any node.
  *
  *   GET /v1/overview          asks all other regions and the own leader at once
  *   GET /v1/overview/region   asked by those: the leader asks all nodes of its region at once
@@ -10,7 +10,7 @@
 #define API_ADMIN_OVERVIEW_ENDPOINT_H
 
 #include "api/admin/admin_request.h"
-#include "api/admin/overview_wire.h"
+#include "api/status/overview.h"
 
 #define OVERVIEW_PATH        "/v1/overview"
 #define OVERVIEW_REGION_PATH "/v1/overview/region"

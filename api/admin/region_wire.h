@@ -2,8 +2,8 @@
 #ifndef API_ADMIN_REGION_WIRE_H
 #define API_ADMIN_REGION_WIRE_H
 
-#include "api/admin/failover_wire.h"
 #include "model/json_struct.h"
+#include "replication/failover_report.h"
 
 /* The values of `how` when a region is added. Without `how` a region stays what it was. */
 #define REGION_ISOLATED "isolated"

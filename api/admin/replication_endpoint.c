@@ -4,8 +4,8 @@
 
 #include "api/admin/admin_secret.h"
 #include "api/admin/backup_endpoint.h"
-#include "api/admin/replication_copies.h"
-#include "api/admin/replication_wire.h"
+#include "api/status/replication_copies.h"
+#include "api/status/replication_report.h"
 #include "state/commands/link_message.h"
 #include "storage/lives.h"
 

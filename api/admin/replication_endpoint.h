@@ -4,13 +4,10 @@
 #define API_ADMIN_REPLICATION_ENDPOINT_H
 
 #include "api/admin/admin_request.h"
-#include "api/admin/replication_wire.h"
+#include "api/status/replication_report.h"
 
 /* Every other region: what waits for it, and what keeps it. */
 void replication_regions_run(struct admin_request *admin);
-/* The former by itself, in `ret` (large: not for the stack). */
-MUSTCHECK enum errc replication_regions_read(const struct service *service,
-                                             struct replication_report *ret);
 /* The same, and links: all of one secret ({"secret", "account"}), or of all secrets those that are
  * not InSync, the worst first, as many as fit. {"region"} narrows both down. */
 void replication_links_run(struct admin_request *admin);

@@ -1,10 +1,10 @@
 #include "api/admin/rotation_endpoint.h"
 
 #include "api/admin/admin_secret.h"
-#include "api/admin/rotation_wire.h"
 #include "api/operations/op.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/service_event.h"
+#include "api/status/rotation_report.h"
 #include "base/mailbox.h"
 #include "model/secret_id.h"
 #include "rotation/managed.h"

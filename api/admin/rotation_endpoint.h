@@ -1,6 +1,6 @@
 /* Rows of the administrator's listener about the rotation of secrets. The first is answered by the
- * node that is asked, with api/admin/rotation_wire.h: what lies behind it is one read of the index
- * of what is due, so a page costs the same whatever number of secrets there is.
+ * node that is asked, with api/status/rotation_report.h: what lies behind it is one read of the
+ * index of what is due, so a page costs the same whatever number of secrets there is.
  *
  *   POST /v1/rotation/status  {"account", "after", "how"}  whose rotation is on, in the order in
  *                                                          which the service goes on with them; how

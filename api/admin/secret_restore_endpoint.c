@@ -1,7 +1,7 @@
 #include "api/admin/secret_restore_endpoint.h"
 
-#include "api/admin/import_plan.h"
-#include "api/admin/secret_restore_plan.h"
+#include "api/restore/import_plan.h"
+#include "api/restore/restore_plan.h"
 #include "api/service_event.h"
 #include "crypto/digest.h"
 #include "model/secret_id.h"

@@ -1,9 +1,9 @@
 /* Probes a region, asks other regions to probe it, and answers such questions. */
 #include "api/admin/witnesses.h"
 
-#include "api/admin/failover_pages.h"
-#include "api/admin/overview_wire.h"
+#include "api/status/overview.h"
 #include "base/check.h"
+#include "replication/failover_pages.h"
 #include "replication/wire.h"
 
 #include <stdio.h>

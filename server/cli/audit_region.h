@@ -3,7 +3,7 @@
 #ifndef SERVER_CLI_AUDIT_REGION_H
 #define SERVER_CLI_AUDIT_REGION_H
 
-#include "api/admin/events_wire.h"
+#include "audit/events_page.h"
 #include "audit/search.h"
 
 /* What a search of a region has left out. */

@@ -1,7 +1,7 @@
 #include "server/cli/backup_cli.h"
 
 #include "api/admin/backup_endpoint.h"
-#include "api/admin/backup_wire.h"
+#include "api/status/backup_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "base/wipe.h"

@@ -3,9 +3,9 @@
  * nowhere else. */
 #include "server/cli/backup_secret_cli.h"
 
-#include "api/admin/past_secrets.h"
 #include "api/admin/secret_restore_endpoint.h"
-#include "api/admin/secret_restore_wire.h"
+#include "api/restore/past_secrets.h"
+#include "api/restore/restore_report.h"
 #include "backup/detour.h"
 #include "base/folder.h"
 #include "base/iso_time.h"

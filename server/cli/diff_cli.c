@@ -1,7 +1,7 @@
 #include "server/cli/diff_cli.h"
 
-#include "api/admin/compare_wire.h"
 #include "base/print.h"
+#include "replication/compare_report.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/options.h"
 #include "server/cli/server_place.h"

@@ -1,7 +1,7 @@
 #include "server/cli/identity_cli.h"
 
-#include "api/admin/identity/identity_parts.h"
-#include "api/admin/identity/identity_wire.h"
+#include "api/iam/apply/identity_parts.h"
+#include "api/iam/apply/identity_wire.h"
 #include "base/print.h"
 #include "base/text_file.h"
 #include "crypto/sigv4/credentials.h"

@@ -1,6 +1,6 @@
 /* `redoubt apply`, `export`, `account`, `user`, `role`, `policy`, `access-key`: who there is, for
  * an administrator without a client of AWS. All of it is asked of the node's own socket
- * (api/admin/identity/identity_endpoint.h). */
+ * (api/admin/identity_endpoint.h). */
 #ifndef SERVER_CLI_IDENTITY_CLI_H
 #define SERVER_CLI_IDENTITY_CLI_H
 

@@ -2,7 +2,7 @@
 #ifndef SERVER_CLI_IDENTITY_ROWS_H
 #define SERVER_CLI_IDENTITY_ROWS_H
 
-#include "api/admin/identity/identity_wire.h"
+#include "api/iam/apply/identity_wire.h"
 #include "base/buf.h"
 #include "base/errc.h"
 

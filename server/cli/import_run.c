@@ -1,7 +1,7 @@
 #include "server/cli/import_run.h"
 
 #include "api/admin/secret_restore_endpoint.h"
-#include "api/admin/secret_restore_wire.h"
+#include "api/restore/restore_report.h"
 #include "base/print.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/options.h"

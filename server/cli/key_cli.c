@@ -1,7 +1,7 @@
 #include "server/cli/key_cli.h"
 
-#include "api/admin/identity/identity_endpoint.h"
-#include "api/admin/key_wire.h"
+#include "api/admin/identity_endpoint.h"
+#include "api/status/key_report.h"
 #include "base/bytes.h"
 #include "base/locked.h"
 #include "base/print.h"

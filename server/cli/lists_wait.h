@@ -3,8 +3,8 @@
 #ifndef SERVER_CLI_LISTS_WAIT_H
 #define SERVER_CLI_LISTS_WAIT_H
 
-#include "api/admin/failover_wire.h"
 #include "base/errc.h"
+#include "replication/failover_report.h"
 
 /* With `is_forced`, waits until all is here that had changed there when it was called; any other
  * region is not waited for. `data` is the node's data folder; the last answer is in *page. It says

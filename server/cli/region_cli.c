@@ -1,8 +1,8 @@
 #include "server/cli/region_cli.h"
 
 #include "api/admin/region_wire.h"
-#include "api/admin/replication_wire.h"
 #include "api/listeners/peer_listener.h"
+#include "api/status/replication_report.h"
 #include "base/print.h"
 #include "cluster/raft/join_client.h"
 #include "cluster/raft/transport/member.h"

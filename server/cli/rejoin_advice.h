@@ -3,7 +3,7 @@
 #ifndef SERVER_CLI_REJOIN_ADVICE_H
 #define SERVER_CLI_REJOIN_ADVICE_H
 
-#include "api/admin/failover_wire.h"
+#include "replication/failover_report.h"
 
 /* A summary of the rows so far. It begins as all zero. */
 struct rejoin_advice {

@@ -1,6 +1,6 @@
 #include "server/cli/replication_cli.h"
 
-#include "api/admin/replication_wire.h"
+#include "api/status/replication_report.h"
 #include "base/print.h"
 #include "base/world.h"
 #include "server/cli/admin_client.h"

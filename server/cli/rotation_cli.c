@@ -1,7 +1,7 @@
 #include "server/cli/rotation_cli.h"
 
 #include "api/admin/rotation_endpoint.h"
-#include "api/admin/rotation_wire.h"
+#include "api/status/rotation_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "server/cli/admin_client.h"

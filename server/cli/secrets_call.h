@@ -2,7 +2,7 @@
 #ifndef SERVER_CLI_SECRETS_CALL_H
 #define SERVER_CLI_SECRETS_CALL_H
 
-#include "api/admin/secret_restore_wire.h"
+#include "api/restore/restore_report.h"
 #include "base/buf.h"
 #include "base/errc.h"
 

@@ -1,12 +1,12 @@
 /* Messages of the administrator's API, which other regions and releases write too: whatever comes
  * in is refused with a sentence, or is written again as it is then read again. The first byte says
  * which message it is. */
-#include "api/admin/compare_wire.h"
-#include "api/admin/key_wire.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/region_wire.h"
-#include "api/admin/replication_wire.h"
-#include "api/admin/rotation_wire.h"
+#include "api/status/key_report.h"
+#include "api/status/replication_report.h"
+#include "api/status/rotation_report.h"
+#include "replication/compare_report.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -32,7 +32,7 @@ class Counted(Cluster):
     def command(self, node):
         return ["env", "LD_BIND_NOW=1",  # else the server runs itself again, without valgrind
                 "valgrind", "--tool=callgrind", "--quiet", "--instr-atstart=no", "--compress-strings=no", "--compress-pos=no",
-                # The leader's periodic scan of all secrets (api/admin/census.h) belongs to no request, so it is not counted.
+                # The leader's periodic scan of all secrets (api/status/census.h) belongs to no request, so it is not counted.
                 "--toggle-collect=view_each_name", "--collect-atstart=yes",
                 f"--callgrind-out-file={self.folder}/profile", f"--vgdb-prefix={self.folder}/vgdb", *super().command(node)]
 

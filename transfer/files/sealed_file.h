@@ -8,7 +8,7 @@
  *
  * and an empty line. Then pieces: u32 length (little endian), and so many bytes of AES-256-GCM
  * under the file's key, bound to "redoubt secrets file" and the piece's number from 0 on. What is
- * in them is encoded PastSecrets (api/admin/secret_restore.proto); the last piece is empty, so that
+ * in them is encoded PastSecrets (api/restore/past_secrets.proto); the last piece is empty, so that
  * a file that was cut off is told from a whole one. Data after that piece is an error. One
  * thread. */
 #ifndef TRANSFER_FILES_SEALED_FILE_H

@@ -17,8 +17,8 @@
 #include "api/admin/events_endpoint.h"
 #include "api/admin/explain_endpoint.h"
 #include "api/admin/overview_endpoint.h"
-#include "api/admin/primaries_endpoint.h"
 #include "api/admin/resource_policy_endpoint.h"
+#include "api/peer/primaries_endpoint.h"
 #include "tests/unit/support/overwritten_endpoint_fake.h"
 
 const struct json_struct console_link_json, dev_answer_json, events_page_json, explanation_json;

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 #include "api/admin/compare_endpoints.h"
-#include "api/admin/compare_wire.h"
+#include "replication/compare_report.h"
 
 #ifndef COMPARE_DOOR_IS_REAL
 const struct json_struct compare_page_json;

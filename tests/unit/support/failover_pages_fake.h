@@ -1,5 +1,5 @@
-/* The lists of api/admin/failover_pages.h for tests that put a fake in the place of the store. For
- * one program only: it defines functions. */
+/* The lists of replication/failover_pages.h for tests that put a fake in the place of the store.
+ * For one program only: it defines functions. */
 #ifndef TESTS_UNIT_SUPPORT_FAILOVER_PAGES_FAKE_H
 #define TESTS_UNIT_SUPPORT_FAILOVER_PAGES_FAKE_H
 
@@ -11,7 +11,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "api/admin/failover_pages.h"
+#include "replication/failover_pages.h"
 
 static bool failover_is_listed = true;               /* what is named */
 static const char *failover_successor = "eu-west-1"; /* where it lives on */

@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "api/admin/identity/identity_endpoint.h"
-#include "api/admin/identity/identity_regions.h"
+#include "api/admin/identity_endpoint.h"
+#include "api/admin/identity_regions.h"
 
 void identity_apply_run(struct admin_request *admin) {
     fail();

@@ -2,8 +2,8 @@
  * applied to a region's state machine. */
 #include "tests/unit/state/commands/commands.h"
 
-#include "api/admin/import_plan.h"
-#include "api/admin/secret_restore.pb-c.h"
+#include "api/restore/import_plan.h"
+#include "api/restore/past_secrets.pb-c.h"
 #include "base/world.h"
 #include "state/commands/secret_ops.h"
 #include "storage/vault.h"

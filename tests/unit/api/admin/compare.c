@@ -8,9 +8,9 @@
 
 #include <stdio.h>
 
-#include "api/admin/compare_wire.h"
 #include "api/listeners/admin_listener.h"
 #include "api/listeners/peer_listener.h"
+#include "replication/compare_report.h"
 
 #define ACCOUNT_TEXT "123456789012"
 

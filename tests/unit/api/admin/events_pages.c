@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "api/admin/events_merge.h"
-#include "api/admin/events_scan.h"
+#include "audit/events_merge.h"
+#include "audit/events_scan.h"
 #include "audit/files.h"
 #include "tests/unit/storage/scratch.h"
 

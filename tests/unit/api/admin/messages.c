@@ -1,14 +1,14 @@
 /* Every message of the administrator's API, by its table: what is written is read again, what is
  * unknown is passed over, and a value of another type is refused. */
-#include "api/admin/backup_wire.h"
-#include "api/admin/compare_wire.h"
-#include "api/admin/key_wire.h"
 #include "api/admin/promotion_notices.h"
 #include "api/admin/region_wire.h"
-#include "api/admin/replication_wire.h"
-#include "api/admin/rotation_wire.h"
-#include "api/admin/secret_restore_wire.h"
+#include "api/restore/restore_report.h"
+#include "api/status/backup_report.h"
+#include "api/status/key_report.h"
+#include "api/status/replication_report.h"
+#include "api/status/rotation_report.h"
 #include "model/json_text.h"
+#include "replication/compare_report.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

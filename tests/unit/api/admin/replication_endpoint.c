@@ -6,7 +6,7 @@
 #include "tests/unit/support/peer_names.h"
 
 #include "api/admin/replication_endpoint.h"
-#include "api/admin/replication_wire.h"
+#include "api/status/replication_report.h"
 
 #include <stdarg.h>
 

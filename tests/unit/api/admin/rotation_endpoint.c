@@ -3,7 +3,7 @@
 #include "tests/unit/state/commands/rotate.h"
 
 #include "api/admin/rotation_endpoint.h"
-#include "api/admin/rotation_wire.h"
+#include "api/status/rotation_report.h"
 #include "storage/rotation.h"
 
 #include <stdarg.h>

@@ -4,9 +4,9 @@
 #include "tests/unit/state/commands/commands.h"
 
 #include "api/admin/admin_request.h"
-#include "api/admin/import_plan.h"
 #include "api/admin/secret_restore_endpoint.h"
-#include "api/admin/secret_restore_plan.h"
+#include "api/restore/import_plan.h"
+#include "api/restore/restore_plan.h"
 #include "base/wipe.h"
 #include "crypto/digest.h"
 

@@ -1,0 +1,266 @@
+#include "api/iam/apply/identity_steps.h"
+
+#include "api/iam/iam_policies.h"
+#include "api/protocol/shape.h"
+#include "base/wipe.h"
+#include "model/json_guard.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+void identity_entry_release(Redoubt__DirectoryEntry **entry) {
+    redoubt__directory_entry__free_unpacked(*entry, NULL);
+}
+
+/* --- where we are --- */
+
+size_t identity_enter(struct identity_steps *steps, const char *member) {
+    size_t len = strlen(steps->place);
+
+    (void)snprintf(steps->place + len, sizeof(steps->place) - len, "%s%s", len > 0 ? "." : "",
+                   member);
+    return len;
+}
+
+void identity_leave(struct identity_steps *steps, size_t place) {
+    steps->place[place] = '\0';
+}
+
+enum errc identity_fail(struct identity_steps *steps, enum errc code, const char *fmt, ...) {
+    char sentence[ERR_MESSAGE_MAX];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(sentence, sizeof(sentence), fmt, args);
+    va_end(args);
+    return err_set(steps->err, code, "%s%s%s", steps->place, steps->place[0] != '\0' ? ": " : "",
+                   sentence);
+}
+
+static bool is_one_of(const char *members, const char *member) {
+    size_t len = strlen(member);
+
+    for (const char *at = members; *at != '\0'; at += *at == ' ' ? 1 : 0) {
+        size_t word = strcspn(at, " ");
+        if (word == len && memcmp(at, member, len) == 0) {
+            return true;
+        }
+        at += word;
+    }
+    return false;
+}
+
+enum errc identity_check(struct identity_steps *steps, const json_t *object, const char *members) {
+    const char *member;
+    json_t *value;
+
+    if (!json_is_object(object)) {
+        return identity_fail(steps, ERR_MALFORMED, "This must be an object.");
+    }
+    json_object_foreach((json_t *)(uintptr_t)object, member, value) {
+        if (!is_one_of(members, member)) {
+            return identity_fail(steps, ERR_MALFORMED,
+                                 "There is no member \"%.64s\" here, only: %s.", member, members);
+        }
+    }
+    return OK;
+}
+
+const json_t *identity_wanted(const struct identity_steps *steps, const json_t *object,
+                              const char *member) {
+    const json_t *value = json_object_get(object, member);
+
+    return value == NULL && steps->prunes ? json_null() : value;
+}
+
+enum errc identity_text(struct identity_steps *steps, const json_t *value, const char *usual,
+                        const char **ret) {
+    const char *text = json_is_null(value) ? usual : json_string_value(value);
+
+    if (text == NULL || (!json_is_null(value) && strlen(text) != json_string_length(value))) {
+        return identity_fail(steps, ERR_MALFORMED, "This must be a text.");
+    }
+    *ret = text;
+    return OK;
+}
+
+/* --- what is there --- */
+
+static enum errc bad_name(struct identity_steps *steps) {
+    return identity_fail(steps, ERR_MALFORMED, "Nothing can have this name.");
+}
+
+enum errc identity_find(struct identity_steps *steps, enum directory_kind kind, const char *name,
+                        Redoubt__DirectoryEntry **ret) {
+    struct directory_name full;
+    enum errc code;
+
+    *ret = NULL;
+    if (!directory_name(&full, kind, steps->account, name)) {
+        return bad_name(steps);
+    }
+    code = pending_changes_read(steps->pending, steps->ground->view, full.text, ret);
+    return code == OK ? OK : identity_fail(steps, code, "%s", errc_sentence(code));
+}
+
+enum errc identity_name(struct identity_steps *steps, enum directory_kind kind, const char *name) {
+    struct directory_name full;
+
+    if (!directory_name(&full, kind, steps->account, name)) {
+        return bad_name(steps);
+    }
+    if (json_object_get(steps->named, full.text) != NULL) {
+        return identity_fail(steps, ERR_MALFORMED,
+                             "This is here twice: names are told apart without regard to case.");
+    }
+    identity_put(steps, steps->named, full.text, json_true());
+    return OK;
+}
+
+/* --- steps --- */
+
+void identity_put(struct identity_steps *steps, json_t *object, const char *member, json_t *value) {
+    if (json_object_set_new(object, member, value) != 0) {
+        steps->no_memory = true;
+    }
+}
+
+void identity_append(struct identity_steps *steps, json_t *array, json_t *value) {
+    if (json_array_append_new(array, value) != 0) {
+        steps->no_memory = true;
+    }
+}
+
+enum errc identity_document(struct identity_steps *steps, const json_t *document, json_t **ret) {
+    char *text;
+
+    if (!json_is_object(document)) {
+        return identity_fail(steps, ERR_MALFORMED, "This must be a policy, as an object.");
+    }
+    text = json_guard_dump(document, JSON_COMPACT);
+    *ret = text != NULL ? json_string(text) : NULL;
+    wipe_free(text);
+    steps->no_memory = steps->no_memory || *ret == NULL;
+    return OK;
+}
+
+bool identity_is_document(const json_t *document, const char *text) {
+    AUTO(json_text_release)
+    json_t *stored = text != NULL ? json_guard_load(text, strlen(text), 0, NULL) : NULL;
+
+    return stored != NULL && json_equal(document, stored) == 1;
+}
+
+struct op_context identity_context(const struct identity_ground *ground, const struct caller *root,
+                                   struct arena *arena, struct err *err) {
+    err->code = OK;
+    return (struct op_context){
+        .arena = arena,
+        .world = ground->world,
+        .caller = root,
+        .account = root->account,
+        .region = ground->region,
+        .regions = ground->regions,
+        .view = ground->view,
+        .keyring = ground->keyring,
+        .quotas = ground->quotas,
+        .now_ms = ground->now_ms,
+        .err = err,
+    };
+}
+
+/* The same with the pending changes. */
+static struct op_context context_of(const struct identity_steps *steps, const struct caller *root,
+                                    struct arena *arena, struct err *err) {
+    struct op_context context = identity_context(steps->ground, root, arena, err);
+
+    context.pending = steps->pending;
+    return context;
+}
+
+enum errc identity_take(struct identity_steps *steps, const Redoubt__DirectoryChange *change) {
+    enum errc code = pending_changes_take(steps->pending, change);
+
+    return code == OK ? OK : identity_fail(steps, code, "%s", errc_sentence(code));
+}
+
+static enum errc run(struct identity_steps *steps, const struct op *op, const char *request,
+                     struct arena *arena) {
+    const struct caller root = {
+        .kind = CALLER_ROOT, .account = steps->account, .arn = "", .user_id = steps->account};
+    struct iam_request in = {.user = NULL};
+    struct err err;
+    struct op_context context = context_of(steps, &root, arena, &err);
+    struct op_command command = {.message = NULL};
+    enum errc code = shape_decode(op->in, (const uint8_t *)request, strlen(request),
+                                  steps->ground->quotas, arena, &in, &err);
+
+    context.op = op;
+    if (code == OK) {
+        code = op->prepare(&context, &in, &command);
+    }
+    if (code != OK) {
+        return identity_fail(steps, code, "%s", err.message);
+    }
+    CHECK(command.type == COMMAND_DIRECTORY_CHANGE && !command.prerequisite);
+    return identity_take(steps, (const Redoubt__DirectoryChange *)command.message);
+}
+
+enum errc identity_do(struct identity_steps *steps, const char *operation, json_t *request) {
+    const struct op *op = op_find(AWS_IAM, operation);
+    char *text = steps->no_memory ? NULL : json_guard_dump(request, JSON_COMPACT);
+    struct arena arena;
+    enum errc code;
+
+    CHECK(op != NULL && op->class == OP_WRITE && op->in->size == sizeof(struct iam_request));
+    json_decref(request);
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    code = text != NULL ? run(steps, op, text, &arena) : err_default(steps->err, ERR_NO_MEMORY);
+    arena_fini(&arena);
+    wipe_free(text);
+    return code;
+}
+
+enum errc identity_check_trust(struct identity_steps *steps, const char *role) {
+    const struct caller root = {
+        .kind = CALLER_ROOT, .account = steps->account, .arn = "", .user_id = steps->account};
+    AUTO(identity_entry_release) Redoubt__DirectoryEntry *former = NULL;
+    AUTO(identity_entry_release) Redoubt__DirectoryEntry *entry = NULL;
+    struct directory_name name;
+    struct op_context context;
+    struct arena arena;
+    struct err err;
+    enum errc code = identity_find(steps, DIRECTORY_ROLE, role, &entry);
+
+    if (code != OK || !directory_name(&name, DIRECTORY_ROLE, steps->account, role)) {
+        return code;
+    }
+    code = view_directory_entry(steps->ground->view, name.text, &former);
+    if (code != OK) {
+        return identity_fail(steps, code, "%s", errc_sentence(code));
+    }
+    /* Of one that stays somebody may have gone since. */
+    if (former != NULL && strcmp(former->role->trust_policy, entry->role->trust_policy) == 0) {
+        return OK;
+    }
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    context = context_of(steps, &root, &arena, &err);
+    code = iam_check_trust(&context, entry->role->trust_policy);
+    arena_fini(&arena);
+    return code == OK ? OK : identity_fail(steps, code, "%s", err.message);
+}
+
+void identity_note(struct identity_steps *steps, const char *sign, const char *kind,
+                   const char *name, json_t *members) {
+    const bool is_change = sign[0] == '~';
+
+    if (!is_change || json_array_size(members) > 0) {
+        identity_append(steps, steps->changes,
+                        json_pack("{s:s,s:s,s:s,s:s,s:O*}", "change", sign, "account",
+                                  steps->account, "kind", kind, "name", name, "members",
+                                  is_change ? members : NULL));
+    }
+    json_decref(members);
+}

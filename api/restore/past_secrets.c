@@ -1,0 +1,202 @@
+#include "api/restore/past_secrets.h"
+
+#include "api/restore/past_secrets.pb-c.h"
+#include "base/limits.h"
+#include "model/stages.h"
+#include "storage/vault.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { VALUE_OVERHEAD = LIMIT_TOKEN + 32, ITEM_OVERHEAD = 64 };
+
+/* Where not all go at once, those go first that readers ask for. */
+enum rank { RANK_CURRENT, RANK_LABELLED, RANK_OTHER, RANKS };
+
+/* One secret, while it is written. Arrays are as long as its versions. */
+struct writing {
+    const struct past_source *source;
+    Redoubt__PastSecret past; /* borrows from all below */
+    Redoubt__Secret *secret;
+    struct view_links links;
+    const Redoubt__Version **versions; /* that have a value, in the order in which they go */
+    size_t n_versions;
+    struct secret *plaintexts;
+    Redoubt__WireValue *values;
+    Redoubt__WireValue **ptrs;
+};
+
+static void writing_fini(struct writing *writing) {
+    for (size_t i = 0; i < writing->past.n_values; i++) {
+        secret_fini(&writing->plaintexts[i]);
+    }
+    free(writing->plaintexts);
+    free(writing->values);
+    free(writing->ptrs);
+    free(writing->versions);
+    view_links_free(&writing->links);
+    redoubt__secret__free_unpacked(writing->secret, NULL);
+}
+
+static enum rank rank_of(const Redoubt__Version *version) {
+    for (size_t i = 0; i < version->n_stages; i++) {
+        if (strcmp(version->stages[i], STAGE_CURRENT) == 0) {
+            return RANK_CURRENT;
+        }
+    }
+    return version->n_stages > 0 ? RANK_LABELLED : RANK_OTHER;
+}
+
+static enum errc load(struct writing *writing, const char *account, const char *name) {
+    const struct view *view = writing->source->view;
+    enum errc code = view_secret(view, account, name, &writing->secret);
+    size_t n;
+
+    if (code == OK && writing->secret == NULL) {
+        code = ERR_RESOURCE_NOT_FOUND;
+    }
+    if (code == OK) {
+        code = view_links(view, account, name, &writing->links);
+    }
+    if (code != OK) {
+        return code;
+    }
+    n = writing->secret->n_versions + 1;
+    writing->versions = calloc(n, sizeof(*writing->versions));
+    writing->plaintexts = calloc(n, sizeof(*writing->plaintexts));
+    writing->values = calloc(n, sizeof(*writing->values));
+    writing->ptrs = calloc(n, sizeof(*writing->ptrs));
+    if (!writing->versions || !writing->plaintexts || !writing->values || !writing->ptrs) {
+        return ERR_NO_MEMORY;
+    }
+    for (enum rank rank = RANK_CURRENT; rank < RANKS; rank++) {
+        for (size_t i = 0; i < writing->secret->n_versions; i++) {
+            const Redoubt__Version *version = writing->secret->versions[i];
+            if (version->has_kind && rank_of(version) == rank) {
+                writing->versions[writing->n_versions++] = version;
+            }
+        }
+    }
+    return OK;
+}
+
+/* One that is not there, or that no key of then opens, is counted. */
+static enum errc open_value(struct writing *writing, const Redoubt__Version *version,
+                            const Redoubt__Sealed *sealed, struct err *err) {
+    const struct past_source *source = writing->source;
+    const struct vault_place place = {.region = source->region,
+                                      .account = writing->past.account,
+                                      .name = writing->secret->name,
+                                      .suffix = writing->secret->suffix,
+                                      .version_id = version->id};
+    const size_t n = writing->past.n_values;
+    Redoubt__WireValue *value = &writing->values[n];
+    enum errc code = sealed == NULL ? ERR_DECRYPTION_FAILURE
+                                    : vault_open(source->keyring, source->view, &place, sealed,
+                                                 &writing->plaintexts[n], err);
+
+    if (code == ERR_DECRYPTION_FAILURE) {
+        writing->past.unreadable++;
+        return OK;
+    }
+    if (code != OK) {
+        return code;
+    }
+    redoubt__wire_value__init(value);
+    value->version_id = version->id;
+    value->has_kind = true;
+    value->kind = version->kind;
+    value->has_plaintext = true;
+    value->plaintext.data = writing->plaintexts[n].data;
+    value->plaintext.len = writing->plaintexts[n].len;
+    writing->ptrs[n] = value;
+    writing->past.n_values++;
+    return OK;
+}
+
+/* As many as fit into `room` bytes. */
+static enum errc add_values(struct writing *writing, struct past_place *place, size_t room,
+                            struct err *err) {
+    enum errc code = OK;
+
+    while (code == OK && place->values < writing->n_versions) {
+        const Redoubt__Version *version = writing->versions[place->values];
+        Redoubt__Sealed *sealed = NULL;
+        size_t size;
+        code = view_value(writing->source->view, writing->past.account, writing->secret->name,
+                          version->id, &sealed);
+        size = sealed != NULL ? sealed->ciphertext.len + VALUE_OVERHEAD : 0;
+        if (code != OK || size > room) {
+            redoubt__sealed__free_unpacked(sealed, NULL);
+            break;
+        }
+        room -= size;
+        code = open_value(writing, version, sealed, err);
+        redoubt__sealed__free_unpacked(sealed, NULL);
+        place->values++;
+    }
+    return code;
+}
+
+/* Encoded messages end to end are one message with the repeated fields of both. */
+static enum errc append(struct buf *out, Redoubt__PastSecret *past) {
+    Redoubt__PastSecrets list = REDOUBT__PAST_SECRETS__INIT;
+    size_t size;
+    uint8_t *at;
+
+    list.secrets = &past;
+    list.n_secrets = 1;
+    size = redoubt__past_secrets__get_packed_size(&list);
+    at = buf_reserve(out, size);
+    if (at == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    CHECK(redoubt__past_secrets__pack(&list, at) == size);
+    out->len += size;
+    return OK;
+}
+
+static enum errc write_part(struct writing *writing, bool is_bare, struct past_place *place,
+                            struct buf *out, struct err *err) {
+    Redoubt__PastSecret *past = &writing->past;
+    const size_t before = place->values;
+    size_t size;
+    enum errc code = OK;
+
+    past->secret = writing->secret;
+    past->links = writing->links.items;
+    past->n_links = writing->links.n;
+    past->values = writing->ptrs;
+    past->has_unreadable = true;
+    past->has_is_rest = past->is_rest = before > 0;
+    size = redoubt__past_secret__get_packed_size(past) + ITEM_OVERHEAD;
+    if (size > out->cap - out->len) {
+        return OK;
+    }
+    if (!is_bare) {
+        code = add_values(writing, place, out->cap - out->len - size, err);
+    }
+    if (code != OK || (!is_bare && place->values == before && writing->n_versions > before)) {
+        return code;
+    }
+    place->is_done = is_bare || place->values == writing->n_versions;
+    return append(out, past);
+}
+
+enum errc past_secret_write(const struct past_source *source, const char *account, const char *name,
+                            bool is_bare, struct past_place *place, struct buf *out,
+                            struct err *err) {
+    struct writing writing = {.source = source, .past = REDOUBT__PAST_SECRET__INIT};
+    struct err cause = {.code = OK};
+    enum errc code = load(&writing, account, name);
+
+    writing.past.account = (char *)(uintptr_t)account;
+    if (code == OK) {
+        code = write_part(&writing, is_bare, place, out, &cause);
+    }
+    writing_fini(&writing);
+    if (code == OK) {
+        return OK;
+    }
+    return cause.code == code ? err_set(err, code, "%s", cause.message) : err_default(err, code);
+}

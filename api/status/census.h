@@ -1,0 +1,66 @@
+/* Finds the failures that only a scan of all secrets, or a comparison with the past, can show.
+ * `redoubt status` and the metrics report the same results, so they cannot disagree.
+ *
+ * At the leader, a round reads all secrets and asks each peer whether the promoted ones are
+ * writable there too (primaries_endpoint.h). The thread rests in proportion to the duration of a
+ * round, so a large region has older results and no higher load. Every node also samples some
+ * counters, to report how much they have risen recently. Any thread may call the functions. */
+#ifndef API_STATUS_CENSUS_H
+#define API_STATUS_CENSUS_H
+
+#include "api/request.h"
+#include "base/limits.h"
+
+enum { CENSUS_WHY = 160, CENSUS_NAMES = 256 };
+
+struct census;
+
+struct census_peer {
+    char region[LIMIT_REGION_NAME + 1];
+    /* Secrets that were promoted in this region and are writable in the peer too. Without an answer
+     * this is the last known number, or that of the promotions which the peer has not heard of. */
+    uint64_t duplicates;
+    uint64_t kept; /* further such secrets, of which an administrator has decided that both stay */
+    char unchecked[CENSUS_WHY]; /* why the number may be wrong; "" if it is right */
+};
+
+struct census_result {
+    int64_t counted_ms; /* wall clock; 0 if no round has succeeded since this node became leader */
+    uint64_t promoted_elsewhere; /* primaries with a successor, which wait for a decision */
+    uint64_t rotations_failing;
+    uint64_t copies_failed; /* in other accounts */
+    /* Secrets whose policy denies reads, or only other actions, to everybody (lockout.h). */
+    uint64_t locked, partly_locked;
+    char locked_names[CENSUS_NAMES];       /* the first few of `locked`, with commas */
+    struct census_peer peers[LIMIT_PEERS]; /* empty if no secret was promoted in this region */
+    size_t n_peers;
+};
+
+/* The counters whose recent increase is known. The sinks are in the order of METRIC_BY_SINK. */
+enum census_counter {
+    CENSUS_LEADER_CHANGES,
+    CENSUS_REQUESTS,
+    CENSUS_UNSERVED,
+    CENSUS_RECORDS_MISSED,
+    CENSUS_UNRECORDED,
+    CENSUS_SINK_FAILURES,
+    CENSUS_COUNTERS = CENSUS_SINK_FAILURES + 3,
+};
+
+/* Starts the thread. Borrows the service, whose node and peer client must run until census_free.
+ * Returns owned, or NULL without memory. */
+struct census *census_start(const struct service *service);
+/* Cancels the calls to peers and waits for the thread. Takes NULL too. */
+void census_free(struct census *census);
+
+/* Requests a new round, unless the last one was too expensive to repeat so soon. Returns a ticket
+ * for census_is_done. */
+uint64_t census_refresh(struct census *census);
+/* True when the result is as new as the request with this ticket can get it. */
+bool census_is_done(struct census *census, uint64_t ticket);
+void census_read(struct census *census, struct census_result *ret);
+
+/* How much the counter has risen in about the last `minutes`, which is at most 15. */
+uint64_t census_increase(struct census *census, enum census_counter counter, unsigned minutes);
+
+#endif

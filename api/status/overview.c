@@ -1,0 +1,141 @@
+#include "api/status/overview.h"
+
+#include <stdlib.h>
+
+#define SELF struct overview_node_checks
+static const struct json_member node_checks_members[] = {
+    {"reported", MEMBER_FLAG, AT(is_there)},
+    {"not_ready", MEMBER_TEXT, AT(not_ready)},
+    {"disk_reserve", MEMBER_COUNT, AT(disk_reserve)},
+    {"disk_emergency_bytes", MEMBER_COUNT, AT(emergency_bytes)},
+    {"disk_emergency_target", MEMBER_COUNT, AT(emergency_target)},
+    {"store_errors", MEMBER_COUNT, AT(store_errors)},
+    {"refused_certificates", MEMBER_TEXT, AT(refused_certificates)},
+    {"reload_refused", MEMBER_BOOL, AT(is_reload_refused)},
+    {"failing_audit_sinks", MEMBER_TEXT, AT(failing_sinks)},
+    {"requests_1m", MEMBER_COUNT, AT(requests)},
+    {"unserved_1m", MEMBER_COUNT, AT(unserved)},
+    {"unrecorded_5m", MEMBER_COUNT, AT(unrecorded)},
+    {"audit_records_missed_15m", MEMBER_COUNT, AT(records_missed)},
+    {"leader_changes_15m", MEMBER_COUNT, AT(leader_changes)},
+};
+static const struct json_struct node_checks_json = JSON_STRUCT(node_checks_members);
+#undef SELF
+
+#define SELF struct overview_node
+static const struct json_member node_members[] = {
+    {"id", MEMBER_ID, NEEDED(id)},
+    {"address", MEMBER_TEXT, AT(address)},
+    {"answers", MEMBER_BOOL, AT(answers)},
+    {"voter", MEMBER_BOOL, AT(is_voter)},
+    {"leader", MEMBER_BOOL, AT(is_leader)},
+    {"sealed", MEMBER_BOOL, AT(is_sealed)},
+    {"disk_full", MEMBER_BOOL, AT(is_disk_full)},
+    {"outdated", MEMBER_BOOL, AT(is_outdated)},
+    {"twin", MEMBER_BOOL, AT(has_twin)},
+    {"installing", MEMBER_BOOL, AT(is_installing)},
+    {"level_max", MEMBER_COUNT, AT(level_max)},
+    {"version", MEMBER_TEXT, AT(version)},
+    {"disk_free", MEMBER_KNOWN, AT(disk_free)},
+    {"disk_size", MEMBER_KNOWN, AT(disk_size)},
+    {"certificate", MEMBER_TEXT, AT(certificate)},
+    {"certificate_ends", MEMBER_POSITIVE, AT(ends_s)},
+    {"checks", MEMBER_STRUCT, AT(checks), .of = &node_checks_json},
+};
+const struct json_struct overview_node_json = JSON_STRUCT(node_members);
+#undef SELF
+
+#define SELF struct overview_peer
+static const struct json_member peer_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"differences", MEMBER_KNOWN, AT(differences)},
+    {"duplicate_primaries", MEMBER_COUNT, AT(duplicates)},
+    {"kept_primaries", MEMBER_COUNT, AT(kept)},
+    {"duplicates_unchecked", MEMBER_TEXT, AT(duplicates_unchecked)},
+    {"aws", MEMBER_FLAG, AT(is_cloud)},
+    {"aws_seen_ms", MEMBER_KNOWN, AT(cloud_seen_ms)},
+    {"aws_delay_ms", MEMBER_POSITIVE, AT(cloud_delay_ms)},
+};
+static const struct json_struct peer_json = JSON_STRUCT(peer_members);
+#undef SELF
+
+#define SELF struct overview_checks
+static const struct json_member checks_members[] = {
+    {"reported", MEMBER_FLAG, AT(is_there)},
+    {"counted_ms", MEMBER_POSITIVE, AT(counted_ms)},
+    {"promoted_elsewhere", MEMBER_COUNT, AT(promoted_elsewhere)},
+    {"rotations_failing", MEMBER_COUNT, AT(rotations_failing)},
+    {"copies_failed", MEMBER_COUNT, AT(copies_failed)},
+    {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
+    {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
+    {"locked_names", MEMBER_TEXT, AT(locked_names)},
+    {"overdue_known", MEMBER_BOOL, AT(is_overdue_known)},
+    {"compares", MEMBER_BOOL, AT(compares)},
+    {"copies_identities", MEMBER_BOOL, AT(copies_identities)},
+    {"identity_age_ms", MEMBER_KNOWN, AT(identity_age_ms)},
+    {"backup_target", MEMBER_BOOL, AT(has_backup_target)},
+    {"backups_known", MEMBER_BOOL, AT(is_backup_known)},
+    {"first_backup_ms", MEMBER_POSITIVE, AT(first_backup_ms)},
+    {"backup_interval_ms", MEMBER_POSITIVE, AT(backup_interval_ms)},
+    {"verify_interval_ms", MEMBER_POSITIVE, AT(verify_interval_ms)},
+    {"peers", MEMBER_LIST, AT(peers), COUNT(n_peers), .of = &peer_json},
+};
+static const struct json_struct checks_json = JSON_STRUCT(checks_members);
+#undef SELF
+
+#define SELF struct overview_region
+static const struct json_member region_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"answers", MEMBER_BOOL, AT(answers)},
+    {"why", MEMBER_TEXT, AT(why)},
+    {"reached_by", MEMBER_TEXT, AT(reached_by)},
+    {"running", MEMBER_FLAG, AT(is_running)},
+    {"leader", MEMBER_ID, AT(leader)},
+    {"level", MEMBER_COUNT, AT(level)},
+    {"nodes", MEMBER_LIST, AT(nodes), COUNT(n_nodes), .of = &overview_node_json},
+    {"replication", MEMBER_ITEMS, AT(others), COUNT(n_others), .max = REPLICATION_REGIONS,
+     .of = &replication_region_json},
+    {"backup", MEMBER_STRUCT, AT(backup), HAS(backup.is_there), .of = &backup_brief_json},
+    {"rotations_overdue", MEMBER_COUNT, AT(overdue)},
+    {"checks", MEMBER_STRUCT, AT(checks), .of = &checks_json},
+};
+const struct json_struct overview_region_json = JSON_STRUCT(region_members);
+#undef SELF
+
+#define SELF struct overview_problem
+static const struct json_member problem_members[] = {
+    {"urgent", MEMBER_BOOL, AT(is_urgent)}, {"region", MEMBER_TEXT, NEEDED(region)},
+    {"node", MEMBER_ID, AT(node)},          {"what", MEMBER_TEXT, NEEDED(what)},
+    {"fix", MEMBER_TEXT, AT(fix)},          {"kind", MEMBER_TEXT, AT(kind)},
+};
+static const struct json_struct problem_json = JSON_STRUCT(problem_members);
+#undef SELF
+
+#define SELF struct overview
+static const struct json_member overview_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"now_ms", MEMBER_COUNT, AT(now_ms)},
+    {"dev", MEMBER_FLAG, AT(is_dev)},
+    {"regions", MEMBER_ITEMS, AT(regions), COUNT(n_regions), .max = OVERVIEW_REGIONS,
+     .of = &overview_region_json},
+    {"problems", MEMBER_ITEMS, AT(problems), COUNT(n_problems), .max = OVERVIEW_PROBLEMS,
+     .of = &problem_json},
+    {"problems_omitted", MEMBER_POSITIVE, AT(n_omitted)},
+    {"notices", MEMBER_ITEMS, AT(notices), COUNT(n_notices), HAS(has_notices),
+     .max = OVERVIEW_PROBLEMS, .of = &problem_json},
+};
+const struct json_struct overview_json = JSON_STRUCT(overview_members);
+#undef SELF
+
+void overview_region_fini(struct overview_region *region) {
+    free(region->others);
+}
+
+void overview_fini(struct overview *overview) {
+    for (size_t i = 0; overview->regions != NULL && i < overview->n_regions; i++) {
+        overview_region_fini(&overview->regions[i]);
+    }
+    free(overview->regions);
+    free(overview->problems);
+    free(overview->notices);
+}

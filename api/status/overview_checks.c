@@ -1,0 +1,200 @@
+#include "api/status/overview_checks.h"
+
+#include "api/health.h"
+#include "api/status/census.h"
+#include "api/status/telemetry.h"
+#include "base/metrics.h"
+#include "net/cloud_address.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { REFRESH_MS = 1200 }; /* well below the time that other regions wait for this one */
+
+static struct census *census_of(const struct service *service) {
+    return service->telemetry != NULL ? service->telemetry->census : NULL;
+}
+
+/* --- a node --- */
+
+/* Appends one of a metric's label values to a comma-separated list. */
+static void list_label(char *list, size_t size, enum metric_dimension dimension, unsigned place) {
+    const size_t len = strlen(list);
+    char label[LIMIT_METRIC_LABEL + 1];
+
+    if (metrics_label_text(dimension, place, label)) {
+        (void)snprintf(list + len, size - len, "%s%s", len > 0 ? ", " : "", label);
+    }
+}
+
+void overview_node_checks_read(const struct service *service, const struct node_status *status,
+                               struct overview_node_checks *ret) {
+    struct census *census = census_of(service);
+    const char *reason = health_service_reason(service, status);
+    struct engine_metrics store;
+
+    *ret = (struct overview_node_checks){.is_there = census != NULL};
+    if (census == NULL) {
+        return;
+    }
+    engine_metrics(service->engine, &store);
+    (void)snprintf(ret->not_ready, sizeof(ret->not_ready), "%s", reason != NULL ? reason : "");
+    ret->disk_reserve = status->disk_reserve;
+    ret->emergency_bytes = (uint64_t)metric_now(METRIC_DISK_HELD, 0);
+    ret->emergency_target = (uint64_t)metric_now(METRIC_DISK_HELD_TARGET, 0);
+    ret->store_errors = store.errors;
+    ret->is_reload_refused = metric_now(METRIC_RELOAD_REFUSED, 0) != 0;
+    for (unsigned i = 0; i < TELEMETRY_CERTIFICATES; i++) {
+        if (metric_now_at(METRIC_CERTIFICATE_REFUSED, i, 0) != 0) {
+            list_label(ret->refused_certificates, sizeof(ret->refused_certificates),
+                       METRIC_BY_CERTIFICATE, i);
+        }
+    }
+    for (unsigned i = CENSUS_SINK_FAILURES; i < CENSUS_COUNTERS; i++) {
+        if (census_increase(census, i, 1) > 0) {
+            list_label(ret->failing_sinks, sizeof(ret->failing_sinks), METRIC_BY_SINK,
+                       i - CENSUS_SINK_FAILURES);
+        }
+    }
+    ret->requests = census_increase(census, CENSUS_REQUESTS, 1);
+    ret->unserved = census_increase(census, CENSUS_UNSERVED, 1);
+    ret->unrecorded = census_increase(census, CENSUS_UNRECORDED, 5);
+    ret->records_missed = census_increase(census, CENSUS_RECORDS_MISSED, 15);
+    ret->leader_changes = census_increase(census, CENSUS_LEADER_CHANGES, 15);
+}
+
+/* --- new results --- */
+
+void overview_refresh_begin(const struct service *service, struct overview_refresh *ret) {
+    struct census *census = census_of(service);
+
+    ret->until_ms = world_mono_ms(service->world) + REFRESH_MS;
+    ret->ticket = census != NULL ? census_refresh(census) : 0;
+    for (unsigned i = 0; i < LIMIT_PEERS; i++) {
+        ret->comparisons[i] = metric_total_at(METRIC_COMPARE_ROUNDS, i);
+    }
+    ship_board_request_comparison(service->board);
+    if (service->peers != NULL) {
+        peer_client_wake(service->peers);
+    }
+}
+
+/* The leader compares a peer on request if it has no result, or if the result has differences. */
+static bool awaits_comparison(const struct service *service, const struct overview_refresh *refresh,
+                              unsigned place) {
+    const int64_t open = metric_now_at(METRIC_COMPARE_OPEN, place, -1);
+    char region[LIMIT_METRIC_LABEL + 1];
+
+    return open != 0 && (open > 0 || ship_board_compares(service->board)) &&
+           metrics_label_text(METRIC_BY_REGION, place, region) &&
+           peer_regions_know(service->regions, region) &&
+           !peer_regions_have_cloud(service->regions, region) &&
+           !peer_regions_is_paused(service->regions, region) &&
+           metric_now_at(METRIC_SHIP_OUTAGE, place, 0) == 0 &&
+           metric_total_at(METRIC_COMPARE_ROUNDS, place) == refresh->comparisons[place];
+}
+
+bool overview_refresh_is_over(const struct service *service,
+                              const struct overview_refresh *refresh) {
+    struct census *census = census_of(service);
+
+    if (census == NULL || world_mono_ms(service->world) >= refresh->until_ms) {
+        return true;
+    }
+    for (unsigned i = 0; i < LIMIT_PEERS; i++) {
+        if (awaits_comparison(service, refresh, i)) {
+            return false;
+        }
+    }
+    /* A new leader counts the overdue rotations within a second. */
+    return census_is_done(census, refresh->ticket) &&
+           (metric_now(METRIC_ROTATIONS_OVERDUE, -1) >= 0 || keyring_is_sealed(service->keyring));
+}
+
+/* --- the leader --- */
+
+static void add_peer(void *arg, const struct peer_region *region) {
+    struct overview_checks *checks = arg;
+    const unsigned place = metrics_place(METRIC_BY_REGION, region->name);
+    struct overview_peer *peer = &checks->peers[checks->n_peers];
+    struct cloud_address address;
+    struct err err;
+
+    if (!peer_region_is_peer(region) || checks->n_peers == ARRAY_LEN(checks->peers)) {
+        return;
+    }
+    checks->n_peers++;
+    *peer = (struct overview_peer){.is_cloud = peer_region_is_cloud(region),
+                                   .differences = metric_now_at(METRIC_COMPARE_OPEN, place, -1),
+                                   .cloud_seen_ms = metric_now_at(METRIC_CLOUD_SEEN, place, -1)};
+    (void)snprintf(peer->region, sizeof(peer->region), "%s", region->name);
+    if (peer->is_cloud && cloud_address_read(region->all, &address, &err) == OK) {
+        peer->cloud_delay_ms = ((int64_t)address.interval_s + address.lag_s) * 1000;
+    }
+}
+
+static void add_census(const struct census_result *result, struct overview_checks *checks) {
+    checks->counted_ms = result->counted_ms;
+    if (result->counted_ms == 0) {
+        return;
+    }
+    checks->promoted_elsewhere = result->promoted_elsewhere;
+    checks->rotations_failing = result->rotations_failing;
+    checks->copies_failed = result->copies_failed;
+    checks->locked = result->locked;
+    checks->partly_locked = result->partly_locked;
+    (void)snprintf(checks->locked_names, sizeof(checks->locked_names), "%s", result->locked_names);
+    for (size_t i = 0; i < checks->n_peers; i++) {
+        struct overview_peer *peer = &checks->peers[i];
+        for (size_t k = 0; k < result->n_peers; k++) {
+            if (strcmp(result->peers[k].region, peer->region) == 0) {
+                peer->duplicates = result->peers[k].duplicates;
+                peer->kept = result->peers[k].kept;
+                (void)snprintf(peer->duplicates_unchecked, sizeof(peer->duplicates_unchecked), "%s",
+                               result->peers[k].unchecked);
+            }
+        }
+    }
+}
+
+static void add_backups(const struct service *service, struct overview_checks *checks) {
+    struct backup_status status = {.leads = false};
+
+    if (service->backups != NULL) {
+        backup_manager_status(service->backups, &status);
+    }
+    checks->has_backup_target = status.target[0] != '\0';
+    checks->is_backup_known = status.leads && status.is_known;
+    checks->first_backup_ms = status.oldest_ms;
+    checks->backup_interval_ms = metric_now(METRIC_BACKUP_INTERVAL, 0);
+    checks->verify_interval_ms = metric_now(METRIC_BACKUP_VERIFY_INTERVAL, 0);
+}
+
+enum errc overview_region_checks_read(const struct service *service,
+                                      struct overview_region *region) {
+    struct overview_checks *checks = &region->checks;
+    struct census *census = census_of(service);
+    struct census_result *result;
+
+    if (census == NULL) {
+        return OK;
+    }
+    result = malloc(sizeof(*result));
+    if (result == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    checks->is_there = true;
+    checks->compares = ship_board_compares(service->board);
+    checks->is_overdue_known = metric_now(METRIC_ROTATIONS_OVERDUE, -1) >= 0;
+    checks->copies_identities = metric_now(METRIC_DIRECTORY_HOME, 1) == 0;
+    checks->identity_age_ms = metric_now(METRIC_DIRECTORY_AGE, -1);
+    if (service->regions != NULL) {
+        peer_regions_each(service->regions, add_peer, checks);
+    }
+    census_read(census, result);
+    add_census(result, checks);
+    free(result);
+    add_backups(service, checks);
+    return OK;
+}

@@ -1,0 +1,28 @@
+/* Reads the health data of a node and of a region's leader for `redoubt status`. The alert rules
+ * use the same data as metrics, so both report the same failures. The functions run on a worker
+ * thread. */
+#ifndef API_STATUS_OVERVIEW_CHECKS_H
+#define API_STATUS_OVERVIEW_CHECKS_H
+
+#include "api/request.h"
+#include "api/status/overview.h"
+
+void overview_node_checks_read(const struct service *service, const struct node_status *status,
+                               struct overview_node_checks *ret);
+
+/* A request to the leader's background checks for new results. */
+struct overview_refresh {
+    uint64_t ticket;                  /* from census_refresh */
+    int64_t comparisons[LIMIT_PEERS]; /* rounds that had ended before, by the metrics' place */
+    uint64_t until_ms;                /* monotonic: the older results stand after this time */
+};
+void overview_refresh_begin(const struct service *service, struct overview_refresh *ret);
+/* True when the new results are there, or the time for them is over. */
+bool overview_refresh_is_over(const struct service *service,
+                              const struct overview_refresh *refresh);
+
+/* Fills `checks` of the leader's own region, whose `others` are filled already. ERR_NO_MEMORY. */
+MUSTCHECK enum errc overview_region_checks_read(const struct service *service,
+                                                struct overview_region *region);
+
+#endif

@@ -1,0 +1,60 @@
+/* The pages of LookupEvents, and the parts that the nodes of a region contribute to a page. Pure
+ * but for memory; any thread. */
+#ifndef AUDIT_EVENTS_PAGE_H
+#define AUDIT_EVENTS_PAGE_H
+
+#include "base/iso_time.h"
+#include "base/limits.h"
+#include "base/world.h"
+#include "model/json_struct.h"
+
+enum {
+    EVENTS_MAX = 100,                         /* in a page or a part */
+    EVENTS_BYTES = 768 * 1024,                /* of their records; one record fits in any case */
+    EVENTS_CURSOR = ISO_TIME + UUID_TEXT + 1, /* the size of a cursor into one node's trail */
+    EVENTS_WHY = 160,
+};
+
+/* A cursor into one node's trail is "" for the newest record, or a position in the node's files,
+ * which begins with EVENTS_POSITION. Releases up to 0.2.0 know only cursors of the form "TIME ID",
+ * which stand for all records that sort before that text. */
+#define EVENTS_POSITION 'p'
+
+struct event {
+    char time[ISO_TIME];
+    char id[UUID_TEXT];
+    char *record;               /* owned: JSON, as it was written */
+    char cursor[EVENTS_CURSOR]; /* in a part: the position from which this event comes first */
+};
+
+struct events_part {
+    struct event *events; /* owned: the newest first */
+    size_t n;
+    char next[EVENTS_CURSOR]; /* "" if the trail was read to its beginning */
+    char reached[ISO_TIME];   /* with a position in `next`: the time of the last record read */
+    char failure[EVENTS_WHY]; /* why records are left out; "" if none are */
+};
+
+/* A node whose records are not, or not all, in the result. */
+struct events_gap {
+    uint64_t node;
+    char why[EVENTS_WHY];
+};
+
+struct events_page {
+    struct event *events; /* owned: the newest first */
+    size_t n;
+    char next[LIMIT_ADMIN_CURSOR + 1]; /* "" on the last page */
+    struct events_gap missing[LIMIT_PEERS];
+    size_t n_missing;
+    bool has_missing; /* false in the answer of a release up to 0.2.0 */
+};
+
+extern const struct json_struct events_part_json, events_page_json;
+
+/* Takes the array and its records. Takes NULL too. */
+void events_free(struct event *events, size_t n);
+/* Writes the event's cursor of the form "TIME ID". Returns `out`. */
+const char *event_time_cursor(const struct event *event, char out[EVENTS_CURSOR]);
+
+#endif

@@ -1,0 +1,34 @@
+/* Reads one node's part of a page of LookupEvents from its own trail, in short turns. One thread.
+ *
+ * The part has the records in the order of the files, and a position in the files as its cursor.
+ * So every page continues exactly where the last one ended, whatever the node's clock has done.
+ *
+ * Releases up to 0.2.0 merge parts by time and id, and continue with a cursor "TIME ID". A scan
+ * `by_time` serves them. It has to skip all newer records again for each page. */
+#ifndef AUDIT_EVENTS_SCAN_H
+#define AUDIT_EVENTS_SCAN_H
+
+#include "audit/events_page.h"
+#include "audit/search.h"
+
+struct events_scan;
+
+struct events_scan_options {
+    const char *path; /* of the newest file */
+    unsigned files;
+    struct search_terms terms; /* the texts are borrowed for the scan's life, as is the cursor */
+    const char *cursor;
+    bool by_time;
+};
+
+/* Returns owned, or NULL without memory. */
+struct events_scan *events_scan_new(const struct events_scan_options *options);
+void events_scan_free(struct events_scan *scan); /* takes NULL too */
+
+/* Reads for a few milliseconds. Returns true when the part is complete. With `is_late` the part
+ * ends after this turn, provided that its cursor has moved on. */
+MUSTCHECK bool events_scan_turn(struct events_scan *scan, bool is_late);
+/* Moves the complete part to *ret, whose events the caller then owns. */
+void events_scan_take(struct events_scan *scan, struct events_part *ret);
+
+#endif
