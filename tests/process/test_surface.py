@@ -1,0 +1,53 @@
+"""Programs that were written against a former release keep working: today's program has everything that surface.py recorded of that release."""
+import re
+
+import pytest
+
+import surface
+import surface_scenario
+from cluster import BINARY
+
+VERSION = "0.2.0"
+# Differences that were made on purpose, as (subject, fact, reason). The first two are regular expressions that must match completely.
+INTENDED = [
+    ("signed AddRegion .*", ".*", "AddRegion is refused to signed requests (CHANGELOG.md, Security)."),
+    ("redoubt version --json", ".*:null", "The recorded program was built from an archive, so it knows no commit."),
+]
+
+
+@pytest.fixture(scope="module")
+def recorded():
+    return surface.load(VERSION)
+
+
+@pytest.fixture(scope="module")
+def expected(recorded):
+    def is_intended(subject, fact):
+        return any(re.fullmatch(subjects, subject) and re.fullmatch(facts, fact) for subjects, facts, _ in INTENDED)
+    return {subject: {fact for fact in facts if not is_intended(subject, fact)} for subject, facts in recorded.items()}
+
+
+@pytest.fixture(scope="module")
+def observed(expected):
+    return surface.confirm_options(BINARY, expected) | surface_scenario.run(expected)
+
+
+def test_nothing_is_missing(expected, observed):
+    assert len(expected) > 500
+    missing = surface.missing(expected, observed)
+    assert not missing, "\n".join(f"{subject}: {fact} is missing" for subject, fact in missing)
+
+
+@pytest.mark.parametrize("subject, fact", [("redoubt region list --json --config {east}", ".regions[].planted:string"),
+                                           ("redoubt region list --json --config {east}", ".regions[].name:number"),
+                                           ("redoubt region list --config absent", "exit=2"), ("GET /v1/planted {}", "status=200")])
+def test_a_planted_fact_is_missed(observed, subject, fact):
+    assert surface.missing({subject: {fact}}, observed) == [(subject, fact)]
+
+
+@pytest.mark.parametrize("command, planted", [("region list", "--planted"), ("region list", "--planted="), ("region list", "--config"),
+                                              ("region planted", "--json")])
+def test_a_planted_option_is_missed(command, planted):
+    recording = {surface.OPTIONS + "region list": {"--json"}}
+    recording.setdefault(surface.OPTIONS + command, set()).add(planted)
+    assert surface.missing(recording, surface.confirm_options(BINARY, recording)) == [(surface.OPTIONS + command, planted)]
