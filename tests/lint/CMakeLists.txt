@@ -3,9 +3,10 @@ foreach(rule includes purity banned timing sizes references secrets libraft test
   suite_test(lint/${rule} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${rule} RELEASE quick COST ${SUITE_FIRST})
 endforeach()
 suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py format RELEASE quick COST ${SUITE_FIRST} PACKAGES clang-format-14)
-foreach(what status_messages manual)
+foreach(what status_messages manual comments)
   suite_test(lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py RELEASE quick COST ${SUITE_FIRST})
 endforeach()
+suite_pytest(lint/comments_test ${CMAKE_CURRENT_SOURCE_DIR}/test_comments.py RELEASE quick COST ${SUITE_FIRST})
 
 # These compare the program with botocore's model of the service, with the pages that it generates, and with the metrics that it counts.
 foreach(what operations_vs_botocore generated_pages metrics_page)

@@ -1,0 +1,35 @@
+"""The lint of comments finds the refused openings in each syntax, and tells old comments from added ones."""
+import pytest
+
+from comments import findings
+
+
+def lines(path, text, old_texts=None, is_new=False):
+    return [int(finding.split(":")[1]) for finding in findings({path: text}, old_texts or {}, {path} if is_new else set())]
+
+
+@pytest.mark.parametrize("opening", ("Of", "What", "Who", "Those", "That", "Likewise", "As", "Where", "The same", "of"))
+def test_a_finding_names_file_line_and_rule(opening):
+    assert findings({"a.c": f"int a;\nint b; /* {opening}, it says. */\n"}, {}, set()) == [
+        f'a.c:2: a comment must not open with "{opening}": write a sentence that begins with its subject']
+
+
+@pytest.mark.parametrize("path, text, expected", [
+    ("a.c", '/* Offsets count bytes.\n * What follows is a second sentence. */\nchar *s = "/* Of a literal */";\n/* Whoever */ /* as_text */', []),
+    ("a.h", "char c = '\"'; /* --- what is asked --- */\n/*\n * Who asks. */\n", [1, 2]),
+    ("a.def", "X(a) /* Of a row. */\n", [1]),
+    ("a.tsx", "// The first line,\n// as the second.\nconst a = `\n// Of a literal`;\n// Where it is.\n", [5]),
+    ("a.py", '"""What it is."""\na = """Of a literal\n# Of its second line"""\nb = "#"  # That one\ndef f():\n    """Those."""\n', [1, 4, 6]),
+    ("scripts/a", "#!/bin/sh\n# As root.\n", [2]),
+    ("a.md", "# What it is\n", []),
+    ("tests/fuzz/corpus/a", "# What it is\n", [])])
+def test_syntaxes(path, text, expected):
+    assert lines(path, text) == expected
+
+
+def test_only_added_comments_count_in_old_files_and_tests():
+    old = {"cluster/state/a.c": "/* Of the leader, see cluster/state/fsm.h for more. */"}
+    moved = "/* Of the leader, see\n * state/fsm.h for more. */\n"
+    assert lines("state/a.c", moved + "/* Of a follower, see state/fsm.h for more. */", old) == [3]
+    assert lines("tests/a.c", moved, old, is_new=True) == []
+    assert lines("state/a.c", moved, old, is_new=True) == [1]
