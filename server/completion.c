@@ -1,18 +1,14 @@
-#include "server/completion.h"
+/* `redoubt completion`: scripts for bash, zsh and fish, derived from the option tables. */
+#include "server/command/help.h"
+#include "server/commands.h"
 
-#include "base/buf.h"
-#include "base/print.h"
-#include "server/cli/usage.h"
-#include "server/command_tree.h"
-
-#include <stdlib.h>
 #include <string.h>
 
 enum { SCRIPT_MAX = 1024 * 1024 };
 
 #define HELP_SUMMARY "Show the help of a command"
 
-/* Within single quotes. `quote` is how the shell writes one there. */
+/* Writes text that stands between single quotes. `quote` is the shell's escape for such a quote. */
 static void put_quoted(struct buf *out, const char *text, const char *quote) {
     for (; *text != '\0'; text++) {
         if (*text == '\'') {
@@ -23,16 +19,63 @@ static void put_quoted(struct buf *out, const char *text, const char *quote) {
     }
 }
 
-/* The commands of two words first: "export secrets" must match before "export". */
-static void put_commands(struct buf *out,
-                         void (*put)(struct buf *, const char *words, const struct usage *)) {
+/* What a shell can offer as the value of an argument. */
+struct offer {
+    bool has_files, has_folders;
+    char choices[HELP_TEXT]; /* separated by spaces */
+};
+
+/* A placeholder such as "1|3|5" or "aws|URL" offers its words in lower case. */
+static void add_offer(struct offer *offer, const struct arg *arg) {
+    const bool has_choices = arg->kind != ARG_SWITCH && strchr(arg->placeholder, '|') != NULL;
+
+    offer->has_files |= arg->kind == ARG_FILE || arg->kind == ARG_CONFIG || arg->kind == ARG_NODE ||
+                        arg->kind == ARG_SERVER;
+    offer->has_folders |= arg->kind == ARG_FOLDER;
+    for (const char *at = has_choices ? arg->placeholder : ""; *at != '\0'; at += strspn(at, "|")) {
+        const size_t len = strcspn(at, "|"), used = strlen(offer->choices);
+        if (*at != '-' && strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-") == len) {
+            (void)snprintf(offer->choices + used, sizeof(offer->choices) - used, "%s%.*s",
+                           used > 0 ? " " : "", (int)len, at);
+        }
+        at += len;
+    }
+}
+
+static struct offer offer_of(const struct arg *arg) {
+    struct offer offer = {.has_files = false};
+
+    add_offer(&offer, arg);
+    return offer;
+}
+
+static struct offer operands_offer(const struct command *command) {
+    struct offer offer = {.has_files = false};
+
+    for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
+        if (arg->is_operand && !arg->is_hidden) {
+            add_offer(&offer, arg);
+        }
+    }
+    return offer;
+}
+
+/* Iterates over the options that the help shows. It starts and ends with NULL. */
+static const struct arg *option_next(const struct command *command, const struct arg *after) {
+    const struct arg *arg = after != NULL ? after + 1 : args_of(command);
+
+    while (arg->name != NULL && (arg->is_operand || arg->is_hidden)) {
+        arg++;
+    }
+    return arg->name != NULL ? arg : NULL;
+}
+
+/* Commands of two words come first, because "export secrets" must match before "export". */
+static void put_commands(struct buf *out, void (*put)(struct buf *, const struct command *)) {
     for (int pass = 0; pass < 2; pass++) {
-        for (const struct subcommand *at = NULL; (at = command_next(NULL, at)) != NULL;) {
-            char words[COMMAND_WORDS];
-            struct usage usage;
-            if ((at->group != NULL) == (pass == 0)) {
-                usage_read(at->arguments, &usage);
-                put(out, command_words(at, words), &usage);
+        for (const struct command *at = NULL; (at = command_next(NULL, at)) != NULL;) {
+            if ((command_verb(at) != NULL) == (pass == 0)) {
+                put(out, at);
             }
         }
     }
@@ -40,26 +83,26 @@ static void put_commands(struct buf *out,
 
 /* ---- bash ---- */
 
-static void bash_put_value(struct buf *out, const struct usage_value *value) {
+static void bash_put_offer(struct buf *out, struct offer offer) {
     buf_printf(out, "'%s:%s'",
-               value->has_files     ? "file"
-               : value->has_folders ? "directory"
-                                    : "",
-               value->choices);
+               offer.has_files     ? "file"
+               : offer.has_folders ? "directory"
+                                   : "",
+               offer.choices);
 }
 
-static void bash_put_command(struct buf *out, const char *words, const struct usage *usage) {
-    buf_printf(out, "    '%s '*)\n        options='", words);
-    for (size_t i = 0; i < usage->n_options; i++) {
-        buf_printf(out, "--%s ", usage->options[i].name);
+static void bash_put_command(struct buf *out, const struct command *command) {
+    buf_printf(out, "    '%s '*)\n        options='", command->words);
+    for (const struct arg *option = NULL; (option = option_next(command, option)) != NULL;) {
+        buf_printf(out, "--%s ", option->name);
     }
     buf_append_str(out, "--help' offer=");
-    bash_put_value(out, &usage->words);
+    bash_put_offer(out, operands_offer(command));
     buf_append_str(out, "\n        values=(");
-    for (size_t i = 0; i < usage->n_options; i++) {
-        if (usage->options[i].placeholder[0] != '\0') {
-            buf_printf(out, " [--%s]=", usage->options[i].name);
-            bash_put_value(out, &usage->options[i].value);
+    for (const struct arg *option = NULL; (option = option_next(command, option)) != NULL;) {
+        if (option->kind != ARG_SWITCH) {
+            buf_printf(out, " [--%s]=", option->name);
+            bash_put_offer(out, offer_of(option));
         }
     }
     buf_append_str(out, " ) ;;\n");
@@ -67,15 +110,15 @@ static void bash_put_command(struct buf *out, const char *words, const struct us
 
 static void bash_put_names(struct buf *out) {
     buf_append_str(out, "    case ${typed#help } in\n    '') names='help");
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
-        buf_printf(out, " %s", command_first_word(head));
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        buf_printf(out, " %s", family->word);
     }
     buf_append_str(out, "' ;;\n");
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
-        const char *first = command_first_word(head);
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        const char *first = family->word;
         buf_printf(out, "    '%s ') names='", first);
-        for (const struct subcommand *at = NULL; (at = command_next(first, at)) != NULL;) {
-            buf_printf(out, "%s ", at->group != NULL ? at->name : "");
+        for (const struct command *at = NULL; (at = command_next(first, at)) != NULL;) {
+            buf_printf(out, "%s ", command_verb(at) != NULL ? command_verb(at) : "");
         }
         buf_append_str(out, "' ;;\n");
     }
@@ -116,38 +159,38 @@ static void bash_put(struct buf *out) {
 
 /* ---- zsh ---- */
 
-static bool has_offer(const struct usage_value *value) {
-    return value->has_files || value->has_folders || value->choices[0] != '\0';
+static bool has_offer(struct offer offer) {
+    return offer.has_files || offer.has_folders || offer.choices[0] != '\0';
 }
 
-/* The end of a specification of _arguments: "message:action". */
-static void zsh_put_value(struct buf *out, const char *message, const struct usage_value *value) {
+/* Writes the end of a specification for _arguments: "message:action". */
+static void zsh_put_offer(struct buf *out, const char *message, struct offer offer) {
     for (; *message != '\0'; message++) {
         buf_printf(out, "%s%c", *message == ':' ? "\\" : "", *message);
     }
-    if (value->has_files || value->has_folders) {
-        buf_append_str(out, value->has_files ? ":_files" : ":_files -/");
-    } else if (value->choices[0] != '\0') {
-        buf_printf(out, ":(%s)", value->choices);
+    if (offer.has_files || offer.has_folders) {
+        buf_append_str(out, offer.has_files ? ":_files" : ":_files -/");
+    } else if (offer.choices[0] != '\0') {
+        buf_printf(out, ":(%s)", offer.choices);
     } else {
         buf_append_str(out, ": ");
     }
 }
 
-static void zsh_put_command(struct buf *out, const char *words, const struct usage *usage) {
-    buf_printf(out, "    '%s '*) depth=%d specs=(", words, strchr(words, ' ') != NULL ? 2 : 1);
-    for (size_t i = 0; i < usage->n_options; i++) {
-        const struct usage_option *option = &usage->options[i];
+static void zsh_put_command(struct buf *out, const struct command *command) {
+    buf_printf(out, "    '%s '*) depth=%d specs=(", command->words,
+               command_verb(command) != NULL ? 2 : 1);
+    for (const struct arg *option = NULL; (option = option_next(command, option)) != NULL;) {
         buf_printf(out, "'--%s", option->name);
-        if (option->placeholder[0] != '\0') {
+        if (option->kind != ARG_SWITCH) {
             buf_append_str(out, ":");
-            zsh_put_value(out, option->placeholder, &option->value);
+            zsh_put_offer(out, option->placeholder, offer_of(option));
         }
         buf_append_str(out, "' ");
     }
-    if (has_offer(&usage->words)) {
+    if (has_offer(operands_offer(command))) {
         buf_append_str(out, "'*:");
-        zsh_put_value(out, "argument", &usage->words);
+        zsh_put_offer(out, "argument", operands_offer(command));
         buf_append_str(out, "'");
     } else {
         buf_append_str(out, "'*: :'");
@@ -164,16 +207,16 @@ static void zsh_put_name(struct buf *out, const char *name, const char *summary)
 static void zsh_put_names(struct buf *out) {
     buf_append_str(out, "    case ${typed#help } in\n    '') names=(\n");
     zsh_put_name(out, "help", HELP_SUMMARY);
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
-        zsh_put_name(out, command_first_word(head), command_head_summary(head));
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        zsh_put_name(out, family->word, family_summary(family));
     }
     buf_append_str(out, "    ) ;;\n");
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
-        const char *first = command_first_word(head);
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        const char *first = family->word;
         buf_printf(out, "    '%s ') names=(\n", first);
-        for (const struct subcommand *at = NULL; (at = command_next(first, at)) != NULL;) {
-            if (at->group != NULL) {
-                zsh_put_name(out, at->name, at->summary);
+        for (const struct command *at = NULL; (at = command_next(first, at)) != NULL;) {
+            if (command_verb(at) != NULL) {
+                zsh_put_name(out, command_verb(at), at->summary);
             }
         }
         buf_append_str(out, "    ) ;;\n");
@@ -212,35 +255,36 @@ static void zsh_put(struct buf *out) {
 
 /* ---- fish ---- */
 
-static void fish_put_value(struct buf *out, const struct usage_value *value) {
-    if (value->has_files) {
+static void fish_put_offer(struct buf *out, struct offer offer) {
+    if (offer.has_files) {
         buf_append_str(out, " -F");
-    } else if (value->has_folders) {
+    } else if (offer.has_folders) {
         buf_append_str(out, " -f -a '(__fish_complete_directories)'");
-    } else if (value->choices[0] != '\0') {
-        buf_printf(out, " -f -a '%s'", value->choices);
+    } else if (offer.choices[0] != '\0') {
+        buf_printf(out, " -f -a '%s'", offer.choices);
     } else {
         buf_append_str(out, " -f");
     }
     buf_append_str(out, "\n");
 }
 
-static void fish_put_command(struct buf *out, const char *words, const struct usage *usage) {
-    for (size_t i = 0; i < usage->n_options; i++) {
-        const struct usage_option *option = &usage->options[i];
-        buf_printf(out, "complete -c redoubt -n '__redoubt_runs %s' -l %s%s", words, option->name,
-                   option->placeholder[0] != '\0' ? " -r" : "");
-        fish_put_value(out, &option->value);
+static void fish_put_command(struct buf *out, const struct command *command) {
+    for (const struct arg *option = NULL; (option = option_next(command, option)) != NULL;) {
+        buf_printf(out, "complete -c redoubt -n '__redoubt_runs %s' -l %s%s -d '", command->words,
+                   option->name, option->kind != ARG_SWITCH ? " -r" : "");
+        put_quoted(out, option->help, "\\'");
+        buf_append_str(out, "'");
+        fish_put_offer(out, offer_of(option));
     }
-    if (has_offer(&usage->words)) {
-        buf_printf(out, "complete -c redoubt -n '__redoubt_runs %s", words);
-        for (size_t i = 0; i < usage->n_options; i++) {
-            if (usage->options[i].placeholder[0] != '\0') { /* its value is none of these words */
-                buf_printf(out, "; and not __fish_prev_arg_in --%s", usage->options[i].name);
+    if (has_offer(operands_offer(command))) {
+        buf_printf(out, "complete -c redoubt -n '__redoubt_runs %s", command->words);
+        for (const struct arg *option = NULL; (option = option_next(command, option)) != NULL;) {
+            if (option->kind != ARG_SWITCH) { /* the word after such an option is not an operand */
+                buf_printf(out, "; and not __fish_prev_arg_in --%s", option->name);
             }
         }
         buf_append_str(out, "'");
-        fish_put_value(out, &usage->words);
+        fish_put_offer(out, operands_offer(command));
     }
 }
 
@@ -265,47 +309,40 @@ static void fish_put(struct buf *out) {
              "    test \"$typed\" = \"$argv\"\n"
              "end\n"
              "set -g __redoubt_pairs");
-    for (const struct subcommand *at = NULL; (at = command_next(NULL, at)) != NULL;) {
-        if (at->group != NULL) {
-            buf_printf(out, " '%s %s'", at->group, at->name);
+    for (const struct command *at = NULL; (at = command_next(NULL, at)) != NULL;) {
+        if (command_verb(at) != NULL) {
+            buf_printf(out, " '%s'", at->words);
         }
     }
     buf_append_str(out, "\ncomplete -c redoubt -f\n"
                         "complete -c redoubt -l help\n"
                         "complete -c redoubt -n '__redoubt_after \"\"' -l version\n");
     fish_put_name(out, "", "help", HELP_SUMMARY);
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
-        fish_put_name(out, "", command_first_word(head), command_head_summary(head));
-    }
-    for (const struct subcommand *at = NULL; (at = command_next(NULL, at)) != NULL;) {
-        if (at->group != NULL) {
-            fish_put_name(out, at->group, at->name, at->summary);
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        fish_put_name(out, "", family->word, family_summary(family));
+        for (const struct command *at = NULL; (at = command_next(family->word, at)) != NULL;) {
+            if (command_verb(at) != NULL) {
+                fish_put_name(out, family->word, command_verb(at), at->summary);
+            }
         }
     }
     put_commands(out, fish_put_command);
 }
 
-int completion_cli(const char *name, int argc, char **argv) {
-    static const struct {
-        const char *name;
-        void (*put)(struct buf *out);
-    } shells[] = {{"bash", bash_put}, {"zsh", zsh_put}, {"fish", fish_put}};
+static enum errc print_script(struct cli *cli, struct err *err) {
+    static void (*const shells[])(struct buf * out) = {bash_put, zsh_put, fish_put};
+    AUTO(buf_fini) struct buf script;
 
-    for (size_t i = 0; argc == 2 && i < ARRAY_LEN(shells); i++) {
-        if (strcmp(argv[1], shells[i].name) == 0) {
-            struct buf script;
-            struct err err;
-            enum errc code = OK;
-            buf_init(&script, SCRIPT_MAX);
-            shells[i].put(&script);
-            if (script.failed) {
-                code = err_default(&err, ERR_NO_MEMORY);
-            } else {
-                (void)print_bytes(stdout, script.data, script.len); /* main notices a failure */
-            }
-            buf_fini(&script);
-            return cli_end(code, &err);
-        }
-    }
-    return CLI_USAGE;
+    buf_init(&script, SCRIPT_MAX);
+    shells[arg_number(cli, "shell")](&script);
+    return out_page(cli, &script, err);
 }
+
+const struct command completion_commands[] = {
+    {.words = "completion",
+     .summary = "Print the completion script for a shell",
+     .args = ARGS(OPERAND(ARG_CHOICE, "shell", "bash|zsh|fish", "The shell")),
+     .example = "bash > /etc/bash_completion.d/redoubt",
+     .run = print_script},
+    {0},
+};

@@ -1,5 +1,7 @@
-#include "server/config_check.h"
-
+/* `redoubt config`. The check reads a configuration, and the files that it names, as a start does.
+ *
+ * The check listens nowhere, writes nothing and leaves the store closed, so it can run beside a
+ * server. If root runs it, the process first switches to the owner of the data folder. */
 #include "api/access/web_identity.h"
 #include "audit/sinks.h"
 #include "backup/target/target.h"
@@ -12,7 +14,9 @@
 #include "net/http_post.h"
 #include "net/proxy.h"
 #include "server/certificate_check.h"
+#include "server/command/command.h"
 #include "server/config/address_check.h"
+#include "server/config/reference.h"
 #include "server/config/root_credentials.h"
 #include "server/config/service_user.h"
 #include "server/rotations.h"
@@ -259,43 +263,83 @@ static void become_service(const struct config *config, struct findings *finding
     }
 }
 
+/* With --json the findings are collected here, because their callback has no argument. */
+static json_t *json_findings;
+
 static void show(bool is_error, const char *text) {
-    print(stderr, "%s: %s\n", is_error ? "error" : "warning", text);
+    const char *severity = is_error ? "error" : "warning";
+
+    if (json_findings == NULL ||
+        json_array_append_new(json_findings,
+                              json_pack("{ssss}", "severity", severity, "message", text)) != 0) {
+        print(stderr, "%s: %s\n", severity, text);
+    }
 }
 
-int config_check_cli(const char *name, int argc, char **argv) {
-    static void (*const steps[])(const struct config *, struct findings *) = {
-        become_service,   check_data,     address_check,          certificate_check_api,
-        check_identities, check_root_key, certificate_check_peer, certificate_check_authority_key,
-        check_rotation,   check_audit,    check_recovery_key,     check_peers};
-    const char *path = NULL, *offline = NULL;
-    const struct option_slot slots[] = {{"config", &path, OPTION_NEEDED},
-                                        {"offline", &offline, OPTION_FLAG}};
-    struct findings findings = {.show_cb = show};
+static void print_verdict(const char *path, const struct findings *findings) {
     char errors[COUNT_TEXT], warnings[COUNT_TEXT];
-    struct config *config;
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    config = config_read(path, findings_on_problem, &findings);
-    for (size_t i = 0; config != NULL && i < ARRAY_LEN(steps); i++) {
-        steps[i](config, &findings);
-    }
-    if (config != NULL && is_given(config->backup_target)) {
-        check_target(config, offline != NULL, &findings);
-    }
-    config_free(config);
-    (void)count_text(warnings, findings.warnings, "warning", "warnings");
-    if (findings.errors > 0) {
-        print(stdout, "%s is not valid: %s, %s.\n", path,
-              count_text(errors, findings.errors, "error", "errors"), warnings);
-        return EXIT_FAILURE;
-    }
-    if (findings.warnings > 0) {
+    (void)count_text(errors, findings->errors, "error", "errors");
+    (void)count_text(warnings, findings->warnings, "warning", "warnings");
+    if (findings->errors > 0) {
+        print(stdout, "%s is not valid: %s, %s.\n", path, errors, warnings);
+    } else if (findings->warnings > 0) {
         print(stdout, "%s is valid, with %s.\n", path, warnings);
     } else {
         print(stdout, "%s is valid.\n", path);
     }
-    return EXIT_SUCCESS;
 }
+
+static enum errc run_check(struct cli *cli, struct err *err) {
+    static void (*const steps[])(const struct config *, struct findings *) = {
+        become_service,   check_data,     address_check,          certificate_check_api,
+        check_identities, check_root_key, certificate_check_peer, certificate_check_authority_key,
+        check_rotation,   check_audit,    check_recovery_key,     check_peers};
+    struct findings findings = {.show_cb = show};
+    struct config *config;
+
+    json_findings = cli->is_json ? json_array() : NULL;
+    config = config_read(arg_text(cli, "config"), findings_on_problem, &findings);
+    for (size_t i = 0; config != NULL && i < ARRAY_LEN(steps); i++) {
+        steps[i](config, &findings);
+    }
+    if (config != NULL && is_given(config->backup_target)) {
+        check_target(config, arg_on(cli, "offline"), &findings);
+    }
+    config_free(config);
+    out_member(cli, "valid", json_boolean(findings.errors == 0));
+    out_member(cli, "findings", json_findings);
+    if (!cli->is_json) {
+        print_verdict(arg_text(cli, "config"), &findings);
+    }
+    cli->status = findings.errors > 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+    return OK;
+}
+
+static enum errc print_reference(struct cli *cli, struct err *err) {
+    reference_print_markdown(stdout);
+    return OK;
+}
+
+static enum errc print_example(struct cli *cli, struct err *err) {
+    config_print_example(stdout);
+    return OK;
+}
+
+const struct command config_commands[] = {
+    {.words = "config check",
+     .summary = "Check a configuration file, the files that it names and the backup target",
+     .description = "Exits with 1 if there is an error. It is safe to run beside a server.",
+     .args = ARGS(OPT_CONFIG, OPT_SWITCH("offline", "Do not contact the backup target"), OPT_JSON),
+     .example = "--config redoubt.conf --offline",
+     .run = run_check},
+    {.words = "config reference",
+     .summary = "Print the reference of all settings as Markdown",
+     .example = "> configuration.md",
+     .run = print_reference},
+    {.words = "config example",
+     .summary = "Print a configuration file with every setting, its default and its meaning",
+     .example = "> redoubt.conf",
+     .run = print_example},
+    {0},
+};

@@ -1,6 +1,5 @@
-/* The `redoubt` program: hardens the process, then hands over to a subcommand of
- * server/subcommands.c's table. */
-#include "server/subcommands.h"
+/* The `redoubt` program: hardens the process, then runs a command. */
+#include "server/commands.h"
 
 #include "base/folder.h"
 #include "base/print.h"
@@ -75,7 +74,7 @@ int main(int argc, char **argv) {
     proxy_follow_environment();
     credential_fetch_allow_prompts(true);
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    status = subcommand_run(argc, argv);
+    status = commands_dispatch(argc, argv);
     if (status == EXIT_SUCCESS && output_is_lost()) {
         print(stderr, "redoubt: the output could not be written whole\n");
         return EXIT_FAILURE;

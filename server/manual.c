@@ -1,9 +1,8 @@
-#include "server/manual.h"
-
+/* `redoubt manual`: the man pages and the Markdown reference of the commands. */
 #include "base/iso_time.h"
 #include "base/world.h"
-#include "server/cli/usage.h"
-#include "server/command_tree.h"
+#include "server/command/help.h"
+#include "server/commands.h"
 #include "server/config/reference.h"
 #include "server/roff.h"
 
@@ -18,18 +17,13 @@ struct item {
     const char *name, *text;
 };
 
-/* Options that mean the same in every command that has them. */
-static const struct item common_options[] = {
-    {"config",
-     "The node's configuration file; see `redoubt.conf`(5). A command that asks a running "
-     "server uses the socket in that node's data folder."},
-    {"endpoint", "Ask the server at this URL, from any machine. The request is signed with an "
-                 "administrator's access key, which is found as the AWS CLI finds it."},
-    {"account", "The account, as twelve digits."},
-    {"dry-run", "Show what would change, and change nothing."},
-    {"watch", "Keep showing the current state until interrupted."},
-    {"json", "Print JSON."},
-};
+static const char conventions[] =
+    "Options and operands may come in any order. An option's value follows a space or `=`. A "
+    "switch "
+    "may be followed by `yes` or `no`. A duration is written as `90` (seconds), `15m`, `1h` or "
+    "`30d`. "
+    "A command that takes `--endpoint` and is given no server uses the endpoint of the AWS CLI's "
+    "settings, or else the default configuration file.\n";
 
 static const struct item environment[] = {
     {"`REDOUBT_CONFIG`", "The configuration file, if `--config` is left out."},
@@ -80,11 +74,13 @@ static void put_overview(struct buf *out, const char *date) {
         "Secrets replicate between regions asynchronously.\n\n"
         "The program `redoubt` is both the server and the administrator's tool. Every command "
         "takes `--help`.\n");
+    roff_heading(out, "Arguments");
+    roff_paragraphs(out, conventions);
     roff_heading(out, "Commands");
-    for (const struct subcommand *head = NULL; (head = command_next_head(head)) != NULL;) {
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
         char tag[TEXT_MAX], text[TEXT_MAX];
-        (void)snprintf(tag, sizeof(tag), "`redoubt-%s`(1)", command_first_word(head));
-        (void)snprintf(text, sizeof(text), "%s.", command_head_summary(head));
+        (void)snprintf(tag, sizeof(tag), "`redoubt-%s`(1)", family->word);
+        (void)snprintf(text, sizeof(text), "%s.", family_summary(family));
         roff_item(out, tag, text);
     }
     put_items(out, "Environment", environment, ARRAY_LEN(environment));
@@ -99,43 +95,41 @@ static void put_overview(struct buf *out, const char *date) {
 
 /* ---- redoubt-WORD(1) ---- */
 
-static void put_common_options(struct buf *out, const char *first) {
-    roff_heading(out, "Common options");
-    for (size_t i = 0; i < ARRAY_LEN(common_options); i++) {
-        const struct usage_option *option = NULL;
-        const struct subcommand *at = NULL;
-        struct usage usage;
-        char tag[TEXT_MAX];
-        while (option == NULL && (at = command_next(first, at)) != NULL) {
-            usage_read(at->arguments, &usage);
-            option = usage_find(&usage, common_options[i].name);
-        }
-        if (option != NULL) {
-            (void)snprintf(tag, sizeof(tag), "`--%s`%s%s", option->name,
-                           option->placeholder[0] != '\0' ? " " : "", option->placeholder);
-            roff_item(out, tag, common_options[i].text);
+static void put_command(struct buf *out, const struct command *command) {
+    char form[HELP_TEXT], tag[HELP_TEXT + 2], text[HELP_TEXT];
+    AUTO(buf_fini) struct buf page;
+
+    buf_init(&page, PAGE_MAX);
+    buf_printf(&page, "%s.\n%s\n", command->summary,
+               command->description != NULL ? command->description : "");
+    help_examples(&page, command, "    ");
+    buf_append_u8(&page, '\0');
+    out->failed |= page.failed;
+    (void)snprintf(text, sizeof(text), "redoubt %s", command->words);
+    roff_subheading(out, text);
+    roff_paragraphs(out, page.failed ? "" : (const char *)page.data);
+    for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
+        if (!arg->is_hidden) {
+            (void)snprintf(tag, sizeof(tag), "`%s`", help_arg_form(arg, form));
+            roff_item(out, tag, help_arg_text(arg, text));
         }
     }
-    roff_item(out, "`--help`", "Show the command's arguments.");
 }
 
-static void put_commands(struct buf *out, const struct subcommand *head, const char *name,
+static void put_commands(struct buf *out, const struct command_family *family, const char *name,
                          const char *date) {
-    const char *first = command_first_word(head);
-    char words[COMMAND_WORDS], tag[TEXT_MAX], text[TEXT_MAX];
+    const char *first = family->word;
+    char synopsis[HELP_TEXT];
 
-    roff_begin(out, name, 1, date, command_head_summary(head));
+    roff_begin(out, name, 1, date, family_summary(family));
     roff_heading(out, "Synopsis");
-    for (const struct subcommand *at = NULL; (at = command_next(first, at)) != NULL;) {
-        roff_synopsis(out, command_words(at, words), at->arguments);
+    for (const struct command *at = NULL; (at = command_next(first, at)) != NULL;) {
+        roff_synopsis(out, at->words, help_synopsis(at, synopsis));
     }
     roff_heading(out, "Description");
-    for (const struct subcommand *at = NULL; (at = command_next(first, at)) != NULL;) {
-        (void)snprintf(tag, sizeof(tag), "`redoubt %s`", command_words(at, words));
-        (void)snprintf(text, sizeof(text), "%s.", at->summary);
-        roff_item(out, tag, text);
+    for (const struct command *at = NULL; (at = command_next(first, at)) != NULL;) {
+        put_command(out, at);
     }
-    put_common_options(out, first);
     if (strcmp(first, "server") == 0) {
         put_items(out, "Signals", signals, ARRAY_LEN(signals));
     }
@@ -184,9 +178,58 @@ static void put_configuration(struct buf *out, const char *date) {
     roff_text(out, "`redoubt`(1), `redoubt-config`(1), `redoubt-server`(1)");
 }
 
+/* ---- docs/commands.md ---- */
+
+static void put_markdown_command(struct buf *out, const struct command *command) {
+    char synopsis[HELP_TEXT], form[HELP_TEXT], text[HELP_TEXT];
+    const char *before = "\n";
+
+    (void)help_synopsis(command, synopsis);
+    buf_printf(out, "\n### redoubt %s\n\n    redoubt %s%s%s\n\n%s.\n", command->words,
+               command->words, synopsis[0] != '\0' ? " " : "", synopsis, command->summary);
+    if (command->description != NULL) {
+        buf_printf(out, "%s\n", command->description);
+    }
+    for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
+        if (!arg->is_hidden && arg->group != GROUP_SERVER) {
+            buf_printf(out, "%s* `%s`: %s\n", before, help_arg_form(arg, form),
+                       help_arg_text(arg, text));
+            before = "";
+        }
+    }
+    buf_append_str(out, "\nExample:\n\n");
+    help_examples(out, command, "    ");
+}
+
+static void put_markdown(struct buf *out) {
+    char form[HELP_TEXT], text[HELP_TEXT];
+
+    buf_printf(out,
+               "# Commands\n\n`redoubt manual --markdown` prints this page.\n\n%s\n"
+               "Commands that ask a running server take one of these options:\n\n",
+               conventions);
+    for (const struct arg *arg = ARGS(OPT_SERVER); arg->name != NULL; arg++) {
+        buf_printf(out, "* `%s`: %s\n", help_arg_form(arg, form), help_arg_text(arg, text));
+    }
+    buf_append_str(out, "\n| exit status | meaning |\n|---|---|\n");
+    for (size_t i = 0; i < ARRAY_LEN(statuses); i++) {
+        buf_printf(out, "| %s | %s |\n", statuses[i].name, statuses[i].text);
+    }
+    buf_append_str(out, "\n| command | purpose |\n|---|---|\n");
+    for (const struct command_family *at = NULL; (at = family_next(at)) != NULL;) {
+        buf_printf(out, "| [%s](#%s) | %s |\n", at->word, at->word, family_summary(at));
+    }
+    for (const struct command_family *family = NULL; (family = family_next(family)) != NULL;) {
+        buf_printf(out, "\n## %s\n", family->word);
+        for (const struct command *at = NULL; (at = command_next(family->word, at)) != NULL;) {
+            put_markdown_command(out, at);
+        }
+    }
+}
+
 /* ---- Files ---- */
 
-/* Makes the folders above `path`, as mkdir -p. A failure shows when the file is opened. */
+/* Creates the folders above `path`, like mkdir -p. A failure shows when the file is opened. */
 static void make_folders(char *path) {
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
@@ -195,7 +238,7 @@ static void make_folders(char *path) {
     }
 }
 
-/* Empties `page`. */
+/* Writes `page` to its file, and empties it. */
 static enum errc save(const char *folder, const char *name, int section, struct buf *page,
                       struct err *err) {
     char path[PATH_MAX];
@@ -242,11 +285,11 @@ static enum errc write_pages(const char *folder, const char *date, struct buf *p
 
     put_overview(page, date);
     code = save(folder, "redoubt", 1, page, err);
-    for (const struct subcommand *head = NULL;
-         code == OK && (head = command_next_head(head)) != NULL;) {
-        char name[COMMAND_WORDS];
-        (void)snprintf(name, sizeof(name), "redoubt-%s", command_first_word(head));
-        put_commands(page, head, name, date);
+    for (const struct command_family *family = NULL;
+         code == OK && (family = family_next(family)) != NULL;) {
+        char name[64];
+        (void)snprintf(name, sizeof(name), "redoubt-%s", family->word);
+        put_commands(page, family, name, date);
         code = save(folder, name, 1, page, err);
     }
     if (code != OK) {
@@ -256,23 +299,30 @@ static enum errc write_pages(const char *folder, const char *date, struct buf *p
     return save(folder, "redoubt.conf", 5, page, err);
 }
 
-int manual_cli(const char *name, int argc, char **argv) {
-    const char *folder = NULL;
-    const struct option_slot slots[] = {{"out", &folder, OPTION_NEEDED}};
+static enum errc write_manual(struct cli *cli, struct err *err) {
+    const char *folder = arg_text(cli, "out");
+    AUTO(buf_fini) struct buf page;
     char date[ISO_TIME];
-    struct buf page;
-    struct err err;
-    enum errc code;
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) || folder[0] == '\0') {
-        return CLI_USAGE;
-    }
-    (void)umask(022); /* the pages are for everybody */
     buf_init(&page, PAGE_MAX);
-    code = read_date(date, &err);
-    if (code == OK) {
-        code = write_pages(folder, date, &page, &err);
+    if (folder == NULL) {
+        put_markdown(&page);
+        return out_page(cli, &page, err);
     }
-    buf_fini(&page);
-    return cli_end(code, &err);
+    if (folder[0] == '\0') {
+        return cli_usage(cli, err, "--out must name a folder");
+    }
+    (void)umask(022); /* everybody may read the pages */
+    return read_date(date, err) == OK ? write_pages(folder, date, &page, err) : err->code;
 }
+
+const struct command manual_commands[] = {
+    {.words = "manual",
+     .summary = "Write the man pages, or print the reference of all commands",
+     .args = ARGS(OPT(ARG_FOLDER, "out", "DIR", "Write the man pages into DIR/man1 and DIR/man5",
+                      IS_REQUIRED, .group = 1),
+                  OPT_SWITCH("markdown", "Print the reference as Markdown", .group = 1)),
+     .example = "--out /usr/local/share/man",
+     .run = write_manual},
+    {0},
+};

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-enum { LINE_WIDTH = 76 }; /* of the source; mandoc asks for 80 at most */
+enum { LINE_WIDTH = 76 }; /* mandoc warns about source lines longer than 80 */
 
 static const char indent[] = "    ";
 
@@ -42,7 +42,7 @@ static void put_word(struct buf *out, const char *word, size_t len, bool *is_cod
     }
 }
 
-/* Up to the end of the line. A word that is too wide for the source's line moves to the next. */
+/* Writes `text` up to its first newline, wrapped at LINE_WIDTH. */
 static void put_filled(struct buf *out, const char *text) {
     size_t line = out->len;
     bool is_code = false;
@@ -81,6 +81,12 @@ void roff_begin(struct buf *out, const char *name, int section, const char *date
 void roff_heading(struct buf *out, const char *title) {
     buf_append_str(out, ".SH ");
     put_capitals(out, title);
+    buf_append_str(out, "\n");
+}
+
+void roff_subheading(struct buf *out, const char *title) {
+    buf_append_str(out, ".SS ");
+    put_escaped(out, title, strlen(title));
     buf_append_str(out, "\n");
 }
 
@@ -126,7 +132,7 @@ void roff_item(struct buf *out, const char *tag, const char *text) {
     put_filled(out, text);
 }
 
-/* One word of a help line. */
+/* Writes one word of a synopsis. */
 static void put_argument(struct buf *out, const char *word, size_t len) {
     for (size_t at = 0, n; at < len; at += n) {
         const bool is_option = strncmp(word + at, "--", 2) == 0;

@@ -1,4 +1,5 @@
-/* Writes man pages in the man(7) macros. Text stays text: nothing in it becomes a request. Pure. */
+/* Writes man pages in the man(7) macros. All text is escaped, so it cannot become a roff request.
+ * Pure. */
 #ifndef SERVER_ROFF_H
 #define SERVER_ROFF_H
 
@@ -9,11 +10,12 @@ void roff_begin(struct buf *out, const char *name, int section, const char *date
                 const char *summary);
 /* A section's heading, in capitals. */
 void roff_heading(struct buf *out, const char *title);
-/* Running text, in lines of their own. `Code` becomes bold. */
+void roff_subheading(struct buf *out, const char *title);
+/* Running text, which ends its line. `Code` becomes bold. */
 void roff_text(struct buf *out, const char *text);
-/* Paragraphs and examples, as in struct reference_chapter. Directly behind a heading. */
+/* Paragraphs and examples, as in struct reference_chapter. Call this directly after a heading. */
 void roff_paragraphs(struct buf *out, const char *text);
-/* An indented item: `tag` is in one line and may have `code`, `text` is as in roff_text. */
+/* An indented item: `tag` is one line. Both texts may contain `code`. */
 void roff_item(struct buf *out, const char *tag, const char *text);
 /* "redoubt WORDS ARGUMENTS" with a hanging indent: options are bold, placeholders italic. */
 void roff_synopsis(struct buf *out, const char *words, const char *arguments);

@@ -1,48 +1,46 @@
-#include "server/version.h"
-
+/* `redoubt version`. */
 #include "api/libraries.h"
 #include "base/print.h"
 #include "cluster/libraries.h"
 #include "crypto/libraries.h"
+#include "server/command/command.h"
 #include "state/commands/command.h"
 #include "transfer/libraries.h"
 
-#include <stdlib.h>
 #include <version_facts.h> /* cmake/Version.cmake */
 
-static void print_library(void *arg, const char *name, const char *version) {
-    print(stdout, ",\n    \"%s\": \"%s\"", name, version);
+static void add_library(void *libraries, const char *name, const char *version) {
+    member_set(libraries, name, json_string(version));
 }
 
-static void print_facts(void) {
-    print(stdout, "{\n  \"version\": \"%s\",\n", REDOUBT_VERSION);
-    if (VERSION_COMMIT[0] != '\0') {
-        print(stdout, "  \"commit\": \"%s\",\n  \"modified\": %s,\n", VERSION_COMMIT,
-              VERSION_IS_MODIFIED ? "true" : "false");
-    } else {
-        print(stdout, "  \"commit\": null,\n  \"modified\": null,\n");
-    }
-    print(stdout, "  \"levels\": {\"oldest\": %u, \"newest\": %u},\n", command_levels.oldest,
-          command_levels.newest);
-    print(stdout, "  \"libraries\": {\n    \"rocksdb\": \"%s\"", VERSION_ROCKSDB);
-    crypto_libraries(print_library, NULL);
-    cluster_libraries(print_library, NULL);
-    api_libraries(print_library, NULL);
-    transfer_libraries(print_library, NULL);
-    print(stdout, "\n  }\n}\n");
-}
+static enum errc print_version(struct cli *cli, struct err *err) {
+    const bool has_commit = VERSION_COMMIT[0] != '\0';
+    json_t *libraries;
 
-int version_cli(const char *name, int argc, char **argv) {
-    const char *json = NULL;
-    const struct option_slot slots[] = {{"json", &json, OPTION_FLAG}};
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    if (json != NULL) {
-        print_facts();
-    } else {
+    if (!cli->is_json) {
         print(stdout, "redoubt %s\n", REDOUBT_VERSION);
+        return OK;
     }
-    return EXIT_SUCCESS;
+    out_text(cli, "version", REDOUBT_VERSION);
+    out_member(cli, "commit", has_commit ? json_string(VERSION_COMMIT) : json_null());
+    out_member(cli, "modified", has_commit ? json_boolean(VERSION_IS_MODIFIED) : json_null());
+    out_member(cli, "levels",
+               json_pack("{sisi}", "oldest", (int)command_levels.oldest, "newest",
+                         (int)command_levels.newest));
+    libraries = MEMBERS("rocksdb", VERSION_ROCKSDB);
+    crypto_libraries(add_library, libraries);
+    cluster_libraries(add_library, libraries);
+    api_libraries(add_library, libraries);
+    transfer_libraries(add_library, libraries);
+    out_member(cli, "libraries", libraries);
+    return OK;
 }
+
+const struct command version_commands[] = {
+    {.words = "version",
+     .summary = "Print the version",
+     .args = ARGS(OPT_SWITCH("json", "Print JSON, with the commit and the libraries")),
+     .example = "--json",
+     .run = print_version},
+    {0},
+};

@@ -6,22 +6,11 @@
 #include "api/admin/admin_wire.h"
 #include "base/buf.h"
 #include "base/errc.h"
+#include "server/command/socket_client.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 
-/* The socket of the server on this data folder: "DATA/admin.sock". False when it is too long. */
-MUSTCHECK bool admin_client_path(const char *data, char *out, size_t size);
-/* The request as bytes, appended (look at out->failed); the server closes after its answer. `body`
- * may be NULL. */
-void admin_client_write(struct buf *out, const char *method, const char *path,
-                        const struct buf *body);
-/* `body` may be NULL. `answer` is initialised here, and the caller's to buf_fini in any case: JSON.
- * OK: answered with a 2xx. ERR_UNAVAILABLE: no server runs there. Else the reason that the server
- * gave is in *err, and *ret_status is its HTTP status (0: there was no answer). */
-MUSTCHECK enum errc admin_client_call(const char *socket_path, const char *method, const char *path,
-                                      const struct buf *body, struct buf *answer, int *ret_status,
-                                      struct err *err);
 /* The same of the server at this place, its data folder or the URL of its API: `ask` by POST or,
  * with NULL, a GET.
  *
@@ -42,7 +31,5 @@ MUSTCHECK enum errc admin_client_print(const char *place, const char *path,
                                        struct err *err);
 /* A line of its own on standard output, as JSON; `comma` is "" or "," and ends the line before. */
 void print_json_row(const char *comma, const struct json_struct *table, const void *row);
-/* What the server said in {"reason"}; the whole answer when it is no such thing. */
-void admin_client_reason(const struct buf *answer, char *out, size_t size);
 
 #endif

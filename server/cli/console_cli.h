@@ -2,15 +2,10 @@
 #ifndef SERVER_CLI_CONSOLE_CLI_H
 #define SERVER_CLI_CONSOLE_CLI_H
 
-#include "base/errc.h"
-#include "server/cli/options.h"
+#include "server/command/client.h"
 
-#include <stddef.h>
-
-cli_fn console_cli;
-
-/* Asks the server at `place` (server/cli/admin_client.h), whose API people reach at `url`. */
-MUSTCHECK enum errc console_link_ask(const char *place, const char *url, char *out, size_t size,
+/* Asks the server for a link. `url` is the address at which a browser reaches the server's API. */
+MUSTCHECK enum errc console_link_ask(struct server *server, const char *url, char *out, size_t size,
                                      struct err *err);
 
 #endif

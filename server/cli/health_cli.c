@@ -1,14 +1,12 @@
-#include "server/cli/health_cli.h"
-
+/* `redoubt health`: a readiness or liveness probe for containers and scripts. */
+#include "api/admin/admin_wire.h"
 #include "api/health.h"
 #include "base/print.h"
 #include "net/http_call.h"
-#include "server/cli/admin_client.h"
 #include "server/cli/server_place.h"
+#include "server/command/command.h"
 
-#include <stdio.h>
-
-enum { PATIENCE_MS = 4000, REASON_MAX = 512, HTTP_OK = 200 };
+enum { TIMEOUT_MS = 4000, REASON_MAX = 512, HTTP_OK = 200 };
 
 static enum errc ask_listener(const char *listen, bool is_live_enough, struct err *err) {
     char address[SERVER_PLACE_ADDRESS], url[sizeof(address) + sizeof("http:///readyz")];
@@ -16,7 +14,7 @@ static enum errc ask_listener(const char *listen, bool is_live_enough, struct er
     const struct http_call call = {.method = "GET",
                                    .url = url,
                                    .networks = HTTP_ANY_NETWORK,
-                                   .timeout_ms = PATIENCE_MS,
+                                   .timeout_ms = TIMEOUT_MS,
                                    .is_direct = true};
     struct http_answer answer = {.status = 0};
     struct err why;
@@ -36,12 +34,11 @@ static enum errc ask_listener(const char *listen, bool is_live_enough, struct er
     return code;
 }
 
-/* For a node without a metrics listener. Its API is no substitute: the API's certificate need not
- * name this machine, and the API may ask for a client's certificate. */
-static enum errc ask_socket(const char *data, bool is_live_enough, struct err *err) {
+/* A node without a metrics listener is asked through its socket. The API is no substitute: the
+ * API's certificate need not name this machine, and the API may ask for a client's certificate. */
+static enum errc ask_socket(struct server *server, bool is_live_enough, struct err *err) {
     static struct admin_status report;
-    const enum errc code =
-        admin_client_fetch(data, "/v1/status", NULL, NULL, &admin_status_json, &report, err);
+    const enum errc code = server_fetch(server, "ReadNode", NULL, &admin_status_json, &report, err);
     const char *reason;
 
     if (code != OK || is_live_enough) {
@@ -51,26 +48,27 @@ static enum errc ask_socket(const char *data, bool is_live_enough, struct err *e
     return reason == NULL ? OK : err_set(err, ERR_UNAVAILABLE, "not ready: %s", reason);
 }
 
-int health_cli(const char *name, int argc, char **argv) {
-    const char *path = NULL, *live = NULL;
-    const struct option_slot slots[] = {{"config", &path, OPTION_NEEDED},
-                                        {"live", &live, OPTION_FLAG}};
-    struct config *config = NULL;
-    struct err err;
-    enum errc code;
+static enum errc check_health(struct cli *cli, struct err *err) {
+    const char *listen = cli->server.config->metrics_listen;
+    const bool is_live_enough = arg_on(cli, "live");
+    const char *state = is_live_enough ? "live" : "ready";
+    const enum errc code = listen[0] != '\0' ? ask_listener(listen, is_live_enough, err)
+                                             : ask_socket(&cli->server, is_live_enough, err);
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
+    out_member(cli, state, json_boolean(code == OK));
+    if (code != OK) {
+        out_text(cli, "reason", err->message);
+    } else if (!cli->is_json) {
+        print(stdout, "%s\n", state);
     }
-    if (config_load(path, &config, &err) != OK) {
-        return cli_fail(&err);
-    }
-    code = config->metrics_listen[0] != '\0'
-               ? ask_listener(config->metrics_listen, live != NULL, &err)
-               : ask_socket(config->data, live != NULL, &err);
-    if (code == OK) {
-        print(stdout, "%s\n", live != NULL ? "live" : "ready");
-    }
-    config_free(config);
-    return cli_end(code, &err);
+    return code;
 }
+
+const struct command health_commands[] = {
+    {.words = "health",
+     .summary = "Exit with 0 if the local node serves requests, and with 1 if it does not",
+     .args = ARGS(OPT_NODE, OPT_SWITCH("live", "Only check that the node is running"), OPT_JSON),
+     .example = "--live",
+     .run = check_health},
+    {0},
+};

@@ -1,55 +1,37 @@
-#include "server/cli/key_cli.h"
-
-#include "api/admin/identity_endpoint.h"
+/* `redoubt key`: the region's root key. */
 #include "api/status/key_report.h"
 #include "base/bytes.h"
 #include "base/locked.h"
 #include "base/print.h"
-#include "base/wipe.h"
 #include "base/world.h"
 #include "crypto/root_key/root_source.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/server_place.h"
 #include "server/cli/typed.h"
+#include "server/command/command.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-/* --- init, next --- */
-
-int key_cli_make(const char *name, int argc, char **argv) {
-    const bool is_next = strcmp(name, "next") == 0;
-    const char *path = NULL, *place = NULL;
-    const struct option_slot slots[] = {{is_next ? "file" : "out", &path, OPTION_NEEDED},
-                                        {"passphrase", &place, OPTION_FREE}};
-    struct typed *typed;
-    struct secret passphrase;
-    struct err err;
+/* `key init` has --out, and `key next` has --file. */
+static enum errc create_key(struct cli *cli, struct err *err) {
+    const bool is_next = arg_given(cli, "file");
+    const char *source = arg_text(cli, "passphrase");
+    struct typed *typed = locked_new(sizeof(*typed));
     enum errc code = OK;
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    typed = locked_new(sizeof(*typed));
     if (typed == NULL) {
-        (void)err_default(&err, ERR_NO_MEMORY);
-        return cli_fail(&err);
+        return err_default(err, ERR_NO_MEMORY);
     }
-    if (place != NULL) {
-        code = typed_passphrase(place, typed, &err);
+    if (source != NULL) {
+        code = typed_passphrase(source, typed, err);
     }
     if (code == OK) {
-        passphrase = (struct secret){.data = (uint8_t *)typed->text, .len = typed->len};
-        code = root_source_make(path, place != NULL ? &passphrase : NULL, is_next, world_system(),
-                                &err);
+        const struct secret passphrase = {.data = (uint8_t *)typed->text, .len = typed->len};
+        code = root_source_make(arg_text(cli, is_next ? "file" : "out"),
+                                source != NULL ? &passphrase : NULL, is_next, world_system(), err);
     }
     locked_free(typed, sizeof(*typed));
-    return cli_end(code, &err);
+    return code;
 }
-
-/* --- asked of the server --- */
 
 static void print_status(const struct root_key_status *report) {
     char id[KEY_ID_TEXT + 1];
@@ -85,82 +67,81 @@ static void print_status(const struct root_key_status *report) {
     }
 }
 
-/* The typed text is in `ask` afterwards, whose memory is wiped. */
-static enum errc type_into(struct admin_ask *ask, struct err *err) {
-    struct typed *typed = locked_new(sizeof(*typed));
-    enum errc code = typed == NULL ? err_default(err, ERR_NO_MEMORY)
-                                   : typed_read("Passphrase or root key", typed, err);
+/* Calls the row's operation, which returns the state of the root keys. */
+static enum errc call_and_show(struct cli *cli, struct err *err) {
+    struct root_key_status report;
+    enum errc code;
 
-    if (code == OK) {
-        ask->typed = wipe_strdup(typed->text);
-        code = ask->typed != NULL ? OK : err_default(err, ERR_NO_MEMORY);
+    if (cli->is_json) {
+        return cli_plain(cli, err);
     }
-    locked_free(typed, sizeof(*typed));
+    code = server_fetch(&cli->server, cli->command->operation, cli->request, &key_status_json,
+                        &report, err);
+    if (code == OK) {
+        print_status(&report);
+    }
     return code;
 }
 
-int key_cli_serve(const char *name, int argc, char **argv) {
-    static const struct {
-        const char *name, *path;
-    } verbs[] = {{"status", "/v1/key/status"},
-                 {"unseal", "/v1/key/unseal"},
-                 {"seal", "/v1/key/seal"},
-                 {"rotate-root", "/v1/key/rotate"}};
-    const bool is_unseal = strcmp(name, "unseal") == 0; /* at the node alone */
-    const char *config_path = NULL, *json = NULL, *force = NULL;
-    const struct option_slot slots[] = {
-        {"config", &config_path, is_unseal ? OPTION_NEEDED : OPTION_SERVER},
-        {"json", &json, OPTION_FLAG},
-        {"force", &force, OPTION_FLAG}};
-    struct admin_ask ask = {.id = 0};
-    struct root_key_status report;
-    struct config *config = NULL;
-    struct err err;
-    size_t verb = 0;
-    enum errc code;
+static enum errc unseal(struct cli *cli, struct err *err) {
+    struct typed *typed = locked_new(sizeof(*typed));
+    const enum errc code = typed == NULL ? err_default(err, ERR_NO_MEMORY)
+                                         : typed_read("Passphrase or root key", typed, err);
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
-        (force != NULL && strcmp(name, "rotate-root") != 0)) {
-        return CLI_USAGE;
-    }
-    while (strcmp(verbs[verb].name, name) != 0) {
-        verb++;
-    }
-    code = server_place_open(config_path, &config, &err);
-    if (code == OK && is_unseal) {
-        code = type_into(&ask, &err);
-    }
-    ask.force = force != NULL;
-    if (code == OK && json != NULL) {
-        code = admin_client_print(config->data, verbs[verb].path, verb > 0 ? &ask : NULL, NULL,
-                                  stdout, &err);
-    } else if (code == OK) {
-        code = admin_client_fetch(config->data, verbs[verb].path, verb > 0 ? &ask : NULL, NULL,
-                                  &key_status_json, &report, &err);
-    }
-    if (code == OK && json == NULL) {
-        print_status(&report);
-    }
-    admin_ask_fini(&ask);
-    config_free(config);
-    return cli_end(code, &err);
-}
-
-int key_cli_sessions(const char *name, int argc, char **argv) {
-    const char *config_path = NULL;
-    const struct option_slot slots[] = {{"config", &config_path, OPTION_SERVER}};
-    struct admin_ask ask = {.id = 0};
-    struct config *config = NULL;
-    struct err err;
-    enum errc code;
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    code = server_place_open(config_path, &config, &err);
     if (code == OK) {
-        code = admin_client_print(config->data, IDENTITY_SESSIONS_PATH, &ask, NULL, NULL, &err);
+        member_set_text(cli->request, "typed", typed->text);
     }
-    config_free(config);
-    return cli_end(code, &err);
+    locked_free(typed, sizeof(*typed));
+    return code == OK ? call_and_show(cli, err) : code;
 }
+
+#define OPT_PASSPHRASE                                                                             \
+    OPT(ARG_FILE, "passphrase", "FILE|-",                                                          \
+        "Derive the key from the passphrase in this file, or typed with -. Only a salt is stored")
+
+const struct command key_commands[] = {
+    {.words = "key init",
+     .summary = "Create a region's root key",
+     .args = ARGS(OPT(ARG_FILE, "out", "FILE", "The file to create", IS_REQUIRED), OPT_PASSPHRASE),
+     .example = "--out root.key",
+     .run = create_key},
+    {.words = "key next",
+     .summary = "Add the next root key to a key file, before `key rotate-root`",
+     .args = ARGS(OPT(ARG_FILE, "file", "FILE", "The key file", IS_REQUIRED), OPT_PASSPHRASE),
+     .example = "--file root.key",
+     .run = create_key},
+    {.words = "key status",
+     .summary = "Show whether a node is sealed, and list its root keys",
+     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .example = "",
+     .run = call_and_show,
+     .operation = "ReadRootKeys"},
+    {.words = "key unseal",
+     .summary = "Give a node its passphrase or root key, from the terminal or standard input",
+     .args = ARGS(OPT_NODE, OPT_JSON),
+     .example = "< passphrase.txt",
+     .run = unseal,
+     .operation = "UnsealNode"},
+    {.words = "key seal",
+     .summary = "Make a node forget its root key until it is unsealed",
+     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .example = "",
+     .run = call_and_show,
+     .operation = "SealNode"},
+    {.words = "key rotate-root",
+     .summary = "Switch the region to the next root key, which every node must have",
+     .args = ARGS(OPT_SERVER,
+                  OPT_SWITCH("force", "Switch even if a node lacks the key or does not answer",
+                             .member = "force"),
+                  OPT_JSON),
+     .example = "",
+     .run = call_and_show,
+     .operation = "RotateRootKey"},
+    {.words = "key end-sessions",
+     .summary = "Invalidate all temporary credentials, in every region",
+     .description = "This replaces the keys that protect session tokens.",
+     .args = ARGS(OPT_SERVER),
+     .example = "",
+     .operation = "EndSessions"},
+    {0},
+};

@@ -5,6 +5,7 @@
 #define SERVER_CLI_OPTIONS_H
 
 #include "base/errc.h"
+#include "server/command/args.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -37,7 +38,6 @@ struct option_slot {
 
 enum { OPTIONS_MAX = 12 };
 
-#define CONFIG_FOLDER "/etc/redoubt"
 /* For a "config" that is needed and not given: the file that REDOUBT_CONFIG names, else the
  * service's where it exists; NULL. */
 const char *usual_config(void);

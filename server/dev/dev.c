@@ -69,15 +69,17 @@ static bool all_nodes_serve(const struct dev *dev) {
     return true;
 }
 
-/* A link signs in whoever reads it: it goes to a person at a terminal, and into no log. */
+/* A link signs in whoever reads it, so it is shown only on a terminal and never reaches a log. */
 static void print_console(const struct dev *dev) {
     const struct dev_node *node = &dev->all[0];
-    char data[DEV_PATH], url[DEV_PATH], link[DEV_PATH];
+    AUTO(server_close) struct server server = {.config = NULL};
+    char path[DEV_PATH], url[DEV_PATH], link[DEV_PATH];
     struct err err;
 
-    dev_path(data, node->folder, "data");
+    dev_path(path, node->folder, "redoubt.conf");
     (void)snprintf(url, sizeof(url), "%s://%s:%u", dev->scheme, dev->api_host, node->port);
-    if (isatty(STDOUT_FILENO) == 1 && console_link_ask(data, url, link, sizeof(link), &err) == OK) {
+    if (isatty(STDOUT_FILENO) == 1 && server_open_local(&server, path, &err) == OK &&
+        console_link_ask(&server, url, link, sizeof(link), &err) == OK) {
         print(stdout,
               "\nOpen the console with this link. It works once, within five minutes:\n  %s\n",
               link);

@@ -34,6 +34,9 @@ enum {
     DEV_THROTTLE_MAX = 1000,
 };
 
+#define OPT_DEV_DATA                                                                               \
+    OPT(ARG_FOLDER, "data", "DIR", "The data folder of `redoubt dev`", .initial = "redoubt-data")
+
 struct dev_options {
     const char *regions; /* comma-separated */
     const char *data;

@@ -5,7 +5,7 @@
 #include "api/admin/faults_endpoint.h"
 #include "base/local_socket.h"
 #include "base/print.h"
-#include "server/cli/admin_client.h"
+#include "server/command/socket_client.h"
 
 #include <errno.h>
 #include <stdlib.h>

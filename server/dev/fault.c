@@ -3,7 +3,8 @@
 #include "base/check.h"
 #include "base/local_socket.h"
 #include "base/print.h"
-#include "server/cli/options.h"
+#include "server/command/command.h"
+#include "server/dev/dev.h"
 #include "server/dev/fault_play.h"
 #include "server/dev/probe.h"
 
@@ -17,7 +18,6 @@
 enum {
     FAULT_PATIENCE_MS = 30000, /* dev may be busy with the end of other processes */
     FAULT_ANSWER = 64 * 1024,
-    FAULT_WORDS = 4,
 };
 
 /* The whole answer; false when it did not come. */
@@ -35,62 +35,55 @@ static bool ask(int fd, const char *line, char *answer, size_t size) {
     return got == 0 && len > 3 && answer[len - 1] == '\n';
 }
 
-/* A node that is paused cannot say what it is, and one that is new not yet. */
-static void print_row(const char *line) {
-    char name[FAULT_LINE] = "", state[32] = "", pid[32] = "", url[FAULT_LINE] = "";
-    char host[FAULT_LINE] = "", role[32] = "-";
-    const struct {
-        char *out;
-        size_t size;
-    } fields[] = {{name, sizeof(name)},
-                  {state, sizeof(state)},
-                  {pid, sizeof(pid)},
-                  {url, sizeof(url)},
-                  {host, sizeof(host)}};
-    const char *at = line;
+/* Reads "NODE STATE PID URL HOST:PORT", and asks a running node for its role. */
+static json_t *read_node(char *line) {
+    char role[32] = "", *fields[5];
+    json_t *node;
     char *colon;
 
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
-        size_t len = strcspn(at, " ");
-        (void)snprintf(fields[i].out, fields[i].size, "%.*s", (int)len, at);
-        at += at[len] == ' ' ? len + 1 : len;
+        fields[i] = strsep(&line, " ");
     }
-    colon = strrchr(host, ':');
-    if (colon != NULL && strcmp(state, "running") == 0) {
+    colon = fields[4] != NULL ? strrchr(fields[4], ':') : NULL;
+    if (colon != NULL && strcmp(fields[1], "running") == 0) {
         *colon = '\0';
-        if (!probe_role(host, (unsigned)strtoul(colon + 1, NULL, 10), role, sizeof(role))) {
-            (void)snprintf(role, sizeof(role), "-");
-        }
+        (void)probe_role(fields[4], (unsigned)strtoul(colon + 1, NULL, 10), role, sizeof(role));
     }
-    print(stdout, "%-20s %-10s %-8s %-10s %s\n", name, state, pid, role, url);
+    node = MEMBERS("node", fields[0], "state", fields[1], "role", role, "url", fields[3]);
+    if (fields[2] != NULL && strtol(fields[2], NULL, 10) > 0) {
+        member_set(node, "pid", json_integer(strtol(fields[2], NULL, 10)));
+    }
+    return node;
 }
 
-/* "us-east-1 <-> eu-west-1: cut" */
-static void print_link(const char *line) {
-    const size_t ends = strcspn(line, ":");
+/* Reads "us-east-1 <-> eu-west-1: cut". */
+static json_t *read_link(char *line) {
+    const char *ends = strsep(&line, ":");
 
-    print(stdout, "%-40.*s %s\n", (int)ends, line, line[ends] != '\0' ? line + ends + 2 : "");
+    return MEMBERS("link", ends, "fault", line != NULL ? line + strspn(line, " ") : NULL);
 }
 
-static void print_rows(char *rows) {
+/* The lines of the nodes come before the lines of the links. */
+static void print_list(struct cli *cli, char *lines) {
     static const char link[] = "link ";
-    bool has_links = false;
+    struct pager nodes = {.list = "nodes",
+                          .columns =
+                              COLUMNS(COL("NODE", "node"), COL("STATE", "state"), COL("PID", "pid"),
+                                      COL("ROLE", "role"), COL("API", "url"))};
+    struct pager links = {.list = "links",
+                          .columns = COLUMNS(COL("LINK", "link"), COL("FAULT", "fault"))};
 
-    print(stdout, "%-20s %-10s %-8s %-10s %s\n", "NODE", "STATE", "PID", "ROLE", "API");
-    while (*rows != '\0') {
-        size_t len = strcspn(rows, "\n");
-        rows[len] = '\0';
-        if (strncmp(rows, link, sizeof(link) - 1) != 0) {
-            print_row(rows);
-        } else {
-            if (!has_links) {
-                print(stdout, "\n%-40s %s\n", "LINK", "FAULT");
-            }
-            has_links = true;
-            print_link(rows + sizeof(link) - 1);
-        }
-        rows += len + 1;
+    for (char *line; (line = strsep(&lines, "\n")) != NULL && line[0] != '\0';) {
+        const bool is_link = strncmp(line, link, strlen(link)) == 0;
+        AUTO(json_text_release)
+        json_t *row = is_link ? read_link(line + strlen(link)) : read_node(line);
+        pager_add(cli, is_link ? &links : &nodes, row);
     }
+    if (!cli->is_json) {
+        pager_end(cli, &nodes);
+        print_bytes(cli->out, "\n", links.n_rows > 0 ? 1 : 0);
+    }
+    pager_end(cli, &links);
 }
 
 bool fault_ask(const char *folder, const char *line, char *answer, size_t size, struct err *err) {
@@ -114,86 +107,117 @@ bool fault_ask(const char *folder, const char *line, char *answer, size_t size, 
     return came;
 }
 
-/* "VERB WORD WORD...\n" */
-static bool make_line(const char *verb, const char *const *words, size_t n, char line[FAULT_LINE]) {
-    int len = snprintf(line, FAULT_LINE, "%s", verb);
+/* Writes "VERB WORD WORD...\n" from the command's verb, its operands and --one-way. */
+static enum errc make_line(const struct cli *cli, char line[FAULT_LINE], struct err *err) {
+    int len = snprintf(line, FAULT_LINE, "%s", strchr(cli->command->words, ' ') + 1);
 
-    for (size_t i = 0; i < n; i++) {
-        const int room = FAULT_LINE - len;
-        const int more = snprintf(line + len, (size_t)room, " %s", words[i]);
-        if (more >= room - 1 || strpbrk(words[i], " \n") != NULL) {
-            print(stderr, "redoubt: '%s' is no REGION or what else belongs there\n", words[i]);
-            return false;
+    for (const struct arg *arg = cli->command->args; arg->name != NULL; arg++) {
+        const bool is_one_way = strcmp(arg->name, "one-way") == 0 && arg_on(cli, arg->name);
+        const char *word = is_one_way        ? "--one-way"
+                           : arg->is_operand ? arg_text(cli, arg->name)
+                                             : NULL;
+        if (word == NULL) {
+            continue;
         }
-        len += more;
+        len += snprintf(line + len, (size_t)(FAULT_LINE - len), " %s", word);
+        if (len >= FAULT_LINE - 1 || strpbrk(word, " \n") != NULL) {
+            return err_set(err, ERR_INVALID_PARAMETER, "'%s' is too long, or contains a space",
+                           word);
+        }
     }
     line[len] = '\n';
     line[len + 1] = '\0';
-    return true;
+    return OK;
 }
 
-static int run(const char *line, const char *folder) {
+static enum errc send_line(struct cli *cli, struct err *err) {
     static char answer[FAULT_ANSWER];
-    struct err err;
-    size_t first;
+    char line[FAULT_LINE], *rest = answer;
+    const char *first;
 
-    if (!fault_ask(folder, line, answer, sizeof(answer), &err)) {
-        print(stderr, "redoubt: %s\n", err.message);
-        return EXIT_FAILURE;
+    if (make_line(cli, line, err) != OK ||
+        !fault_ask(arg_text(cli, "data"), line, answer, sizeof(answer), err)) {
+        return err->code;
     }
-    first = strcspn(answer, "\n");
-    answer[first] = '\0';
-    if (strncmp(answer, "ok ", 3) != 0) {
-        print(stderr, "redoubt: %s\n", answer + 3);
-        return EXIT_FAILURE;
+    first = strsep(&rest, "\n");
+    if (strncmp(first, "ok ", 3) != 0) {
+        return err_set(err, ERR_INVALID_REQUEST, "%s", first + 3);
     }
     if (strcmp(line, "list\n") == 0) {
-        print_rows(answer + first + 1);
+        print_list(cli, rest);
     } else {
-        print(stdout, "%s\n", answer + 3);
+        print(stdout, "%s\n", first + 3);
     }
-    return EXIT_SUCCESS;
+    return OK;
 }
 
-/* ---- the subcommands ---- */
+static enum errc play(struct cli *cli, struct err *err) {
+    cli->status = fault_play(arg_text(cli, "file"), arg_text(cli, "data"));
+    return OK;
+}
 
-static const struct verb {
-    const char *name;
-    size_t least, most; /* words behind it */
-    bool may_be_one_way;
-} verbs[] = {
-    {"list", 0, 0, false},  {"kill", 1, 1, false},   {"start", 1, 1, false},
-    {"pause", 1, 1, false}, {"resume", 1, 1, false}, {"partition", 2, 2, true},
-    {"delay", 3, 3, true},  {"drop", 3, 3, true},    {"heal", 0, 2, false},
-    {"play", 1, 1, false},
+#define TARGET                                                                                     \
+    OPERAND(ARG_TEXT, "target", "REGION[/NODE]", "A whole region, or a node, counted from 0")
+#define END_A(...) OPERAND(ARG_TEXT, "a", "A", "A region, or REGION/NODE", __VA_ARGS__)
+#define END_B(...)                                                                                 \
+    OPERAND(ARG_TEXT, "b", "B", "Another region, or another node of A's region", __VA_ARGS__)
+#define ENDS        END_A(IS_REQUIRED), END_B(IS_REQUIRED)
+#define OPT_ONE_WAY OPT_SWITCH("one-way", "Affect only what A sends to B")
+
+const struct command fault_commands[] = {
+    {.words = "fault list",
+     .summary = "Show the nodes of a running `redoubt dev`, and the links that have a fault",
+     .args = ARGS(OPT_DEV_DATA, OPT_JSON),
+     .example = "",
+     .run = send_line},
+    {.words = "fault kill",
+     .summary = "Kill nodes, which stay down until `fault start`",
+     .args = ARGS(TARGET, OPT_DEV_DATA),
+     .example = "us-east-1/0",
+     .run = send_line},
+    {.words = "fault start",
+     .summary = "Start nodes that were killed",
+     .args = ARGS(TARGET, OPT_DEV_DATA),
+     .example = "us-east-1",
+     .run = send_line},
+    {.words = "fault pause",
+     .summary = "Freeze nodes, as if their machines hung",
+     .args = ARGS(TARGET, OPT_DEV_DATA),
+     .example = "us-east-1/0",
+     .run = send_line},
+    {.words = "fault resume",
+     .summary = "Resume paused nodes",
+     .args = ARGS(TARGET, OPT_DEV_DATA),
+     .example = "us-east-1",
+     .run = send_line},
+    {.words = "fault partition",
+     .summary = "Cut the link between two regions, or between two nodes of a region",
+     .args = ARGS(ENDS, OPT_ONE_WAY, OPT_DEV_DATA),
+     .example = "us-east-1 eu-west-1",
+     .run = send_line},
+    {.words = "fault delay",
+     .summary = "Delay the messages on a link",
+     .args = ARGS(ENDS, OPERAND(ARG_TEXT, "time", "TIME", "The delay, such as 200ms or 2s"),
+                  OPT_ONE_WAY, OPT_DEV_DATA),
+     .example = "us-east-1 eu-west-1 200ms",
+     .run = send_line},
+    {.words = "fault drop",
+     .summary = "Drop some of the messages on a link",
+     .args = ARGS(ENDS, OPERAND(ARG_TEXT, "percent", "PERCENT", "The share to drop, such as 5%"),
+                  OPT_ONE_WAY, OPT_DEV_DATA),
+     .example = "us-east-1/0 us-east-1/1 5%",
+     .run = send_line},
+    {.words = "fault heal",
+     .summary = "Repair the link between A and B, or all links",
+     .args = ARGS(END_A(IS_OPTIONAL), END_B(IS_OPTIONAL), OPT_DEV_DATA),
+     .example = "us-east-1 eu-west-1",
+     .run = send_line},
+    {.words = "fault play",
+     .summary = "Run fault commands by a timetable",
+     .args = ARGS(
+         OPERAND(ARG_FILE, "file", "FILE", "Lines such as: +10s partition us-east-1 eu-west-1"),
+         OPT_DEV_DATA),
+     .example = "outage.txt",
+     .run = play},
+    {0},
 };
-
-int fault_cli(const char *name, int argc, char **argv) {
-    const char *data = "redoubt-data", *one_way = NULL;
-    const struct option_slot slots[] = {{"data", &data, OPTION_FREE},
-                                        {"one-way", &one_way, OPTION_FLAG}};
-    const struct verb *verb = verbs;
-    const char *words[FAULT_WORDS];
-    char line[FAULT_LINE];
-    size_t n = 0;
-
-    while (strcmp(verb->name, name) != 0) {
-        verb++;
-        CHECK(verb < verbs + ARRAY_LEN(verbs));
-    }
-    while (n < verb->most && argc > 1 && argv[1][0] != '-') {
-        words[n++] = argv[1];
-        argc--;
-        argv++;
-    }
-    if (n < verb->least || !read_options(argc, argv, slots, verb->may_be_one_way ? 2 : 1)) {
-        return CLI_USAGE;
-    }
-    if (one_way != NULL) {
-        words[n++] = "--one-way";
-    }
-    if (strcmp(name, "play") == 0) {
-        return fault_play(words[0], data);
-    }
-    return make_line(name, words, n, line) ? run(line, data) : EXIT_FAILURE;
-}

@@ -23,7 +23,6 @@
 #define SERVER_DEV_FAULT_H
 
 #include "base/errc.h"
-#include "server/cli/options.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -36,8 +35,5 @@ enum { FAULT_LINE = 256 };
  * reason: there is no answer. */
 MUSTCHECK bool fault_ask(const char *folder, const char *line, char *answer, size_t size,
                          struct err *err);
-
-/* Prints what was done. */
-cli_fn fault_cli;
 
 #endif

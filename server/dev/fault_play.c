@@ -4,7 +4,6 @@
 #include "base/print.h"
 #include "base/text_file.h"
 #include "base/world.h"
-#include "server/cli/options.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -252,7 +251,8 @@ int fault_play(const char *path, const char *folder) {
     enum errc code = text_file_read(path, PLAY_BYTES, &text, &err);
 
     if (code != OK) {
-        return cli_fail(&err);
+        print(stderr, "redoubt: %s\n", err.message);
+        return EXIT_FAILURE;
     }
     code = read_steps(&text, &play, &err);
     secret_fini(&text);

@@ -46,13 +46,13 @@ LAYERS = {
     "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/iam/apply", "api/restore", "api/sts", "api/kms", "api/secretsmanager", "api", "api/copies",
             "api/peer", "api/status", "api/admin", "api/listeners"],
     "transfer": ["transfer", "transfer/files", "transfer/vault", "transfer/aws", "transfer/region"],
-    "server": ["server/config", "server/cli", "server/dev", "server/setup", "server"],
+    "server": ["server/config", "server/command", "server/cli", "server/dev", "server/setup", "server"],
 }
 VENDORS = {  # pattern of the header: folders
     r"openssl/": ["crypto"],
     r"sodium\.h": ["crypto"],
     r"p11-kit/": ["crypto"],
-    r"jansson\.h": ["model", "net/aws", "audit", "rotation", "api", "transfer"],
+    r"jansson\.h": ["model", "net/aws", "audit", "rotation", "api", "transfer", "server"],
     r"yaml\.h": ["transfer"],
     r"rocksdb/": ["storage"],
     r"raft(\.h|/)": ["cluster"],

@@ -1,4 +1,4 @@
-#include "server/cli/text_table.h"
+#include "server/command/text_table.h"
 
 #include "base/print.h"
 
@@ -7,13 +7,19 @@
 
 enum { TABLE_MAX = 4 * 1024 * 1024, CELL_MAX = 2048 };
 
-void text_table_init(struct text_table *table, const char *titles) {
-    *table = (struct text_table){.n_columns = 1};
-    for (const char *at = titles; *at != '\0'; at++) {
-        table->n_columns += *at == ',' ? 1 : 0;
-    }
-    CHECK(table->n_columns <= TEXT_TABLE_COLUMNS);
+void text_table_begin(struct text_table *table, size_t n_columns) {
+    CHECK(n_columns > 0 && n_columns <= TEXT_TABLE_COLUMNS);
+    *table = (struct text_table){.n_columns = n_columns};
     buf_init(&table->cells, TABLE_MAX);
+}
+
+void text_table_init(struct text_table *table, const char *titles) {
+    size_t n_columns = 1;
+
+    for (const char *at = titles; *at != '\0'; at++) {
+        n_columns += *at == ',' ? 1 : 0;
+    }
+    text_table_begin(table, n_columns);
     for (size_t i = 0; i < table->n_columns; i++) {
         int len = (int)strcspn(titles, ",");
         text_table_add(table, "%.*s", len, titles);
@@ -30,6 +36,8 @@ void text_table_add(struct text_table *table, const char *fmt, ...) {
     va_start(args, fmt);
     (void)vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
+    buf_append_u8(&table->cells, (uint8_t)table->colour);
+    table->colour = COLOUR_NONE;
     at = table->cells.len;
     print_append(&table->cells, text, strlen(text));
     buf_append_u8(&table->cells, '\0');
@@ -46,17 +54,29 @@ void text_table_row(struct text_table *table, const char *const *cells) {
     }
 }
 
-void text_table_end(struct text_table *table, FILE *out) {
-    const char *text = (const char *)table->cells.data;
-    size_t n_rows = table->n_cells / table->n_columns;
+void text_table_flush(struct text_table *table, FILE *out) {
+    const char *cell = (const char *)table->cells.data;
+    const size_t n_cells = table->n_cells - table->n_cells % table->n_columns;
 
-    for (size_t row = 0; out != NULL && row < n_rows; row++) {
-        for (size_t column = 0; column + 1 < table->n_columns; column++) {
-            print(out, "%-*s  ", (int)table->widths[column], text);
-            text += strlen(text) + 1;
+    for (size_t i = 0; i < n_cells; i++) {
+        const size_t column = i % table->n_columns;
+        const char *text = cell + 1;
+        colour_print(out, (enum colour)cell[0], text);
+        if (column + 1 < table->n_columns) {
+            print(out, "%*s", (int)(table->widths[column] - print_width(text)) + 2, "");
+        } else {
+            print(out, "\n");
         }
-        print(out, "%s\n", text);
-        text += strlen(text) + 1;
+        cell = text + strlen(text) + 1;
     }
+    table->n_cells = 0;
+    buf_reset(&table->cells);
+}
+
+void text_table_end(struct text_table *table, FILE *out) {
+    if (out != NULL) {
+        text_table_flush(table, out);
+    }
+    table->n_cells = 0;
     buf_fini(&table->cells);
 }

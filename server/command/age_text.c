@@ -1,4 +1,4 @@
-#include "server/cli/age_text.h"
+#include "server/command/age_text.h"
 
 #include "base/check.h"
 

@@ -1,4 +1,4 @@
-#include "server/cli/time_option.h"
+#include "server/command/time_option.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
-#include "server/cli/time_option.h"
+#include "server/command/time_option.h"
 
-#include "server/cli/age_text.h"
+#include "server/command/age_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

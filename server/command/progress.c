@@ -1,4 +1,4 @@
-#include "server/cli/progress.h"
+#include "server/command/progress.h"
 
 #include "base/print.h"
 #include "base/world.h"

@@ -1,7 +1,6 @@
-#include "server/cli/watch.h"
+#include "server/command/watch.h"
 
 #include "base/print.h"
-#include "server/cli/options.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +8,24 @@
 #include <unistd.h>
 
 enum { WATCH_SECONDS = 1 };
+
+/* Prints as much of a line as fits. Colour sequences take no room, and are printed even after the
+ * cut, so that a colour always ends. The page was written with print, so it has no other escapes.
+ */
+static void print_cut(const char *at, const char *end, size_t room) {
+    while (at < end) {
+        const bool is_colour = *at == '\033';
+        uint32_t character;
+        size_t len = is_colour ? 2 + strspn(at + 1, "[0123456789")
+                               : print_decode((const uint8_t *)at, (size_t)(end - at), &character);
+        len = len > 0 ? len : 1;
+        if (is_colour || room > 0) {
+            (void)print_bytes(stdout, at, len);
+            room -= is_colour ? 0 : 1;
+        }
+        at += len;
+    }
+}
 
 /* Draws as many lines as the terminal has, over the former page. */
 static void redraw(const char *text) {
@@ -20,17 +37,13 @@ static void redraw(const char *text) {
     print(stdout, "\033[H");
     for (const char *at = text; *at != '\0' && left > 0; left--) {
         const char *end = strchrnul(at, '\n');
-        int width = (int)(end - at);
-        if (size.ws_col > 0 && width > size.ws_col) {
-            width = size.ws_col;
-        }
-        print(stdout, "%.*s\033[K\n", width, at);
+        print_cut(at, end, size.ws_col > 0 ? size.ws_col : SIZE_MAX);
+        print(stdout, "\033[K\n");
         at = *end == '\n' ? end + 1 : end;
     }
     print(stdout, "\033[J");
 }
 
-/* A server that is away for a moment is shown like anything else. */
 int watch_page(watch_fn *write_page, void *arg) {
     bool is_terminal = isatty(STDOUT_FILENO) == 1;
 
@@ -43,8 +56,8 @@ int watch_page(watch_fn *write_page, void *arg) {
         struct err err;
         FILE *out = open_memstream(&text, &len);
         if (out == NULL) {
-            (void)err_default(&err, ERR_NO_MEMORY);
-            return cli_fail(&err);
+            print(stderr, "redoubt: out of memory\n");
+            return EXIT_FAILURE;
         }
         if (write_page(arg, out, &err) != OK) {
             print(out, "redoubt: %s\n", err.message);
@@ -57,7 +70,7 @@ int watch_page(watch_fn *write_page, void *arg) {
         }
         free(text);
         if (fflush(stdout) != 0) {
-            return EXIT_FAILURE; /* nobody reads any more */
+            return EXIT_FAILURE; /* the reader has gone */
         }
         (void)sleep(WATCH_SECONDS);
     }

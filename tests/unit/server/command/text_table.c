@@ -1,5 +1,5 @@
 /* Tables on a terminal: nobody's text makes a row of its own. */
-#include "server/cli/text_table.h"
+#include "server/command/text_table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Numbers in sentences for a person: one of a thing has another word than several. */
-#include "server/cli/age_text.h"
+#include "server/command/age_text.h"
 #include "base/print.h"
 
 #include <setjmp.h>

@@ -1,0 +1,16 @@
+/* Durations and sizes in units that suit a reader. Pure, any thread. */
+#ifndef SERVER_COMMAND_AGE_TEXT_H
+#define SERVER_COMMAND_AGE_TEXT_H
+
+#include <stdint.h>
+
+enum { AGE_TEXT = 32 };
+
+/* "850 ms", "12.3 s", "4 min", "3 h", "5 d"; "-" for a negative duration. Returns `out`. */
+const char *age_text(char out[AGE_TEXT], int64_t ms);
+
+enum { SIZE_TEXT = 32 };
+
+/* "512 bytes", "1.5 MiB". Returns `out`. */
+const char *size_text(char out[SIZE_TEXT], uint64_t bytes);
+#endif

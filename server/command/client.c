@@ -1,0 +1,214 @@
+#include "server/command/client.h"
+
+#include "api/admin/admin_request.h"
+#include "api/admin/invitation_endpoint.h"
+#include "model/json_guard.h"
+#include "server/command/members.h"
+#include "server/command/signed_client.h"
+#include "server/command/socket_client.h"
+
+#include <string.h>
+#include <time.h>
+
+enum { TRIES = 20, RETRY_MS = 500, HTTP_UNAVAILABLE = 503 };
+
+/* How an operation is addressed on the socket, and whether it also accepts signed requests. */
+struct route {
+    const char *method, *path;
+    bool may_be_signed;
+};
+
+static bool find_route(const char *operation, struct route *ret) {
+    for (size_t i = 0; i < admin_rows_len; i++) {
+        const struct admin_row *row = &admin_rows[i];
+        const char *name = row->op != NULL ? row->op->name : row->event;
+        if (strcmp(row->path, INVITATION_LIST_PATH) == 0) {
+            name = "ListInvitations";
+        }
+        if (row->is_local && name != NULL && strcmp(name, operation) == 0) {
+            *ret = (struct route){row->method, row->path, row->op != NULL};
+            return true;
+        }
+    }
+    return false;
+}
+
+bool server_has_operation(const char *operation) {
+    struct route route;
+
+    return find_route(operation, &route);
+}
+
+enum errc server_open_local(struct server *server, const char *path, struct err *err) {
+    struct config *config = NULL;
+    const enum errc code = config_load(path, &config, err);
+
+    *server = code == OK ? SERVER_OF(config) : (struct server){.region = NULL};
+    return code;
+}
+
+enum errc server_open(struct server *server, const char *place, struct err *err) {
+    if (!signed_client_is_for(place)) {
+        return server_open_local(server, place, err);
+    }
+    *server = (struct server){.endpoint = place};
+    return signed_client_region(&server->region, err);
+}
+
+void server_close(struct server *server) {
+    config_free(server->config);
+    *server = (struct server){.region = NULL};
+}
+
+/* Strings are written by json_text_string, which replaces bytes that are not UTF-8. The JSON
+ * library would refuse them. */
+static void write_request(struct buf *out, const json_t *request) {
+    AUTO(json_text_release) json_t *members = members_copy(request);
+    const char *separator = "", *name;
+    const json_t *value;
+
+    buf_append_str(out, "{");
+    json_object_foreach(members, name, value) {
+        buf_printf(out, "%s\"%s\":", separator, name);
+        if (json_is_string(value)) {
+            json_text_string(out, json_string_value(value), json_string_length(value));
+        } else if (!json_text_write(out, value, JSON_COMPACT | JSON_ENCODE_ANY)) {
+            out->failed = true;
+        }
+        separator = ",";
+    }
+    buf_append_str(out, "}");
+}
+
+static enum errc send_local(const struct server *server, const struct route *route,
+                            const struct buf *body, struct http_answer *answer, struct err *err) {
+    const char *data = server->config->data;
+    char socket_path[PATH_MAX];
+    int status = 0;
+    enum errc code;
+
+    if (!admin_client_path(data, socket_path, sizeof(socket_path))) {
+        return err_set(err, ERR_IO, "the path of the data folder is too long");
+    }
+    code = admin_client_call(socket_path, route->method, route->path,
+                             strcmp(route->method, "GET") != 0 ? body : NULL, &answer->body,
+                             &status, err);
+    answer->status = status;
+    return code == ERR_UNAVAILABLE
+               ? err_set(err, code, "no server runs on %s. Start the node, and try again", data)
+               : code;
+}
+
+static enum errc send_request(const struct server *server, const char *operation,
+                              const json_t *request, struct http_answer *answer, struct err *err) {
+    AUTO(buf_fini) struct buf body;
+    struct route route;
+
+    CHECK(find_route(operation, &route));
+    buf_init(&body, LIMIT_HTTP_BODY);
+    write_request(&body, request);
+    if (body.failed) {
+        return err_set(err, ERR_INVALID_PARAMETER, "the input is too long for one request");
+    }
+    if (server->endpoint == NULL) {
+        return send_local(server, &route, &body, answer, err);
+    }
+    if (!route.may_be_signed) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "this command does not work through --endpoint. Run it on a node, with "
+                       "--config FILE");
+    }
+    return signed_client_call(server->endpoint, operation, &body, answer, err);
+}
+
+/* The socket explains an error in "reason", and the API in "Message" or "message". */
+static enum errc describe_refusal(const struct server *server, const struct http_answer *answer,
+                                  const json_t *response, struct err *err) {
+    static const char *const names[] = {"Message", "message", "reason"};
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (member_text(response, names[i])[0] != '\0') {
+            return err_set(err, ERR_INVALID_REQUEST, "%s", member_text(response, names[i]));
+        }
+    }
+    if (server->endpoint == NULL) {
+        return err_set(err, ERR_INVALID_REQUEST, "the server refused the request (HTTP status %ld)",
+                       answer->status);
+    }
+    return err_set(err, ERR_INVALID_REQUEST,
+                   "%s does not take administrators' requests (HTTP status %ld). Check that it is "
+                   "the API of a Redoubt node, and that [api] administrators allows them",
+                   server->endpoint, answer->status);
+}
+
+/* *ret_status is the HTTP status, or 0 if there was no response. */
+static enum errc call_once(struct server *server, const char *operation, const json_t *request,
+                           json_t **ret, long *ret_status, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct http_answer answer = {.status = 0};
+    enum errc code;
+
+    buf_init(&answer.body, ADMIN_ANSWER_MAX);
+    code = send_request(server, operation, request, &answer, err);
+    *ret_status = code == OK ? answer.status : 0;
+    if (code == OK && answer.body.len > 0) {
+        response = json_guard_load(answer.body.data, answer.body.len, JSON_ALLOW_NUL, NULL);
+    }
+    (void)snprintf(server->refusal, sizeof(server->refusal), "%s",
+                   answer.status / 100 != 2 ? member_text(response, "error") : "");
+    if (code == OK && answer.status / 100 != 2) {
+        code = describe_refusal(server, &answer, response, err);
+    } else if (code == OK && !json_is_object(response)) {
+        code = err_set(err, ERR_MALFORMED, "the server's response is not a JSON object");
+    }
+    if (ret != NULL) {
+        json_decref(*ret);
+        *ret = code == OK ? json_incref(response) : NULL;
+    }
+    buf_fini(&answer.body);
+    return code;
+}
+
+enum errc server_call(struct server *server, const char *operation, const json_t *request,
+                      json_t **ret, struct err *err) {
+    long status;
+
+    return call_once(server, operation, request, ret, &status, err);
+}
+
+/* The API reports some temporary refusals with a 4xx status, so the word decides. An error without
+ * a word comes from a step before the operation, for example while the node starts. */
+static bool is_temporary(const char *refusal, long status) {
+    static const char *const words[] = {"busy", "disk_full", "unavailable", "outcome_unknown"};
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+        if (strcmp(refusal, words[i]) == 0) {
+            return true;
+        }
+    }
+    return refusal[0] == '\0' ? status / 100 == 5
+                              : strcmp(refusal, "failed") == 0 && status == HTTP_UNAVAILABLE;
+}
+
+enum errc server_retry(struct server *server, const char *operation, const json_t *request,
+                       json_t **ret, struct err *err) {
+    const struct timespec pause = {.tv_nsec = RETRY_MS * 1000L * 1000L};
+
+    for (unsigned tries = 1;; tries++) {
+        long status;
+        const enum errc code = call_once(server, operation, request, ret, &status, err);
+        if (code == OK || !is_temporary(server->refusal, status) || tries == TRIES ||
+            nanosleep(&pause, NULL) != 0) {
+            return code;
+        }
+        server->is_unclear |= strcmp(server->refusal, "outcome_unknown") == 0;
+    }
+}
+
+enum errc server_fetch(struct server *server, const char *operation, const json_t *request,
+                       const struct json_struct *table, void *ret, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const enum errc code = server_call(server, operation, request, &response, err);
+
+    return code == OK ? members_read(response, table, ret, err) : code;
+}

@@ -1,0 +1,50 @@
+/* Calls administrative operations by name, such as "PromoteRegion": through the socket of a local
+ * node, or signed at the URL of any node's API. Every call blocks. */
+#ifndef SERVER_COMMAND_CLIENT_H
+#define SERVER_COMMAND_CLIENT_H
+
+#include "model/json_struct.h"
+#include "model/json_text.h"
+#include "server/config/config.h"
+
+struct server {
+    const char *region;
+    const char *endpoint;  /* the URL, borrowed; NULL for a local node */
+    struct config *config; /* NULL for an endpoint; owned if server_open has loaded it */
+    /* Set when server_retry has repeated a request whose response was lost. The first attempt may
+     * have taken effect. Never cleared. */
+    bool is_unclear;
+    /* The "error" member of the last response, such as "not_found". Empty if there was none. */
+    char refusal[32];
+};
+
+/* A client for a node whose configuration is loaded already. It borrows the configuration, and is
+ * not closed. */
+#define SERVER_OF(config_) ((struct server){.region = (config_)->region, .config = (config_)})
+
+/* `place` is a URL or a configuration file, and is borrowed. Nothing is sent yet. */
+MUSTCHECK enum errc server_open(struct server *server, const char *place, struct err *err);
+/* Like server_open, for a configuration file only. */
+MUSTCHECK enum errc server_open_local(struct server *server, const char *path, struct err *err);
+void server_close(struct server *server);
+
+/* Sends one request. `request` is borrowed and may be NULL. *ret is an owned object, best declared
+ * as `AUTO(json_text_release) json_t *response = NULL`. An object that is in *ret already is
+ * released, so a loop can reuse the variable. `ret` may be NULL.
+ *
+ * Returns ERR_UNAVAILABLE if the local node is not running, and ERR_INVALID_REQUEST with the
+ * server's message if the server refuses. Requests and responses are kept in wiped memory. */
+MUSTCHECK enum errc server_call(struct server *server, const char *operation, const json_t *request,
+                                json_t **ret, struct err *err);
+/* Like server_call, for a request that is safe to repeat. It tries for about ten seconds while the
+ * region has no leader or responses are lost. */
+MUSTCHECK enum errc server_retry(struct server *server, const char *operation,
+                                 const json_t *request, json_t **ret, struct err *err);
+/* server_call followed by members_read. */
+MUSTCHECK enum errc server_fetch(struct server *server, const char *operation,
+                                 const json_t *request, const struct json_struct *table, void *ret,
+                                 struct err *err);
+
+bool server_has_operation(const char *operation);
+
+#endif

@@ -1,0 +1,137 @@
+#include "server/command/command.h"
+
+#include "base/folder.h"
+#include "base/print.h"
+#include "server/command/help.h"
+#include "server/command/progress.h"
+#include "server/command/watch.h"
+
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum errc cli_usage(struct cli *cli, struct err *err, const char *fmt, ...) {
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(err->message, sizeof(err->message), fmt, args);
+    va_end(args);
+    cli->status = EXIT_WRONG_USAGE;
+    cli->shows_usage = true;
+    return err->code = ERR_INVALID_PARAMETER;
+}
+
+void data_hand_over(const char *data) {
+    struct err err;
+
+    if (data != NULL && folder_hand_over(data, &err) != OK) {
+        print(stderr, "redoubt: %s\n", err.message);
+    }
+}
+
+void block_stop_signals(void) {
+    sigset_t signals;
+
+    CHECK(sigemptyset(&signals) == 0 && sigaddset(&signals, SIGTERM) == 0 &&
+          sigaddset(&signals, SIGINT) == 0 && sigaddset(&signals, SIGHUP) == 0 &&
+          sigaddset(&signals, SIGUSR2) == 0);
+    CHECK(sigprocmask(SIG_BLOCK, &signals, NULL) == 0);
+}
+
+static enum errc print_pages(struct cli *cli, struct err *err) {
+    const struct command *command = cli->command;
+    struct pager pager = {.operation = command->operation,
+                          .list = command->list,
+                          .columns = command->columns,
+                          .unit = command->list};
+    enum errc code;
+
+    out_text(cli, "region", cli->server.region);
+    code = pager_run(cli, &pager, err);
+    out_member(cli, "done", json_boolean(code == OK));
+    if (code == OK && !cli->is_json && pager.n_rows == 0 && command->empty != NULL) {
+        cli_sentence(cli, command->empty, NULL);
+    }
+    return code;
+}
+
+static enum errc print_response(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const struct command *command = cli->command;
+    const enum errc code =
+        server_call(&cli->server, command->operation, cli->request, &response, err);
+    const json_t *rows = command->list != NULL ? member_get(response, command->list) : NULL;
+
+    if (code != OK) {
+        return code;
+    }
+    if (cli->is_json) {
+        out_json(cli, response);
+    } else if (command->empty != NULL && json_array_size(rows) == 0) {
+        cli_sentence(cli, command->empty, response);
+    } else if (command->columns != NULL) {
+        out_table(cli, command->columns, rows);
+    } else if (command->success != NULL) {
+        cli_sentence(cli, command->success, response);
+    }
+    return OK;
+}
+
+enum errc cli_plain(struct cli *cli, struct err *err) {
+    return cli->command->is_paged ? print_pages(cli, err) : print_response(cli, err);
+}
+
+static enum errc open_server(struct cli *cli, struct err *err) {
+    const char *endpoint = arg_text(cli, "endpoint"), *path = arg_text(cli, "config");
+
+    for (const struct arg *arg = args_of(cli->command); arg->name != NULL; arg++) {
+        if (arg->kind == ARG_SERVER) {
+            return server_open(&cli->server, endpoint != NULL ? endpoint : path, err);
+        }
+        if (arg->kind == ARG_NODE) {
+            return server_open_local(&cli->server, path, err);
+        }
+    }
+    return OK;
+}
+
+static enum errc run_once(void *arg, FILE *out, struct err *err) {
+    struct cli *cli = arg;
+    enum errc code;
+
+    cli->out = out;
+    code = cli->command->run != NULL ? cli->command->run(cli, err) : cli_plain(cli, err);
+    progress_clear();
+    out_end(cli);
+    return code;
+}
+
+int command_execute(const struct command *command, int argc, char **argv) {
+    struct cli cli = {.command = command, .out = stdout};
+    struct err err = {.code = OK};
+    enum errc code = args_parse(&cli, argc, argv, &err);
+
+    cli.is_json = arg_on(&cli, "json");
+    if (code == OK && command->check != NULL) {
+        code = command->check(&cli, &err);
+    }
+    if (code == OK) {
+        code = open_server(&cli, &err);
+    }
+    if (code == OK && arg_on(&cli, "watch")) {
+        cli.status = watch_page(run_once, &cli);
+    } else if (code == OK) {
+        code = run_once(&cli, stdout, &err);
+    }
+    if (code != OK) {
+        (void)fflush(stdout);
+        print(stderr, "redoubt: %s\n", err.message);
+    }
+    if (code != OK && cli.shows_usage) {
+        help_print_usage(stderr, command);
+    }
+    server_close(&cli.server);
+    args_fini(&cli);
+    return code == OK || cli.status == EXIT_WRONG_USAGE ? cli.status : EXIT_FAILURE;
+}

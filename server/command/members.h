@@ -1,0 +1,39 @@
+/* Reads and sets the members of JSON requests and responses.
+ *
+ * A name to read may be a path, such as "unreadable.count". A member that is missing or has another
+ * type reads as "", 0 or false, and `object` may be NULL. Functions that allocate end the program
+ * if memory runs out, because a request that lacks a member could do something else. */
+#ifndef SERVER_COMMAND_MEMBERS_H
+#define SERVER_COMMAND_MEMBERS_H
+
+#include "model/json_struct.h"
+#include "model/json_text.h"
+
+/* Borrowed. NULL if the member is missing. Iterate over an array with json_array_foreach. */
+json_t *member_get(const json_t *object, const char *name);
+const char *member_text(const json_t *object, const char *name);
+int64_t member_int(const json_t *object, const char *name);
+bool member_bool(const json_t *object, const char *name);
+/* Whether the member is the string `text`. */
+bool member_is(const json_t *object, const char *name, const char *text);
+
+/* Takes `value`. */
+void member_set(json_t *object, const char *name, json_t *value);
+/* NULL or "" removes the member. */
+void member_set_text(json_t *object, const char *name, const char *text);
+
+/* Returns an owned object of strings: MEMBERS("region", name, "how", "heal"). A member whose value
+ * is NULL or "" is left out. */
+#define MEMBERS(...) members_new((const char *const[]){__VA_ARGS__, NULL})
+json_t *members_new(const char *const *pairs);
+/* Returns an owned copy. NULL gives an empty object. */
+json_t *members_copy(const json_t *object);
+
+/* Converts an object to the struct that `table` describes. The caller frees what *ret owns, even
+ * after a failure. */
+MUSTCHECK enum errc members_read(const json_t *object, const struct json_struct *table, void *ret,
+                                 struct err *err);
+/* Converts a struct to an owned object. */
+json_t *members_of(const struct json_struct *table, const void *in);
+
+#endif

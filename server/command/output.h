@@ -1,0 +1,107 @@
+/* The output of commands: tables, JSON, and lists that the server sends a page at a time. */
+#ifndef SERVER_COMMAND_OUTPUT_H
+#define SERVER_COMMAND_OUTPUT_H
+
+#include "model/json_text.h"
+#include "server/command/text_table.h"
+
+struct cli;
+
+/* ---- JSON ---- */
+
+/* Prints a whole document on one line. */
+void out_json(struct cli *cli, const json_t *document);
+
+/* These functions print one JSON object piece by piece, so that a long list needs no memory. They
+ * print nothing without --json. The object is closed when the command ends, even if it fails. */
+
+/* Takes `value`, such as json_boolean(code == OK). */
+void out_member(struct cli *cli, const char *name, json_t *value);
+void out_text(struct cli *cli, const char *name, const char *text);
+/* Copies those members that `object` has: OUT_COPY(cli, page, "answers", "heard_ms"). */
+#define OUT_COPY(cli, object, ...) out_copy(cli, object, (const char *const[]){__VA_ARGS__, NULL})
+void out_copy(struct cli *cli, const json_t *object, const char *const *names);
+/* Begins an array, which ends with the next member. Does nothing if that array is open already. */
+void out_list(struct cli *cli, const char *name);
+/* Adds a borrowed row to the open array. */
+void out_row(struct cli *cli, const json_t *row);
+/* Closes the object now, for a command that prints several. */
+void out_end(struct cli *cli);
+
+struct json_output {
+    bool is_open, has_rows;
+    const char *list; /* the name of the open array, or NULL */
+};
+
+/* ---- Text ---- */
+
+/* Prints text that the program itself has written into `page`, without escaping it. */
+MUSTCHECK enum errc out_page(struct cli *cli, const struct buf *page, struct err *err);
+
+/* Prints a sentence and a newline. "{name}" stands for that member of `object`, or else of
+ * cli->request. "{here}" stands for the server's region. */
+void cli_sentence(struct cli *cli, const char *sentence, const json_t *object);
+
+/* A missing member or an empty string is shown as "-". A missing count or size is shown as 0. */
+enum column_format {
+    COLUMN_TEXT, /* a string, or a number other than 0 */
+    COLUMN_COUNT,
+    COLUMN_TIME, /* milliseconds since 1970, shown as 2026-01-31T23:59:59Z */
+    COLUMN_AGE,  /* a span of milliseconds, shown as "4 min" */
+    COLUMN_SIZE, /* bytes, shown as "1.5 MiB" */
+    COLUMN_YES_NO,
+};
+
+struct column {
+    const char *title;
+    const char *member;
+    enum column_format format;
+    void (*cell)(struct text_table *table, const json_t *row); /* calls text_table_add once */
+};
+
+/* COLUMNS(COL("SECRET", "name"), COL_AS("AT", "at_ms", COLUMN_TIME), COL_BY("STATE", state_cell))
+ */
+#define COLUMNS(...)       ((const struct column[]){__VA_ARGS__, {.title = NULL}})
+#define COL(title, member) COL_AS(title, member, COLUMN_TEXT)
+#define COL_AS(title_, member_, format_)                                                           \
+    { .title = (title_), .member = (member_), .format = (format_) }
+#define COL_BY(title_, cell_)                                                                      \
+    { .title = (title_), .cell = (cell_) }
+
+/* Prints an array of objects as a table, with or without --json. */
+void out_table(struct cli *cli, const struct column *columns, const json_t *rows);
+
+/* ---- Lists ---- */
+
+/* A list that is printed as a table or, with --json, as an array in the object of out_member. Only
+ * `operation` is needed for paging. */
+struct pager {
+    const char *operation;
+    const json_t *request;        /* NULL means cli->request; it is copied */
+    const char *list;             /* the member of a page that holds the rows */
+    const char *json_name;        /* the array's name with --json, if it differs from `list` */
+    const struct column *columns; /* NULL prints no table */
+    const char *unit;             /* shows progress on a terminal, as in "1200 secrets" */
+    uint64_t rows_max;            /* limits the rows of the table, but not of the JSON; 0 is all */
+    bool is_silent;               /* prints no rows, not even with --json */
+
+    /* Called for each page before its rows are printed. It may change the page, call the server,
+     * set `is_stopped`, and on the first page add members with out_member. */
+    enum errc (*on_page)(struct cli *cli, struct pager *pager, json_t *page, struct err *err);
+    /* Called for each row. False leaves the row out. */
+    bool (*on_row)(struct cli *cli, struct pager *pager, const json_t *row);
+    void *arg;
+
+    bool is_stopped;          /* no further page is requested */
+    uint64_t n_pages, n_rows; /* finished pages, and rows that were not left out */
+    struct text_table table;
+};
+
+/* Requests every page with server_retry, passing "next" as "after", and prints the rows. An empty
+ * table is not printed. The rows that arrived before a failure are printed. */
+MUSTCHECK enum errc pager_run(struct cli *cli, struct pager *pager, struct err *err);
+/* For rows that the command produces itself: add each row, and then end the list. */
+void pager_add(struct cli *cli, struct pager *pager, const json_t *row);
+void pager_end(struct cli *cli, struct pager *pager);
+
+#endif

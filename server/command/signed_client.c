@@ -1,0 +1,140 @@
+#include "server/command/signed_client.h"
+
+#include "net/aws/aws_credentials.h"
+#include "net/signed_call.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { TIMEOUT_MS = LIMIT_ADMIN_MS + 10 * 1000, TARGET = 128, STS_TEXT = 16 * 1024 };
+
+static struct aws_profile profile;
+static enum { UNREAD, READ } state;
+static struct err profile_err; /* why the profile could not be read */
+/* Kept between calls, because a helper program may take seconds or prompt for a code. */
+static struct aws_credentials *credentials;
+
+static void forget(void) {
+    aws_credentials_free(credentials);
+}
+
+static enum errc read_profile(struct err *err) {
+    if (state == UNREAD) {
+        state = READ;
+        profile_err.code = aws_profile_read(NULL, &profile, &profile_err);
+    }
+    if (profile_err.code != OK) {
+        *err = profile_err;
+    }
+    return profile_err.code;
+}
+
+const char *signed_client_endpoint(void) {
+    struct err ignored;
+
+    return read_profile(&ignored) == OK && profile.endpoint[0] != '\0' ? profile.endpoint : NULL;
+}
+
+enum errc signed_client_region(const char **ret, struct err *err) {
+    enum errc code = read_profile(err);
+
+    if (code == OK && profile.region[0] == '\0') {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "no region is set. Set AWS_REGION, or `region` in the AWS profile");
+    }
+    *ret = profile.region;
+    return code;
+}
+
+bool signed_client_is_for(const char *place) {
+    return strncmp(place, "http://", 7) == 0 || strncmp(place, "https://", 8) == 0;
+}
+
+static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *err) {
+    const struct credential_options options = {.endpoint = endpoint};
+    enum errc code;
+
+    if (credentials == NULL) {
+        credentials = aws_credentials_new(&options, false);
+        if (credentials == NULL) {
+            return err_default(err, ERR_NO_MEMORY);
+        }
+        (void)atexit(forget);
+    }
+    code = aws_credentials_get(credentials, NULL, ret, err);
+    /* Callers would read the other codes as answers of the node. */
+    if (code != OK && code != ERR_NO_MEMORY) {
+        err->code = code = ERR_INVALID_PARAMETER;
+    }
+    return code;
+}
+
+/* `target` is NULL for a request in the Query protocol. */
+static enum errc send_signed(const char *endpoint, const char *service, const char *target,
+                             const struct buf *body, struct http_answer *answer, struct err *err) {
+    const struct signed_call call = {.endpoint = endpoint,
+                                     .target = target,
+                                     .service = service,
+                                     .region = profile.region,
+                                     .body = body->data,
+                                     .len = body->len,
+                                     .ca = profile.ca[0] != '\0' ? profile.ca : NULL,
+                                     .timeout_ms = TIMEOUT_MS};
+    AUTO(aws_key_fini) struct aws_key key = {.id = ""};
+    struct sigv4_signer signer;
+    struct http_url url;
+    struct err why;
+    enum errc code = get_key(endpoint, &key, err);
+
+    if (code != OK) {
+        return code;
+    }
+    if (http_url_read(endpoint, &url, err) != OK) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "--endpoint %s: must be https://HOST[:PORT] or http://HOST[:PORT]",
+                       endpoint);
+    }
+    signer = aws_key_signer(&key);
+    code = signed_call(&call, &signer, answer, &why);
+    return code == OK ? OK : err_set(err, code, "%s: %.400s", endpoint, why.message);
+}
+
+enum errc signed_client_call(const char *endpoint, const char *operation, const struct buf *body,
+                             struct http_answer *answer, struct err *err) {
+    char target[TARGET];
+
+    (void)snprintf(target, sizeof(target), "redoubt.%s", operation);
+    return send_signed(endpoint, "redoubt", target, body, answer, err);
+}
+
+/* Writes the text after the first `tag` of an XML response. False if there is no such tag. */
+static bool read_element(const struct buf *xml, const char *tag, char *out, size_t size) {
+    const char *at = xml->failed ? NULL : strstr((const char *)xml->data, tag);
+
+    at = at != NULL ? at + strlen(tag) : "";
+    (void)snprintf(out, size, "%.*s", (int)strcspn(at, "<"), at);
+    return out[0] != '\0';
+}
+
+enum errc signed_client_account(const char *endpoint, char out[LIMIT_ACCOUNT + 1],
+                                struct err *err) {
+    struct http_answer answer = {.status = 0};
+    AUTO(buf_fini) struct buf body;
+    char message[512];
+    enum errc code;
+
+    buf_init(&body, STS_TEXT);
+    buf_init(&answer.body, STS_TEXT);
+    buf_append_str(&body, "Action=GetCallerIdentity&Version=2011-06-15");
+    code = send_signed(endpoint, "sts", NULL, &body, &answer, err);
+    buf_append_u8(&answer.body, '\0');
+    if (code == OK && !read_element(&answer.body, "<Account>", out, LIMIT_ACCOUNT + 1)) {
+        (void)read_element(&answer.body, "<Message>", message, sizeof(message));
+        code = err_set(err, ERR_INVALID_REQUEST,
+                       "%s did not name the account of the access key (HTTP status %ld). %s",
+                       endpoint, answer.status, message);
+    }
+    buf_fini(&answer.body);
+    return code;
+}

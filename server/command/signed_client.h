@@ -1,0 +1,26 @@
+/* Sends administrative requests to the API of a node, signed with the credentials that
+ * net/aws/aws_credentials.h finds. Commands use client.h. */
+#ifndef SERVER_COMMAND_SIGNED_CLIENT_H
+#define SERVER_COMMAND_SIGNED_CLIENT_H
+
+#include "base/limits.h"
+#include "net/http_call.h"
+
+#include <stdbool.h>
+
+/* The endpoint that the AWS CLI would use, or NULL if none is configured. Static. */
+const char *signed_client_endpoint(void);
+/* The region that the AWS CLI would use. Static. */
+MUSTCHECK enum errc signed_client_region(const char **ret, struct err *err);
+/* Whether `place` is a URL rather than a path. */
+bool signed_client_is_for(const char *place);
+/* Sends a request and waits for the response, whatever its HTTP status. Call signed_client_region
+ * first. */
+MUSTCHECK enum errc signed_client_call(const char *endpoint, const char *operation,
+                                       const struct buf *body, struct http_answer *answer,
+                                       struct err *err);
+/* Asks STS at the endpoint which account the credentials belong to. */
+MUSTCHECK enum errc signed_client_account(const char *endpoint, char out[LIMIT_ACCOUNT + 1],
+                                          struct err *err);
+
+#endif

@@ -1,0 +1,25 @@
+/* Plain HTTP/1.1 over the administrator's socket in a node's data folder. Commands use client.h. */
+#ifndef SERVER_COMMAND_SOCKET_CLIENT_H
+#define SERVER_COMMAND_SOCKET_CLIENT_H
+
+#include "base/buf.h"
+#include "base/errc.h"
+
+#include <stdbool.h>
+
+/* Writes "DATA/admin.sock". False if the path is too long. */
+MUSTCHECK bool admin_client_path(const char *data, char *out, size_t size);
+/* Appends a request that asks the server to close the connection after its response. `body` may be
+ * NULL. The caller checks out->failed. */
+void admin_client_write(struct buf *out, const char *method, const char *path,
+                        const struct buf *body);
+/* Sends a request and waits for the response, whatever its HTTP status. `answer` is initialised
+ * here, and the caller releases it even after a failure. ERR_UNAVAILABLE: no server is listening.
+ */
+MUSTCHECK enum errc admin_client_call(const char *socket_path, const char *method, const char *path,
+                                      const struct buf *body, struct buf *answer, int *ret_status,
+                                      struct err *err);
+/* Writes the "reason" member of an error response, or else the whole response. */
+void admin_client_reason(const struct buf *answer, char *out, size_t size);
+
+#endif

@@ -1,0 +1,19 @@
+/* Points in time on the command line. Pure, any thread. */
+#ifndef SERVER_COMMAND_TIME_OPTION_H
+#define SERVER_COMMAND_TIME_OPTION_H
+
+#include "base/iso_time.h"
+
+/* The accepted forms, for error messages. */
+#define TIME_OPTION_FORMS                                                                          \
+    "a time such as \"2026-12-23 14:05\", which is UTC, \"2026-12-23 14:05 +02:00\" or \"5 "       \
+    "minutes ago\""
+
+/* Reads the forms of iso_time_read, or "NUMBER UNIT ago" relative to `now_ms`. The units go from
+ * milliseconds to weeks, and include those that age_text prints. */
+MUSTCHECK bool time_option_read(const char *text, int64_t now_ms, int64_t *ret_ms);
+/* Reads the same forms, and writes the beginning of "2026-01-31T23:59:59" in UTC. A time that was
+ * given to the minute stays a whole minute, and a day stays a whole day. */
+MUSTCHECK bool time_option_prefix(const char *text, int64_t now_ms, char out[ISO_TIME]);
+
+#endif

@@ -1,0 +1,302 @@
+#include "server/commands.h"
+
+#include "base/print.h"
+#include "server/command/help.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TABLE(name) extern const struct command name[];
+#include "server/commands.def"
+#undef TABLE
+
+static const struct command *const own_tables[] = {
+#define TABLE(name) name,
+#include "server/commands.def"
+#undef TABLE
+    NULL};
+
+extern const struct command *const bridge_regions[], *const bridge_data[], *const bridge_people[];
+
+static const struct command *table_at(size_t index) {
+    static const struct command *const *const lists[] = {bridge_people, bridge_regions, bridge_data,
+                                                         own_tables};
+
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        for (const struct command *const *table = lists[i]; *table != NULL; table++) {
+            if (index-- == 0) {
+                return *table;
+            }
+        }
+    }
+    return NULL;
+}
+
+#define START      "Get started"
+#define OPERATE    "Operate a region"
+#define REGIONS    "Replicate and fail over"
+#define DATA       "Back up and move secrets"
+#define IDENTITIES "Control access"
+
+static const struct command_family families[] = {
+    {"dev", START, NULL},
+    {"fault", START, "Break nodes and links of a running `redoubt dev`"},
+    {"init", START, NULL},
+    {"invite", START, NULL},
+    {"join", START, NULL},
+    {"invitation", START, "List and revoke invitations"},
+    {"status", OPERATE, NULL},
+    {"console", OPERATE, NULL},
+    {"health", OPERATE, NULL},
+    {"server", OPERATE, NULL},
+    {"config", OPERATE, "Check a configuration file, and describe the settings"},
+    {"node", OPERATE, "Add, remove and repair the nodes of a region"},
+    {"key", OPERATE, "Manage the region's root key, and seal or unseal a node"},
+    {"rotation", OPERATE, "Rotate secrets, and show how rotations went"},
+    {"audit", OPERATE, "Search and verify the audit trail"},
+    {"region", REGIONS, "Connect, compare and fail over regions"},
+    {"replication", REGIONS, "Show the state of replicas"},
+    {"overwritten", REGIONS, "Recover secrets that a return or a forced replication overwrote"},
+    {"backup", DATA, "Create, verify and restore backups"},
+    {"import", DATA, "Import secrets from other services and from files"},
+    {"export", DATA, "Export secrets or identities"},
+    {"account", IDENTITIES, "Manage accounts"},
+    {"user", IDENTITIES, "Manage users"},
+    {"group", IDENTITIES, "Manage groups of users"},
+    {"role", IDENTITIES, "Manage roles"},
+    {"policy", IDENTITIES, "Manage policies, and attach them to users, groups and roles"},
+    {"access-key", IDENTITIES, "Manage the access keys of users and of an account's root"},
+    {"apply", IDENTITIES, "Load accounts, users, roles and policies from a file"},
+    {"access", IDENTITIES, "Explain why a request is allowed or denied"},
+    {"resource-policy", IDENTITIES, "Find and remove resource policies that lock everybody out"},
+    {"completion", NULL, NULL},
+    {"manual", NULL, NULL},
+    {"metrics", NULL, NULL},
+    {"operations", NULL, NULL},
+    {"version", NULL, NULL},
+};
+
+/* ---- Iterating ---- */
+
+/* Includes hidden commands. */
+static const struct command *row_next(const struct command *after) {
+    bool is_next = after == NULL;
+
+    if (after != NULL && after[1].words != NULL) {
+        return after + 1;
+    }
+    for (size_t i = 0; table_at(i) != NULL; i++) {
+        for (const struct command *row = table_at(i); row->words != NULL; row++) {
+            if (is_next) {
+                return row;
+            }
+            is_next = row == after;
+        }
+    }
+    return NULL;
+}
+
+static bool starts_with(const struct command *command, const char *word) {
+    const size_t len = strcspn(command->words, " ");
+
+    return strncmp(command->words, word, len) == 0 && word[len] == '\0';
+}
+
+const char *command_verb(const struct command *command) {
+    const char *space = strchr(command->words, ' ');
+
+    return space != NULL ? space + 1 : NULL;
+}
+
+const struct command *command_next(const char *word, const struct command *after) {
+    const struct command *row = row_next(after);
+
+    while (row != NULL && (row->summary == NULL || (word != NULL && !starts_with(row, word)))) {
+        row = row_next(row);
+    }
+    return row;
+}
+
+const struct command_family *family_next(const struct command_family *after) {
+    const struct command_family *family = after != NULL ? after + 1 : families;
+
+    while (family < families + ARRAY_LEN(families) && command_next(family->word, NULL) == NULL) {
+        family++;
+    }
+    return family < families + ARRAY_LEN(families) ? family : NULL;
+}
+
+const char *family_summary(const struct command_family *family) {
+    return family->summary != NULL ? family->summary : command_next(family->word, NULL)->summary;
+}
+
+/* `words` ends with NULL. A command of two words is preferred: "export secrets" to "export". */
+static const struct command *find_command(char **words) {
+    const struct command *found = NULL;
+
+    for (const struct command *row = NULL; words[0] != NULL && (row = row_next(row)) != NULL;) {
+        const char *verb = command_verb(row);
+        if (starts_with(row, words[0]) && verb == NULL) {
+            found = row;
+        } else if (starts_with(row, words[0]) && words[1] != NULL && strcmp(verb, words[1]) == 0) {
+            return row;
+        }
+    }
+    return found;
+}
+
+/* ---- Help ---- */
+
+enum { FAMILY_COLUMN = 19 };
+
+static void print_overview(FILE *out) {
+    const char *section = "", *separator = "\nMore: ";
+
+    print(out, "usage: redoubt COMMAND [ARGUMENTS]\n");
+    for (const struct command_family *at = NULL; (at = family_next(at)) != NULL;) {
+        if (at->section == NULL) {
+            print_bytes(out, separator, strlen(separator));
+            print(out, "%s", at->word);
+            separator = ", ";
+            continue;
+        }
+        if (strcmp(section, at->section) != 0) {
+            section = at->section;
+            print(out, "\n%s:\n", section);
+        }
+        help_print_item(out, at->word, FAMILY_COLUMN, family_summary(at));
+    }
+    print(out, "\nRun `redoubt COMMAND --help` for a command's options and an example.\n");
+}
+
+/* Lists the commands of two words. */
+static void print_verbs(FILE *out, const char *word) {
+    size_t column = 0;
+
+    for (const struct command *at = NULL; (at = command_next(word, at)) != NULL;) {
+        const size_t end = command_verb(at) != NULL ? strlen(command_verb(at)) + 4 : 0;
+        column = end > column ? end : column;
+    }
+    if (column > 0) {
+        print(out, "\nCommands:\n");
+    }
+    for (const struct command *at = NULL; (at = command_next(word, at)) != NULL;) {
+        if (command_verb(at) != NULL) {
+            help_print_item(out, command_verb(at), column, at->summary);
+        }
+    }
+}
+
+static void print_family(FILE *out, const struct command_family *family) {
+    print(out, "usage: redoubt %s COMMAND [ARGUMENTS]\n\n%s.\n", family->word,
+          family_summary(family));
+    print_verbs(out, family->word);
+    print(out, "\nRun `redoubt %s COMMAND --help` for a command's options and an example.\n",
+          family->word);
+}
+
+static int print_command(const struct command *command) {
+    help_print(stdout, command);
+    if (command_verb(command) == NULL) {
+        print_verbs(stdout, command->words);
+    }
+    return EXIT_SUCCESS;
+}
+
+/* ---- Dispatch ---- */
+
+static const struct command_family *find_family(const char *word) {
+    const struct command_family *family = family_next(NULL);
+
+    while (family != NULL && strcmp(family->word, word) != 0) {
+        family = family_next(family);
+    }
+    return family;
+}
+
+/* Suggests a command of `family`. Without a family, it suggests a similar first word, or else a
+ * command with a similar second word: "region promote" for "promote". Returns NULL if none fits. */
+static const char *suggest(const struct command_family *family, const char *word) {
+    struct suggestion suggestion = {.word = word};
+    const char *best = NULL;
+
+    for (const struct command_family *at = NULL;
+         family == NULL && (at = family_next(at)) != NULL;) {
+        best = suggestion_consider(&suggestion, at->word) ? at->word : best;
+    }
+    for (const struct command *at = NULL;
+         (at = command_next(family != NULL ? family->word : NULL, at)) != NULL;) {
+        if (command_verb(at) != NULL && suggestion_consider(&suggestion, command_verb(at))) {
+            best = at->words;
+        }
+    }
+    return best;
+}
+
+static int refuse_typo(const struct command_family *family, const char *word) {
+    const char *first = family != NULL ? family->word : "", *space = family != NULL ? " " : "";
+    const char *best = suggest(family, word);
+
+    print(stderr, "redoubt: there is no command '%s%s%s'. ", first, space, word);
+    if (best != NULL) {
+        print(stderr, "Did you mean `redoubt %s`?\n", best);
+    } else {
+        print(stderr, "See `redoubt %s%s--help`\n", first, space);
+    }
+    return EXIT_WRONG_USAGE;
+}
+
+static bool has_help_option(char **words) {
+    for (; *words != NULL && strcmp(*words, "--") != 0; words++) {
+        if (strcmp(*words, "--help") == 0 || strcmp(*words, "-h") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The words name no command. Help that was not requested goes to standard error. */
+static int explain(char **words, bool wants_help) {
+    const struct command_family *family = words[0] != NULL ? find_family(words[0]) : NULL;
+    const char *unknown = words[family != NULL ? 1 : 0];
+
+    if (unknown != NULL && !(unknown[0] == '-' && wants_help)) {
+        return refuse_typo(family, unknown);
+    }
+    if (family != NULL) {
+        print_family(wants_help ? stdout : stderr, family);
+    } else {
+        print_overview(wants_help ? stdout : stderr);
+    }
+    return wants_help ? EXIT_SUCCESS : EXIT_WRONG_USAGE;
+}
+
+int commands_dispatch(int argc, char **argv) {
+    static char version[] = "version";
+    char **words = argv + (argc > 0 ? 1 : 0), **end = argv + argc;
+    const bool is_help = words[0] != NULL && strcmp(words[0], "help") == 0;
+    const bool wants_help = is_help || has_help_option(words);
+    const struct command *command;
+
+    words += is_help ? 1 : 0;
+    if (argc == 2 && !is_help &&
+        (strcmp(words[0], "--version") == 0 || strcmp(words[0], "-V") == 0)) {
+        return command_execute(find_command((char *[]){version, NULL}), 0, end);
+    }
+    command = find_command(words);
+    if (command == NULL) {
+        return explain(words, wants_help);
+    }
+    if (wants_help && command->summary != NULL) {
+        return print_command(command);
+    }
+    words += command_verb(command) != NULL ? 2 : 1;
+    if (command->old_run != NULL) {
+        const int status = command->old_run(words[-1], (int)(end - words) + 1, words - 1);
+        if (status < 0) {
+            help_print_usage(stderr, command);
+        }
+        return status < 0 ? EXIT_WRONG_USAGE : status;
+    }
+    return command_execute(command, (int)(end - words), words);
+}

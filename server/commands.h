@@ -1,0 +1,27 @@
+/* All commands of the program, grouped into families by their first word.
+ *
+ * A first word is a command ("server"), a family ("node") or both ("export"). The iterators leave
+ * out hidden commands. They start with NULL and end with NULL. */
+#ifndef SERVER_COMMANDS_H
+#define SERVER_COMMANDS_H
+
+#include "server/command/command.h"
+
+struct command_family {
+    const char *word;
+    const char *section; /* its heading in the help; NULL puts it into the line "More" */
+    const char *summary; /* NULL for a single command, which has its own */
+};
+
+const struct command_family *family_next(const struct command_family *after);
+const char *family_summary(const struct command_family *family);
+
+/* The next command whose first word is `word`, or the next of all commands if `word` is NULL. */
+const struct command *command_next(const char *word, const struct command *after);
+/* The second word of the command, or NULL. */
+const char *command_verb(const struct command *command);
+
+/* Runs the command that the program's arguments name, and returns the exit status. */
+int commands_dispatch(int argc, char **argv);
+
+#endif
