@@ -46,7 +46,7 @@ static void print_status(const struct root_key_status *report) {
     }
     if (report->is_named && !key_status_has(report, report->in_force)) {
         hex_encode(report->in_force, KEYRING_ROOT_ID, id);
-        print(stdout, "root key  %s  in force, and not here\n", id);
+        print(stdout, "root key  %s  in force, but this node does not have it\n", id);
     }
     if (report->is_sealed) {
         return;
@@ -54,15 +54,16 @@ static void print_status(const struct root_key_status *report) {
     print(stdout, "KMS keys  %" PRIu64 "\n", report->keys);
     if (report->behind > 0) {
         print(stdout,
-              "behind    %" PRIu64 " keys and secrets under a former root key, which is needed\n",
+              "behind    %" PRIu64 " keys and secrets are still encrypted under a former root key. "
+                                   "Do not remove that key yet\n",
               report->behind);
     } else if (report->n_roots > 1 && report->is_named) {
-        print(stdout, "behind    nothing is under another root key than that in force\n");
+        print(stdout, "behind    0: everything is encrypted under the root key in force\n");
     }
     if (report->lost > 0) {
         print(stdout,
               "lost      %" PRIu64
-              " keys and secrets under a root key that this node does not have\n",
+              " keys and secrets are encrypted under a root key that this node does not have\n",
               report->lost);
     }
 }
@@ -95,6 +96,11 @@ static enum errc unseal(struct cli *cli, struct err *err) {
     return code == OK ? call_and_show(cli, err) : code;
 }
 
+static enum errc refuse_force(struct cli *cli, struct err *err) {
+    return arg_given(cli, "force") ? cli_usage(cli, err, "only `key rotate-root` takes --force")
+                                   : OK;
+}
+
 #define OPT_PASSPHRASE                                                                             \
     OPT(ARG_FILE, "passphrase", "FILE|-",                                                          \
         "Derive the key from the passphrase in this file, or typed with -. Only a salt is stored")
@@ -112,27 +118,29 @@ const struct command key_commands[] = {
      .run = create_key},
     {.words = "key status",
      .summary = "Show whether a node is sealed, and list its root keys",
-     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .args = ARGS(OPT_SERVER, OPT_JSON, OPT_IGNORED(ARG_SWITCH, "force")),
      .example = "",
+     .check = refuse_force,
      .run = call_and_show,
      .operation = "ReadRootKeys"},
     {.words = "key unseal",
      .summary = "Give a node its passphrase or root key, from the terminal or standard input",
-     .args = ARGS(OPT_NODE, OPT_JSON),
+     .args = ARGS(OPT_NODE, OPT_JSON, OPT_IGNORED(ARG_SWITCH, "force")),
      .example = "< passphrase.txt",
+     .check = refuse_force,
      .run = unseal,
      .operation = "UnsealNode"},
     {.words = "key seal",
      .summary = "Make a node forget its root key until it is unsealed",
-     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .args = ARGS(OPT_SERVER, OPT_JSON, OPT_IGNORED(ARG_SWITCH, "force")),
      .example = "",
+     .check = refuse_force,
      .run = call_and_show,
      .operation = "SealNode"},
     {.words = "key rotate-root",
      .summary = "Switch the region to the next root key, which every node must have",
      .args = ARGS(OPT_SERVER,
-                  OPT_SWITCH("force", "Switch even if a node lacks the key or does not answer",
-                             .member = "force"),
+                  OPT_SWITCH("force", "Switch even if a node does not answer", .member = "force"),
                   OPT_JSON),
      .example = "",
      .run = call_and_show,

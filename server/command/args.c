@@ -1,5 +1,6 @@
 #include "server/command/args.h"
 
+#include "audit/search.h"
 #include "base/node_id.h"
 #include "base/world.h"
 #include "model/secret_id.h"
@@ -156,7 +157,8 @@ static const char *read_value(const struct arg *arg, const char *text, int64_t *
     case ARG_DURATION:
         return read_quantity(arg, text, ret_number) ? NULL : "a number";
     case ARG_TIME:
-        return time_option_read(text, world_wall_ms(world_system()), ret_number)
+        return time_option_read(text, world_wall_ms(world_system()), ret_number) ||
+                       (arg->member != NULL && search_time_is_valid(text))
                    ? NULL
                    : TIME_OPTION_FORMS;
     case ARG_ACCOUNT:
@@ -389,7 +391,7 @@ static void fill_member(json_t *request, const struct arg *arg, const struct arg
         member_set(request, arg->member, json_integer(value->number));
     } else if (arg->kind == ARG_ID) {
         member_set_text(request, arg->member, node_id_text((uint64_t)value->number, text));
-    } else if (arg->kind == ARG_TIME &&
+    } else if (arg->kind == ARG_TIME && !search_time_is_valid(value->text) &&
                time_option_prefix(value->text, world_wall_ms(world_system()), text)) {
         member_set_text(request, arg->member, text);
     } else {

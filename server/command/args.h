@@ -43,7 +43,8 @@ struct arg {
     /* A switch whose default is "yes" is shown as "--name no", and its help describes that form. */
     const char *initial; /* the default, as a user would type it; the help shows it */
     /* The member of cli->request that gets the value. A switch that is on becomes `true`, a number
-     * or duration an integer, a time a prefix of "2026-01-31T23:59:59", and the rest a string. */
+     * or duration an integer, a time a prefix of "2026-01-31T23:59:59", and the rest a string. Such
+     * a time may also be typed as a prefix, for example "2026-01". */
     const char *member;
     const char *word; /* a switch with `member` adds this word to that string instead: "how" */
     int64_t min, max; /* a `max` of 0 means no upper bound */

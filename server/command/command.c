@@ -133,5 +133,8 @@ int command_execute(const struct command *command, int argc, char **argv) {
     }
     server_close(&cli.server);
     args_fini(&cli);
-    return code == OK || cli.status == EXIT_WRONG_USAGE ? cli.status : EXIT_FAILURE;
+    if (code == OK || cli.status == EXIT_WRONG_USAGE) {
+        return cli.status;
+    }
+    return command->failure_status != 0 ? command->failure_status : EXIT_FAILURE;
 }

@@ -49,7 +49,8 @@ struct command {
     command_fn *check;
     /* With OPT_WATCH and --watch, `run` is called every second, and must print to cli->out. */
     command_fn *run;
-    const void *data; /* for a `run` function that several rows share */
+    int failure_status; /* the exit status after an error, if that is not 1 */
+    const void *data;   /* for a `run` function that several rows share */
 
     /* A command without `run` sends cli->request to `operation`. It then prints the response as
      * JSON, or as a table of `columns`, or it prints `success`. See cli_plain. */
