@@ -19,7 +19,7 @@ static void put_quoted(struct buf *out, const char *text, const char *quote) {
     }
 }
 
-/* What a shell can offer as the value of an argument. */
+/* The values that a shell offers for an argument. */
 struct offer {
     bool has_files, has_folders;
     char choices[HELP_TEXT]; /* separated by spaces */

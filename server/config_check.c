@@ -28,6 +28,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* With --json the findings are collected in this array, because their callback has no argument. */
+static json_t *json_findings;
+
 static bool is_given(const char *setting) {
     return setting[0] != '\0';
 }
@@ -176,9 +179,9 @@ static void check_audit(const struct config *config, struct findings *findings) 
     }
 }
 
-/* A bucket's key may be in the service's environment or credentials, which a shell does not have.
- * The result is then NULL, and a stand-in key lets the target's URL be checked. The default profile
- * of whoever runs the check says nothing about the server's. */
+/* Returns the file with the bucket's key, or NULL if only the running service has the key. In that
+ * case a dummy key is set, so that the target's URL can still be checked. The caller's default AWS
+ * profile is not used, because the server may have another one. */
 static const char *bucket_key_file(const struct config *config, struct findings *findings) {
     if (strncmp(config->backup_target, "s3://", strlen("s3://")) != 0) {
         return config->backup_credentials;
@@ -256,15 +259,13 @@ static void become_service(const struct config *config, struct findings *finding
     if (service_user_become(config->data, user, &err) != OK) {
         findings_warning(findings, "[node] data: %s", err.message);
     } else if (is_given(user)) {
-        print(stdout, "Checking as user %s, who owns the data folder.\n", user);
+        print(json_findings != NULL ? stderr : stdout,
+              "Checking as user %s, who owns the data folder.\n", user);
         if (check_access(config->path, R_OK, &err) != OK) {
             findings_error(findings, "%s", err.message);
         }
     }
 }
-
-/* With --json the findings are collected here, because their callback has no argument. */
-static json_t *json_findings;
 
 static void show(bool is_error, const char *text) {
     const char *severity = is_error ? "error" : "warning";

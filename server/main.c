@@ -20,8 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Secrets live in this memory: no core files, no debugger of the same user, nothing readable by
- * others. */
+/* This process holds secrets. It writes no core files, refuses debuggers of the same user, and
+ * creates files that only its owner can read. */
 static void harden(void) {
     const struct rlimit none = {0, 0};
 
@@ -35,8 +35,8 @@ static void harden(void) {
 
 /* The loader binds a function of a library at its first call, and saves all vector registers on the
  * stack meanwhile. They hold what memcpy has copied last, which may be a secret, and nobody wipes
- * that copy. Only the environment makes the loader bind everything at the start, so a server runs
- * itself again. Where that cannot be done, it goes on as it is. */
+ * that copy. Only the environment makes the loader bind everything at the start, so a server
+ * executes itself again. If that fails, the server continues without. */
 static void bind_libraries_now(char **argv) {
     static const char variable[] = "LD_BIND_NOW", ours[] = "redoubt";
     const char *value = getenv(variable), *self = (const char *)getauxval(AT_EXECFN);
@@ -44,7 +44,7 @@ static void bind_libraries_now(char **argv) {
     if (value != NULL && value[0] != '\0' && strcmp(value, ours) != 0) {
         return;
     }
-    /* With capabilities of its own a program may lose the variable, and would never get further. */
+    /* A program with file capabilities may lose the variable, and would execute itself for ever. */
     if ((value == NULL || value[0] == '\0') && self != NULL && getauxval(AT_SECURE) == 0 &&
         setenv(variable, ours, 1) == 0) {
         (void)execv(self, argv);
@@ -52,7 +52,8 @@ static void bind_libraries_now(char **argv) {
     (void)unsetenv(variable);
 }
 
-/* To a full disk, say. A reader that has seen enough, as `head`, is no failure. */
+/* Detects a failed write, for example to a full disk. A reader that closes the pipe early, such as
+ * `head`, is not a failure. */
 static bool output_is_lost(void) {
     struct pollfd out = {.fd = STDOUT_FILENO};
     const bool has_failed = fflush(stdout) != 0 || ferror(stdout) != 0;
@@ -76,7 +77,7 @@ int main(int argc, char **argv) {
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
     status = commands_dispatch(argc, argv);
     if (status == EXIT_SUCCESS && output_is_lost()) {
-        print(stderr, "redoubt: the output could not be written whole\n");
+        print(stderr, "redoubt: the output could not be written completely\n");
         return EXIT_FAILURE;
     }
     return status;

@@ -55,7 +55,7 @@ static void print_status(const struct root_key_status *report) {
     if (report->behind > 0) {
         print(stdout,
               "behind    %" PRIu64 " keys and secrets are still encrypted under a former root key. "
-                                   "Do not remove that key yet\n",
+              "Do not remove that key yet\n",
               report->behind);
     } else if (report->n_roots > 1 && report->is_named) {
         print(stdout, "behind    0: everything is encrypted under the root key in force\n");

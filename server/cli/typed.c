@@ -14,7 +14,8 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* However it was saved, without the end of its last line. False: it is no text, or none is left. */
+/* Decodes the input as a text file, and removes trailing newlines. False if the input is not text,
+ * is empty or is too long. */
 static bool read_meant(struct typed *typed) {
     struct secret text = {NULL, 0};
     bool is_good =
@@ -33,8 +34,8 @@ static bool read_meant(struct typed *typed) {
     return is_good;
 }
 
-/* To the end of the input; at a terminal to the end of the line. No stream of stdio's, whose buffer
- * would keep it. */
+/* Reads a line from a terminal, or all of any other input. Stdio is avoided, because its buffer
+ * would keep a copy of the secret. */
 static enum errc read_text(int fd, struct typed *ret, struct err *err) {
     const bool is_line = isatty(fd) != 0;
     ssize_t n;
@@ -45,15 +46,17 @@ static enum errc read_text(int fd, struct typed *ret, struct err *err) {
         ret->len += n > 0 ? (size_t)n : 0;
     } while ((n < 0 && errno == EINTR) || (n > 0 && !is_line && ret->len < sizeof(ret->text)));
     if (n < 0) {
-        return err_set(err, ERR_IO, "cannot read: %s", strerror(errno));
+        return err_set(err, ERR_IO, "cannot read the passphrase or key: %s", strerror(errno));
     }
     return ret->len < sizeof(ret->text) && read_meant(ret)
                ? OK
-               : err_set(err, ERR_INVALID_PARAMETER, "a text of 1 to %d characters is expected",
+               : err_set(err, ERR_INVALID_PARAMETER,
+                         "the passphrase or key must be text of 1 to %d characters",
                          LIMIT_ROOT_TEXT);
 }
 
-/* Waits until a line is typed. False: one of the blocked `signals` came first; it stays pending. */
+/* Waits until a line is typed. False if one of the blocked `signals` arrives first; it stays
+ * pending. */
 static bool wait_for_line(const sigset_t *signals) {
     struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                            {.fd = signalfd(-1, signals, SFD_CLOEXEC), .events = POLLIN}};
@@ -65,7 +68,7 @@ static bool wait_for_line(const sigset_t *signals) {
     return fds[1].revents == 0;
 }
 
-/* Signals wait until the terminal shows again what is typed. */
+/* Signals are blocked until the terminal's echo is restored. */
 enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
     struct termios usual, quiet;
     sigset_t signals, before;
@@ -93,7 +96,7 @@ enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
     return code;
 }
 
-/* Twice where a person types it: nobody could correct it later. */
+/* A terminal asks twice, because a mistyped passphrase could not be recovered. */
 static enum errc read_new(struct typed *ret, struct err *err) {
     enum errc code = typed_read("New passphrase", ret, err);
     struct typed *again;
@@ -105,9 +108,9 @@ static enum errc read_new(struct typed *ret, struct err *err) {
     if (again == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    code = typed_read("Once more", again, err);
+    code = typed_read("Repeat the passphrase", again, err);
     if (code == OK && strcmp(ret->text, again->text) != 0) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "the two are not the same");
+        code = err_set(err, ERR_INVALID_PARAMETER, "the two passphrases differ");
     }
     locked_free(again, sizeof(*again));
     return code;

@@ -1,4 +1,4 @@
-/* Passphrases and root keys that people type, or give by the input. */
+/* Reads passphrases and root keys from the terminal, standard input or a file. */
 #ifndef SERVER_CLI_TYPED_H
 #define SERVER_CLI_TYPED_H
 
@@ -7,15 +7,16 @@
 
 #include <stddef.h>
 
-/* What was read: text and its end. In memory of base/locked.h. */
+/* Allocate this with locked_new. `text` ends with a NUL. */
 struct typed {
     char text[LIMIT_ROOT_TEXT + 1];
     size_t len;
 };
 
-/* From the terminal, which does not show it, or to the end of the input. */
+/* Reads a line from the terminal without echo, or else all of standard input. */
 MUSTCHECK enum errc typed_read(const char *prompt, struct typed *ret, struct err *err);
-/* A new passphrase, of a file; "-": typed, twice at a terminal. */
+/* Reads a new passphrase from the file `place`. "-" is standard input, and a terminal asks twice.
+ */
 MUSTCHECK enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err);
 
 #endif

@@ -4,7 +4,6 @@
 #include "base/wipe.h"
 #include "base/world.h"
 #include "crypto/key_file.h"
-#include "server/cli/age_text.h"
 #include "server/cli/console_cli.h"
 #include "server/dev/dev_internal.h"
 #include "server/dev/probe.h"
@@ -42,7 +41,7 @@ enum errc dev_write_file(const char *path, dev_print_fn *write_to, const struct 
     enum errc code = ERR_NO_MEMORY;
 
     if (out != NULL) {
-        /* Ours, so that it can be wiped: without one printf takes its own. */
+        /* The stream gets a buffer that can be wiped. Otherwise stdio would allocate one. */
         (void)setvbuf(out, buffer, _IOFBF, sizeof(buffer));
         write_to(out, dev, region, node);
         code = fflush(out) != 0 || ferror(out) != 0 ? ERR_NO_MEMORY : OK;
@@ -55,14 +54,15 @@ enum errc dev_write_file(const char *path, dev_print_fn *write_to, const struct 
     return code;
 }
 
-/* ---- what the user is told ---- */
+/* ---- the announcement ---- */
 
-/* All that shall: a node that was failed on purpose is not waited for. */
+/* Nodes that were killed or paused on purpose do not count. */
 static bool all_nodes_serve(const struct dev *dev) {
     for (size_t i = 0; i < dev->n_all; i++) {
         const struct dev_node *node = &dev->all[i];
         if (node->fault == DEV_NO_FAULT &&
-            (node->pid == 0 || !probe_health(dev->loopback, node->port + DEV_METRICS_OFFSET))) {
+            (node->pid == 0 ||
+             !probe_health(dev->loopback, node->port + DEV_METRICS_OFFSET, NULL))) {
             return false;
         }
     }
@@ -115,7 +115,7 @@ static void announce(struct dev *dev) {
     print(stdout, "\nPaste this into another shell (it is also in %s):\n\n", path);
     dev_env_print(stdout, dev, NULL, NULL);
     print_console(dev);
-    print(stdout, "\nCtrl-C stops everything; the data stay in %s.\n", dev->folder);
+    print(stdout, "\nCtrl-C stops everything; the data stays in %s.\n", dev->folder);
     dev->announced = true;
 }
 
@@ -139,7 +139,7 @@ bool dev_wait(const struct dev *dev) {
     return (fds[0].revents & POLLIN) == 0;
 }
 
-/* ---- one dev a folder, one dev a port ---- */
+/* ---- exclusive use of the folder and the ports ---- */
 
 /* The lock is held until the process ends; the servers that it starts do not inherit it. */
 static enum errc claim_folder(const struct dev *dev, struct err *err) {
@@ -159,7 +159,7 @@ static enum errc claim_folder(const struct dev *dev, struct err *err) {
     return OK;
 }
 
-/* 0 where all ports are free. */
+/* Returns 0 if all ports are free. */
 static unsigned find_taken_port(const struct dev *dev) {
     const struct {
         const char *host;
@@ -180,8 +180,8 @@ static unsigned find_taken_port(const struct dev *dev) {
     return 0;
 }
 
-/* Without this, whoever listens there would answer our health checks, and we would announce its
- * server with our keys. The servers of a dev that was killed have a moment to end. */
+/* Another program on one of the ports would answer the health checks, and its address would be
+ * announced with our access key. The wait lets the nodes of a killed dev process exit. */
 static enum errc check_ports(const struct dev *dev, struct err *err) {
     uint64_t deadline = dev_now_ms() + DEV_STOP_MS;
     unsigned taken = find_taken_port(dev);
@@ -190,7 +190,8 @@ static enum errc check_ports(const struct dev *dev, struct err *err) {
         taken = find_taken_port(dev);
     }
     if (taken != 0) {
-        return err_set(err, ERR_IO, "cannot listen on %s:%u: is it in use? Give another --port",
+        return err_set(err, ERR_IO,
+                       "cannot listen on %s:%u. If the port is in use, choose another --port",
                        dev->options->bind, taken);
     }
     return OK;
@@ -218,7 +219,7 @@ static enum errc prepare(struct dev *dev, const struct dev_options *options, str
 }
 
 int dev_run(const struct dev_options *options) {
-    static struct dev dev; /* large, and there is one */
+    static struct dev dev; /* too large for the stack */
     char env_path[DEV_PATH], count[COUNT_TEXT];
     struct err err;
 
@@ -232,7 +233,7 @@ int dev_run(const struct dev_options *options) {
         return EXIT_SUCCESS;
     }
     dev_path(env_path, dev.folder, "env");
-    (void)unlink(env_path); /* its appearance says that all regions serve */
+    (void)unlink(env_path); /* scripts wait for this file, which announce writes */
     print(stdout, "Starting %s in %s\n", count_text(count, dev.n_regions, "region", "regions"),
           dev.folder);
     do {

@@ -1,23 +1,21 @@
-/* `redoubt dev`: whole regions on one machine, each node its own `redoubt server` process with its
- * own data folder, log and TLS identity. It writes their configurations, gives new regions their
- * beginning, supervises the processes, fails them on request (server/dev/fault.h), and tells the
- * user how to reach them; it serves nothing itself.
+/* `redoubt dev`: whole regions on one machine. Each node is a `redoubt server` process with its own
+ * data folder and TLS identity. The dev process writes the configurations, bootstraps new regions,
+ * supervises the nodes and causes faults on request (server/dev/fault.h). It serves no API itself.
  *
- * Below the data folder:
- *   ca.crt, ca.key, credentials     of the deployment
+ * The data folder, which only one dev process can use at a time, contains:
+ *   ca.crt, ca.key, credentials     the deployment's authority and access key
  *   settings.conf                   the user's own settings, for all nodes
- *   env, aws-config, lock, dev.sock of the running dev
+ *   env, aws-config, lock, dev.sock files of the running dev process
  *   <region>/root.key               shared by the region's nodes
- *   <region>/nodes                  how many it was made with, once all have their beginning
- *   <region>/redoubt.conf, node.crt, node.key, data/         of a region of one node
- *   <region>/<n>/redoubt.conf, node.crt, node.key, data/     of node n (from 0) of several
- * A region keeps the number of nodes that it was made with: a store that is lost later is not made
- * anew here, since the others would count on what it held.
+ *   <region>/nodes                  the number of nodes, written once all are bootstrapped
+ *   <region>/redoubt.conf, node.crt, node.key, data/         in a region of one node
+ *   <region>/<n>/redoubt.conf, node.crt, node.key, data/     for node n (from 0) of several
+ * A region keeps its number of nodes. A store that is lost later is not bootstrapped again, because
+ * the other nodes rely on what it had acknowledged.
  *
- * Ports: node j of region i (both from 0) has its API at port + 10 i + j, and its other listeners
- * at fixed offsets above; regions that are there move to the ports and the address of this start. A
- * process that ends by itself is started again after DEV_RESTART_MS, doubled
- * while it keeps ending early. One dev at a time runs on a data folder. */
+ * Node j of region i (both from 0) has its API at port + 10 i + j, and its other listeners at fixed
+ * offsets from that. Existing regions move to the ports and the address of the current start. A
+ * node that exits is restarted after DEV_RESTART_MS. The delay doubles while it keeps failing. */
 #ifndef SERVER_DEV_DEV_H
 #define SERVER_DEV_DEV_H
 
@@ -27,7 +25,7 @@ enum {
     DEV_PEER_OFFSET = 1000,
     DEV_RAFT_OFFSET = 2000,
     DEV_METRICS_OFFSET = 3000,
-    DEV_PORT_MAX = 62000, /* what is above it has room for all of the above */
+    DEV_PORT_MAX = 62000, /* leaves room for the offsets and for all regions */
     DEV_RESTART_MS = 2000,
     DEV_REGIONS_MAX = 16,
     DEV_NODES_MAX = 5,
@@ -42,10 +40,10 @@ struct dev_options {
     const char *data;
     const char *account;
     const char *bind;            /* address that everything binds to */
-    const char *lambda_endpoint; /* NULL: none */
+    const char *lambda_endpoint; /* may be NULL */
     unsigned port;
-    unsigned nodes;            /* a region: 1, 3 or 5; 0: as many as it has, 1 for a new one */
-    unsigned throttle_percent; /* of the service's request rates; 0: any rate */
+    unsigned nodes;            /* per region; 0 keeps the existing number, or means 1 */
+    unsigned throttle_percent; /* the share of AWS's request rates; 0 means no limit */
     bool tls;                  /* the APIs speak TLS, with the nodes' certificates */
     bool only_prepare;         /* write files, start nothing */
 };

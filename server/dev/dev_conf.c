@@ -1,5 +1,5 @@
-/* The nodes' configurations: what `redoubt dev` needs, and the settings of the user's own. Those
- * are in settings.conf of the data folder and go into every configuration at every start. */
+/* Writes the nodes' configuration files at every start. Each file has the settings that `redoubt
+ * dev` needs, and the user's own from settings.conf in the data folder. */
 #include "server/dev/dev_internal.h"
 
 #include "base/arena.h"
@@ -27,12 +27,12 @@ struct dev_own {
     struct dev_setting items[DEV_OWN_MAX];
 };
 
-/* ---- the user's ---- */
+/* ---- settings.conf ---- */
 
-/* Written here for every node; another value would only keep it from being found. */
+/* Settings that the user cannot override, because the nodes would no longer work together. */
 static const struct {
     const char *section;
-    const char *key; /* NULL: all */
+    const char *key; /* NULL means the whole section */
 } devs[] = {
     {"node", "region"},   {"node", "data"},    {"node", "faults"},     {"api", "listen"},
     {"api", "tls_cert"},  {"api", "tls_key"},  {"api", "credentials"}, {"api", "allow_plain"},
@@ -62,7 +62,8 @@ static const struct dev_setting *find_own(const struct dev_own *own, const char 
     return NULL;
 }
 
-/* As the nodes' files will have it. NULL: it cannot be told, or stand between quotes. */
+/* Returns the value for the nodes' files, with a relative path made absolute. Returns NULL if the
+ * value is ambiguous or cannot be quoted. */
 static const char *value_of(struct dev_own *own, const struct ini_setting *given) {
     const bool is_file = config_is_path(given->section, given->key);
     const char *value = is_file ? ini_file_path(own->path, given, 0) : given->value;
@@ -106,16 +107,17 @@ static enum errc take_own(void *arg, const struct ini_setting *given, struct err
 
 static void print_nothing_yet(FILE *out, const struct dev *dev, const struct dev_region *region,
                               const struct dev_node *node) {
-    (void)fprintf(out, "; Settings of your own for every node of this `redoubt dev`, from its next "
-                       "start on.\n"
-                       "; `redoubt config example` lists them all. Paths begin in this folder.\n"
-                       ";\n"
-                       "; [identity]\n"
-                       "; web_providers = providers.json\n");
+    (void)fprintf(out,
+                  "; Settings of your own for every node of this `redoubt dev`, from its next "
+                  "start on.\n"
+                  "; `redoubt config example` lists them all. Paths are relative to this folder.\n"
+                  ";\n"
+                  "; [identity]\n"
+                  "; web_providers = providers.json\n");
 }
 
 enum errc dev_conf_read(struct dev *dev, struct err *err) {
-    struct dev_own *own = calloc(1, sizeof(*own)); /* until the process ends */
+    struct dev_own *own = calloc(1, sizeof(*own)); /* never freed */
 
     if (own == NULL) {
         return err_default(err, ERR_NO_MEMORY);
@@ -132,7 +134,7 @@ enum errc dev_conf_read(struct dev *dev, struct err *err) {
                : dev_write_file(own->path, print_nothing_yet, dev, NULL, NULL, err);
 }
 
-/* What the server thinks of them, before it is started again and again. */
+/* Loads a written file as a server would, so that a bad setting does not cause endless restarts. */
 static enum errc check(const struct dev *dev, const char *path, struct err *err) {
     struct config *config = NULL;
     char reason[sizeof(err->message)];
@@ -147,7 +149,7 @@ static enum errc check(const struct dev *dev, const char *path, struct err *err)
     return code;
 }
 
-/* ---- all of them ---- */
+/* ---- redoubt.conf ---- */
 
 struct page {
     FILE *out;
@@ -160,7 +162,7 @@ static void begin_section(struct page *page, const char *section) {
     page->section = section;
 }
 
-/* Unless the user wants another value. */
+/* Writes a setting, unless settings.conf overrides it. */
 static void PRINTF_LIKE(3, 4) put(const struct page *page, const char *key, const char *fmt, ...) {
     va_list args;
 
@@ -199,8 +201,8 @@ static void put_peer(struct page *page, const struct dev *dev, const struct dev_
     put(page, "key", "node.key");
 }
 
-/* Where the nodes of a region are now: their group knows them by the ports and addresses of the
- * last time, and could not agree on others before they have found each other. */
+/* Lists the nodes' current addresses. The Raft configuration has those of the previous start, and
+ * cannot be changed until the nodes reach each other. */
 static void print_members(FILE *out, const struct dev *dev, const struct dev_region *region) {
     (void)fprintf(out, "members = ");
     for (size_t i = 0; i < dev->n_nodes; i++) {
@@ -250,11 +252,11 @@ static void print_peers(FILE *out, const struct dev *dev) {
 /* Paths are relative to the file, so that the data folder can be moved. */
 static void print_all(FILE *out, const struct dev *dev, const struct dev_region *region,
                       const struct dev_node *node) {
-    const char *up = dev->n_nodes == 1 ? "" : "../"; /* to the region's folder */
+    const char *up = dev->n_nodes == 1 ? "" : "../"; /* the path to the region's folder */
     struct page page = {.out = out, .own = dev->own};
 
     (void)fprintf(out,
-                  "; Written by `redoubt dev` at every start. Settings of your own belong into "
+                  "; Written by `redoubt dev` at every start. Settings of your own belong in "
                   "%s../" OWN_FILE ".\n",
                   up);
     begin_section(&page, "node");
@@ -274,7 +276,7 @@ static void print_all(FILE *out, const struct dev *dev, const struct dev_region 
     /* Metrics stay on this machine, whatever the rest is bound to. */
     begin_section(&page, "metrics");
     put(&page, "listen", "%s:%u", dev->loopback, node->port + DEV_METRICS_OFFSET);
-    /* Functions and databases run beside it. */
+    /* In development, rotation functions and databases run on this machine. */
     begin_section(&page, "rotation");
     put(&page, "private_networks", "127.0.0.0/8, ::1");
     if (dev->options->lambda_endpoint != NULL) {

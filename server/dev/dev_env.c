@@ -1,12 +1,11 @@
-/* What leads clients to the regions of `redoubt dev`: lines for a shell, and a profile for those
- * who prefer files. */
+/* Writes the client settings for `redoubt dev`: lines for a shell, and an AWS profile. */
 #include "server/dev/dev_internal.h"
 
 #include "base/print.h"
 #include "crypto/sigv4/credentials.h"
 #include "server/cli/client_env.h"
 
-/* NULL, and why on stderr: they cannot be read. */
+/* Prints the error and returns NULL if the credentials cannot be read. */
 static struct credentials *load(const struct dev *dev) {
     struct credentials *credentials = NULL;
     char path[DEV_PATH];

@@ -90,7 +90,7 @@ static const char *pause_node(struct dev_node *node) {
     }
     if (!wait_stopped(node->pid)) {
         (void)kill(node->pid, SIGCONT);
-        return "does not stop: it ends, or waits for a disk";
+        return "does not pause: it is exiting, or waiting for a disk";
     }
     node->fault = DEV_PAUSED;
     return NULL;

@@ -68,8 +68,8 @@ static enum errc begin_store(const struct dev *dev, const struct dev_node *node,
     if (code == ERR_INVALID_PARAMETER && has_beginning) {
         /* Its first entry names other addresses than the ones that we would write now. */
         code = err_set(err, code,
-                       "the making of this region was interrupted: remove the folder and start "
-                       "again; nothing was stored in it yet");
+                       "the creation of this region was interrupted. It holds no data yet, so "
+                       "remove the folder and start again");
     }
     engine_close(engine);
     return code;
@@ -96,7 +96,7 @@ enum errc dev_group_begin(const struct dev *dev, struct dev_region *region, stru
         voters[i] = (struct core_server){.id = node->id, .address = addresses[i]};
     }
     if (code != OK) {
-        return err_set(err, code, "--bind %s: this is no address for nodes", dev->host);
+        return err_set(err, code, "--bind %s: nodes cannot use this address", dev->host);
     }
     for (size_t i = 0; code == OK && i < dev->n_nodes; i++) {
         code = begin_store(dev, &region->nodes[i], voters, err);

@@ -31,7 +31,7 @@ static enum errc check_folder(const char *path, struct err *err) {
     struct stat st;
 
     if (stat(path, &st) != 0) {
-        return err_set(err, ERR_IO, "cannot look at %s: %s", path, strerror(errno));
+        return err_set(err, ERR_IO, "cannot access %s: %s", path, strerror(errno));
     }
     if (!S_ISDIR(st.st_mode)) {
         return err_set(err, ERR_IO, "%s is not a folder", path);
@@ -59,7 +59,8 @@ static enum errc add_region(struct dev *dev, const char *name, size_t len, struc
     struct dev_region *region = &dev->regions[dev->n_regions];
 
     if (dev->n_regions == DEV_REGIONS_MAX) {
-        return err_set(err, ERR_INVALID_PARAMETER, "--regions: at most %d", DEV_REGIONS_MAX);
+        return err_set(err, ERR_INVALID_PARAMETER, "--regions: at most %d regions are possible",
+                       DEV_REGIONS_MAX);
     }
     if (len >= sizeof(region->name)) {
         return err_set(err, ERR_INVALID_PARAMETER, "--regions: a name is too long");
@@ -67,7 +68,7 @@ static enum errc add_region(struct dev *dev, const char *name, size_t len, struc
     memcpy(region->name, name, len);
     if (!region_name_is_valid(region->name)) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "--regions: '%s' is no region name such as us-east-1", region->name);
+                       "--regions: '%s' is not a region name such as us-east-1", region->name);
     }
     for (size_t i = 0; i < dev->n_regions; i++) {
         if (strcmp(dev->regions[i].name, region->name) == 0) {
@@ -148,8 +149,9 @@ static enum errc choose_hosts(struct dev *dev, struct err *err) {
     dev->api_host = dev->options->tls ? "localhost" : dev->host; /* as the certificates say */
     if (dev->options->tls && strcmp(dev->host, "127.0.0.1") != 0 &&
         strcmp(dev->host, "[::1]") != 0) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "--tls: the certificates are for localhost, which --bind %s is not", bind);
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "--tls: the certificates are for localhost, so they do not work with --bind %s", bind);
     }
     return OK;
 }

@@ -102,7 +102,7 @@ static bool cut(const char *value, struct link_fault *fault, struct buf *answer)
 
 static bool delay(const char *value, struct link_fault *fault, struct buf *answer) {
     if (!read_delay(value, &fault->delay_ms)) {
-        buf_printf(answer, "no '%s' is no time such as 200ms or 2s, %ds at most\n", value,
+        buf_printf(answer, "no '%s' is not a delay such as 200ms or 2s, %ds at most\n", value,
                    LINK_DELAY_MS_MAX / 1000);
         return false;
     }
@@ -111,7 +111,7 @@ static bool delay(const char *value, struct link_fault *fault, struct buf *answe
 
 static bool drop(const char *value, struct link_fault *fault, struct buf *answer) {
     if (!read_part(value, &fault->loss)) {
-        buf_printf(answer, "no '%s' is no part such as 5%% or 0.5%%\n", value);
+        buf_printf(answer, "no '%s' is not a percentage such as 5%% or 0.5%%\n", value);
         return false;
     }
     return true;
@@ -298,8 +298,7 @@ static void go_on_telling(struct dev_node *node) {
     if (got > 0) { /* the status line comes in one piece */
         node->told = node->telling;
         if (strncmp(answer, done, sizeof(done) - 1) != 0) {
-            print(stderr, "redoubt: %s does not take the faults of its links: %s\n", node->name,
-                  answer);
+            print(stderr, "redoubt: %s refused the faults of its links: %s\n", node->name, answer);
         }
     }
     node->telling = 0;
@@ -376,7 +375,8 @@ static void answer_settled(struct dev *dev, const struct buf *done, struct buf *
 
     buf_append(answer, done->data, done->len);
     if (behind != NULL) {
-        buf_printf(answer, " (%s does not answer, and is told as soon as it does)", behind->name);
+        buf_printf(answer, " (%s does not answer, and gets the change as soon as it does)",
+                   behind->name);
     }
     buf_append_str(answer, "\n");
 }
@@ -443,7 +443,7 @@ bool dev_links_do(struct dev *dev, const char *name, const char *rest, bool is_c
         heal_all(dev, is_check, &done);
         is_done = true;
     } else if (!split(rest, &words) || !words_fit(verb, &words)) {
-        buf_printf(answer, "no it is: %s\n", verb->usage);
+        buf_printf(answer, "no expected: %s\n", verb->usage);
     } else {
         is_done = change_pair(dev, verb, &words, is_check, &done, answer);
     }

@@ -66,7 +66,7 @@ static void note_exit(struct dev_node *node, int status) {
         node->delay_ms = DEV_RESTART_MS;
     }
     node->restart_ms = dev_now_ms() + node->delay_ms;
-    print(stderr, "redoubt: %s ended (%s %d); it starts again in %u ms\n", node->name,
+    print(stderr, "redoubt: %s ended (%s %d), and restarts in %u ms\n", node->name,
           WIFSIGNALED(status) ? "signal" : "status",
           WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), node->delay_ms);
     node->delay_ms =

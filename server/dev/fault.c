@@ -16,12 +16,12 @@
 #include <unistd.h>
 
 enum {
-    FAULT_PATIENCE_MS = 30000, /* dev may be busy with the end of other processes */
+    FAULT_TIMEOUT_MS = 30000, /* the dev process may be waiting for nodes to exit */
     FAULT_ANSWER = 64 * 1024,
 };
 
-/* The whole answer; false when it did not come. */
-static bool ask(int fd, const char *line, char *answer, size_t size) {
+/* Returns false unless a whole response arrives. */
+static bool exchange(int fd, const char *line, char *answer, size_t size) {
     size_t len = 0;
     ssize_t got = 0;
 
@@ -32,12 +32,13 @@ static bool ask(int fd, const char *line, char *answer, size_t size) {
         len += (size_t)got;
     }
     answer[len] = '\0';
-    return got == 0 && len > 3 && answer[len - 1] == '\n';
+    return got == 0 && strlen(answer) == len && len > 3 && answer[len - 1] == '\n';
 }
 
 /* Reads "NODE STATE PID URL HOST:PORT", and asks a running node for its role. */
 static json_t *read_node(char *line) {
-    char role[32] = "", *fields[5];
+    AUTO(json_text_release) json_t *health = NULL;
+    char *fields[5];
     json_t *node;
     char *colon;
 
@@ -47,9 +48,10 @@ static json_t *read_node(char *line) {
     colon = fields[4] != NULL ? strrchr(fields[4], ':') : NULL;
     if (colon != NULL && strcmp(fields[1], "running") == 0) {
         *colon = '\0';
-        (void)probe_role(fields[4], (unsigned)strtoul(colon + 1, NULL, 10), role, sizeof(role));
+        (void)probe_health(fields[4], (unsigned)strtoul(colon + 1, NULL, 10), &health);
     }
-    node = MEMBERS("node", fields[0], "state", fields[1], "role", role, "url", fields[3]);
+    node = MEMBERS("node", fields[0], "state", fields[1], "role", member_text(health, "role"),
+                   "url", fields[3]);
     if (fields[2] != NULL && strtol(fields[2], NULL, 10) > 0) {
         member_set(node, "pid", json_integer(strtol(fields[2], NULL, 10)));
     }
@@ -73,6 +75,7 @@ static void print_list(struct cli *cli, char *lines) {
     struct pager links = {.list = "links",
                           .columns = COLUMNS(COL("LINK", "link"), COL("FAULT", "fault"))};
 
+    lines += strspn(lines, "\n");
     for (char *line; (line = strsep(&lines, "\n")) != NULL && line[0] != '\0';) {
         const bool is_link = strncmp(line, link, strlen(link)) == 0;
         AUTO(json_text_release)
@@ -81,30 +84,35 @@ static void print_list(struct cli *cli, char *lines) {
     }
     if (!cli->is_json) {
         pager_end(cli, &nodes);
-        print_bytes(cli->out, "\n", links.n_rows > 0 ? 1 : 0);
+        (void)print_bytes(cli->out, "\n", links.n_rows > 0 ? 1 : 0);
     }
     pager_end(cli, &links);
 }
 
-bool fault_ask(const char *folder, const char *line, char *answer, size_t size, struct err *err) {
+enum errc fault_ask(const char *folder, const char *line, char *answer, size_t size,
+                    struct err *err) {
     char path[PATH_MAX];
     struct err why;
-    bool came;
+    bool is_complete;
     int fd;
 
     (void)snprintf(path, sizeof(path), "%s/" FAULT_SOCKET, folder);
-    if (local_socket_connect(path, FAULT_PATIENCE_MS, &fd, &why) != OK) {
-        (void)(why.code == ERR_UNAVAILABLE || access(path, F_OK) != 0
+    if (local_socket_connect(path, FAULT_TIMEOUT_MS, &fd, &why) != OK) {
+        return why.code == ERR_UNAVAILABLE || access(path, F_OK) != 0
                    ? err_set(err, ERR_IO, "no redoubt dev runs on %s", folder)
-                   : err_set(err, ERR_IO, "cannot ask the redoubt dev: %s", why.message));
-        return false;
+                   : err_set(err, ERR_IO, "cannot connect to redoubt dev: %s", why.message);
     }
-    came = ask(fd, line, answer, size);
+    is_complete = exchange(fd, line, answer, size);
     (void)close(fd);
-    if (!came) {
-        (void)err_set(err, ERR_IO, "the redoubt dev on %s does not answer", folder);
+    if (!is_complete) {
+        return err_set(err, ERR_IO, "the redoubt dev on %s does not answer", folder);
     }
-    return came;
+    answer[strlen(answer) - 1] = '\0';
+    if (strncmp(answer, "ok ", 3) != 0) {
+        return err_set(err, ERR_INVALID_REQUEST, "%s", answer + 3);
+    }
+    memmove(answer, answer + 3, strlen(answer + 3) + 1);
+    return OK;
 }
 
 /* Writes "VERB WORD WORD...\n" from the command's verb, its operands and --one-way. */
@@ -132,28 +140,22 @@ static enum errc make_line(const struct cli *cli, char line[FAULT_LINE], struct 
 
 static enum errc send_line(struct cli *cli, struct err *err) {
     static char answer[FAULT_ANSWER];
-    char line[FAULT_LINE], *rest = answer;
-    const char *first;
+    char line[FAULT_LINE];
 
     if (make_line(cli, line, err) != OK ||
-        !fault_ask(arg_text(cli, "data"), line, answer, sizeof(answer), err)) {
+        fault_ask(arg_text(cli, "data"), line, answer, sizeof(answer), err) != OK) {
         return err->code;
     }
-    first = strsep(&rest, "\n");
-    if (strncmp(first, "ok ", 3) != 0) {
-        return err_set(err, ERR_INVALID_REQUEST, "%s", first + 3);
-    }
     if (strcmp(line, "list\n") == 0) {
-        print_list(cli, rest);
+        print_list(cli, strchrnul(answer, '\n'));
     } else {
-        print(stdout, "%s\n", first + 3);
+        print(stdout, "%s\n", answer);
     }
     return OK;
 }
 
 static enum errc play(struct cli *cli, struct err *err) {
-    cli->status = fault_play(arg_text(cli, "file"), arg_text(cli, "data"));
-    return OK;
+    return fault_play(arg_text(cli, "file"), arg_text(cli, "data"), &cli->status, err);
 }
 
 #define TARGET                                                                                     \

@@ -1,39 +1,32 @@
-/* `redoubt fault`: what fails on purpose in a running `redoubt dev`. Nodes are killed, started,
- * paused and resumed; links between regions, and between the nodes of one, are cut, slow or lossy,
- * and healed; `list` shows it all, `play` does it by a timetable (server/dev/fault_play.h). dev
- * does it itself, so that it does not start again what was killed on purpose.
+/* `redoubt fault`: causes faults in a running `redoubt dev`. The dev process itself kills and
+ * pauses the nodes, so that it does not restart a node that was killed on purpose.
  *
- * dev listens on the socket FAULT_SOCKET in its data folder (0600; the other side must be of the
- * same user, or root). A connection carries one line, a verb and its words between single blanks,
- * as on the command line:
+ * The dev process listens on FAULT_SOCKET in its data folder, for its own user and for root. A
+ * connection carries one request line, whose words are separated by single spaces:
  *
- *   kill|start|pause|resume TARGET      REGION or REGION/NODE, nodes counted from 0; a region is
- *                                       all its nodes
- *   partition A B | delay A B 200ms | drop A B 5%     two regions, or two nodes of one; then
- *                                       "--one-way": only what A sends to B
+ *   kill|start|pause|resume REGION[/NODE]          nodes are counted from 0
+ *   partition A B | delay A B 200ms | drop A B 5%  each may end with "--one-way"
  *   heal [A B]
- *   check LINE                          "ok" if that makes sense here; nothing is done
+ *   check LINE                                     validates LINE without running it
  *   list
  *
- * and the answer: "ok" or "no", a blank and a sentence, a line end; then for `list` a line a node,
- * "NODE STATE PID URL HOST:PORT" (of its API, and of the listener that tells its health), and a
- * line a failed link, "link A <-> B: FAULTS" or "link A -> B: ...".
- */
+ * The response is a line with "ok" or "no", a space and a message. For `list`, a line for each node
+ * follows: "NODE STATE PID API_URL METRICS_HOST:PORT". After those comes a line for each link with
+ * a fault: "link A <-> B: FAULTS" or "link A -> B: FAULTS". */
 #ifndef SERVER_DEV_FAULT_H
 #define SERVER_DEV_FAULT_H
 
 #include "base/errc.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define FAULT_SOCKET          "dev.sock"
-#define FAULT_SOCKET_VARIABLE "REDOUBT_DEV_SOCKET" /* its path, in the environment of the nodes */
+#define FAULT_SOCKET_VARIABLE "REDOUBT_DEV_SOCKET" /* gives the nodes the socket's path */
 enum { FAULT_LINE = 256 };
 
-/* Asks the dev of this folder. `line` has its line end, `answer` becomes a text. False, with a
- * reason: there is no answer. */
-MUSTCHECK bool fault_ask(const char *folder, const char *line, char *answer, size_t size,
-                         struct err *err);
+/* Sends `line`, which ends with a newline, to the dev process of this data folder. `answer` gets
+ * the response without its "ok " and its last newline. A "no" becomes ERR_INVALID_REQUEST. */
+MUSTCHECK enum errc fault_ask(const char *folder, const char *line, char *answer, size_t size,
+                              struct err *err);
 
 #endif

@@ -14,7 +14,7 @@
 #include <time.h>
 
 enum {
-    PLAY_TEXT = 1024, /* a line of the file, with its remarks */
+    PLAY_TEXT = 1024, /* a line of the file, including its comment */
     PLAY_BYTES = 1024 * 1024,
     PLAY_ANSWER = 1024,
     PLAY_MS_MAX = 7 * 24 * 3600 * 1000,
@@ -22,7 +22,7 @@ enum {
 
 /* ---- reading ---- */
 
-/* "+10s"; returns where it ends, NULL: it is none. */
+/* Reads a time such as "+10s". Returns the text after it, or NULL if there is no such time. */
 static const char *read_time(const char *text, uint64_t *ret_ms) {
     static const struct {
         const char *name;
@@ -41,7 +41,7 @@ static const char *read_time(const char *text, uint64_t *ret_ms) {
     return NULL;
 }
 
-/* Words between single blanks, and a line end. False: too long. */
+/* Copies the words with single spaces and a final newline. False if they are too long. */
 static bool copy_words(const char *text, char out[FAULT_LINE]) {
     size_t len = 0;
 
@@ -73,23 +73,25 @@ enum errc play_read_line(struct play *play, const char *text, unsigned number, s
         return OK;
     }
     if (play->n == PLAY_STEPS_MAX) {
-        return err_set(err, ERR_INVALID_PARAMETER, "line %u: at most %d steps", number,
-                       PLAY_STEPS_MAX);
+        return err_set(err, ERR_INVALID_PARAMETER, "line %u: a timetable has at most %d steps",
+                       number, PLAY_STEPS_MAX);
     }
     rest = read_time(at, &step->at_ms);
     if (rest == NULL) {
         return err_set(
             err, ERR_INVALID_PARAMETER,
-            "line %u: it begins with a time such as +10s (ms, s, m or h; a week at most)", number);
+            "line %u: each line begins with a time such as +10s, in ms, s, m or h, up to a week",
+            number);
     }
     if (play->n > 0 && step->at_ms < play->steps[play->n - 1].at_ms) {
-        return err_set(err, ERR_INVALID_PARAMETER, "line %u: it is earlier than the one before",
-                       number);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "line %u: the time is earlier than the one before", number);
     }
     if (!copy_words(rest, step->line) || step->line[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "line %u: behind the time comes a fault, as partition us-east-1 eu-west-1",
-                       number);
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "line %u: a fault must follow the time, such as: partition us-east-1 eu-west-1",
+            number);
     }
     step->number = number;
     play->n++;
@@ -104,27 +106,11 @@ static enum errc read_steps(struct secret *text, struct play *play, struct err *
     for (unsigned number = 1; code == OK && rest != NULL; number++) {
         const char *line = strsep(&rest, "\n");
         code = strlen(line) >= PLAY_TEXT
-                   ? err_set(err, ERR_INVALID_PARAMETER, "line %u: it is too long", number)
+                   ? err_set(err, ERR_INVALID_PARAMETER, "line %u: the line is too long", number)
                    : play_read_line(play, line, number, err);
     }
-    return code == OK && play->n == 0 ? err_set(err, ERR_INVALID_PARAMETER, "it has no step")
+    return code == OK && play->n == 0 ? err_set(err, ERR_INVALID_PARAMETER, "the file has no steps")
                                       : code;
-}
-
-/* ---- asking dev ---- */
-
-/* Without the line end; `answer` is the sentence. ERR_INVALID_REQUEST: dev says no. */
-static enum errc ask(const char *folder, const char *line, char answer[PLAY_ANSWER],
-                     struct err *err) {
-    if (!fault_ask(folder, line, answer, PLAY_ANSWER, err)) {
-        return err->code;
-    }
-    answer[strcspn(answer, "\n")] = '\0';
-    if (strncmp(answer, "ok ", 3) != 0) {
-        return err_set(err, ERR_INVALID_REQUEST, "%s", answer + 3);
-    }
-    memmove(answer, answer + 3, strlen(answer + 3) + 1);
-    return OK;
 }
 
 static enum errc check_steps(const struct play *play, const char *folder, struct err *err) {
@@ -134,22 +120,22 @@ static enum errc check_steps(const struct play *play, const char *folder, struct
         struct err why;
         (void)snprintf(line, sizeof(line), "check %s", play->steps[i].line);
         if (strlen(line) >= FAULT_LINE) {
-            return err_set(err, ERR_INVALID_PARAMETER, "line %u: it is too long",
+            return err_set(err, ERR_INVALID_PARAMETER, "line %u: the line is too long",
                            play->steps[i].number);
         }
-        if (ask(folder, line, answer, &why) != OK) {
+        if (fault_ask(folder, line, answer, sizeof(answer), &why) != OK) {
             return err_set(err, why.code, "line %u: %s", play->steps[i].number, why.message);
         }
     }
     return OK;
 }
 
-/* ---- ending what was done ---- */
+/* ---- undoing ---- */
 
 void play_undo_of(const char *line, char out[FAULT_LINE]) {
     static const struct {
         const char *verb, *undo;
-        int words; /* that the undo has too */
+        int words; /* how many operands the undo repeats */
     } undos[] = {{"kill ", "start ", 1},
                  {"pause ", "resume ", 1},
                  {"partition ", "heal ", 2},
@@ -169,7 +155,7 @@ void play_undo_of(const char *line, char out[FAULT_LINE]) {
     }
 }
 
-/* The last one first. What the timetable has ended already is refused or changes nothing. */
+/* Undoes the steps in reverse order. Undoing a fault that has already ended does no harm. */
 static void undo(const struct play *play, size_t done, const char *folder) {
     char line[FAULT_LINE], before[FAULT_LINE], answer[PLAY_ANSWER];
     struct err err;
@@ -181,7 +167,8 @@ static void undo(const struct play *play, size_t done, const char *folder) {
             play_undo_of(play->steps[j].line, before);
             is_repeated = strcmp(line, before) == 0;
         }
-        if (line[0] != '\0' && !is_repeated && ask(folder, line, answer, &err) == OK) {
+        if (line[0] != '\0' && !is_repeated &&
+            fault_ask(folder, line, answer, sizeof(answer), &err) == OK) {
             print(stdout, "ended   %s\n", answer);
         }
     }
@@ -189,14 +176,14 @@ static void undo(const struct play *play, size_t done, const char *folder) {
 
 /* ---- playing ---- */
 
-/* False: a signal came first. */
+/* Returns false if a signal arrives first. */
 static bool wait_until(uint64_t at_ms, const sigset_t *signals) {
     for (;;) {
         const uint64_t now_ms = world_mono_ms(world_system());
         const uint64_t left_ms = at_ms > now_ms ? at_ms - now_ms : 0;
-        const struct timespec patience = {.tv_sec = (time_t)(left_ms / 1000),
-                                          .tv_nsec = (long)(left_ms % 1000) * 1000000};
-        if (sigtimedwait(signals, NULL, &patience) > 0) {
+        const struct timespec timeout = {.tv_sec = (time_t)(left_ms / 1000),
+                                         .tv_nsec = (long)(left_ms % 1000) * 1000000};
+        if (sigtimedwait(signals, NULL, &timeout) > 0) {
             return false;
         }
         if (left_ms == 0) {
@@ -232,7 +219,7 @@ static int play_steps(const struct play *play, const char *folder) {
             return EXIT_FAILURE;
         }
         print_time(step->at_ms);
-        if (ask(folder, step->line, answer, &err) == OK) {
+        if (fault_ask(folder, step->line, answer, sizeof(answer), &err) == OK) {
             print(stdout, "%s\n", answer);
         } else {
             print(stdout, "failed: %.*s: %s\n", (int)strcspn(step->line, "\n"), step->line,
@@ -244,21 +231,20 @@ static int play_steps(const struct play *play, const char *folder) {
     return status;
 }
 
-int fault_play(const char *path, const char *folder) {
-    static struct play play; /* large, and there is one */
+enum errc fault_play(const char *path, const char *folder, int *ret_status, struct err *err) {
+    static struct play play; /* too large for the stack */
     struct secret text = {NULL, 0};
-    struct err err;
-    enum errc code = text_file_read(path, PLAY_BYTES, &text, &err);
+    struct err why;
+    enum errc code = text_file_read(path, PLAY_BYTES, &text, err);
 
     if (code != OK) {
-        print(stderr, "redoubt: %s\n", err.message);
-        return EXIT_FAILURE;
+        return code;
     }
-    code = read_steps(&text, &play, &err);
+    code = read_steps(&text, &play, &why);
     secret_fini(&text);
-    if (code != OK || check_steps(&play, folder, &err) != OK) {
-        print(stderr, "redoubt: %s: %s\n", path, err.message);
-        return EXIT_FAILURE;
+    if (code != OK || check_steps(&play, folder, &why) != OK) {
+        return err_set(err, why.code, "%s: %s", path, why.message);
     }
-    return play_steps(&play, folder);
+    *ret_status = play_steps(&play, folder);
+    return OK;
 }

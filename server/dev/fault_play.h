@@ -1,12 +1,12 @@
-/* `redoubt fault play`: a file with a timetable of faults, for a test that runs unattended.
+/* `redoubt fault play`: runs a timetable of faults, for unattended tests.
  *
- * A line is a time since the beginning and what `redoubt fault` would be told; what follows a # is
- * left out:
+ * Each line has the time since the start, and the arguments of `redoubt fault`. A # starts a
+ * comment.
  *
  *   +0s     delay us-east-1 eu-west-1 100ms
  *   +10s    partition us-east-1 eu-west-1 --one-way
  *   +1m     heal
- *   +1500ms ...                                  h, m, s or ms; never before the line above
+ *   +1500ms ...                                  h, m, s or ms; times must not decrease
  */
 #ifndef SERVER_DEV_FAULT_PLAY_H
 #define SERVER_DEV_FAULT_PLAY_H
@@ -20,9 +20,9 @@
 enum { PLAY_STEPS_MAX = 1000 };
 
 struct play_step {
-    uint64_t at_ms;        /* since the beginning */
-    unsigned number;       /* of its line in the file */
-    char line[FAULT_LINE]; /* with single blanks and a line end, as dev is asked */
+    uint64_t at_ms;        /* since the start */
+    unsigned number;       /* the line number in the file */
+    char line[FAULT_LINE]; /* the request line for fault_ask */
 };
 
 struct play {
@@ -30,15 +30,16 @@ struct play {
     size_t n;
 };
 
-/* Adds what a line of the file says; nothing for an empty one. ERR_INVALID_PARAMETER, with what is
- * wrong. */
+/* Parses one line of the file and adds its step. An empty line adds nothing. */
 MUSTCHECK enum errc play_read_line(struct play *play, const char *text, unsigned number,
                                    struct err *err);
-/* What ends the fault of a step, as a line for dev, into out; "": nothing does, or it is none. */
+/* Writes the request line that ends the fault of `line`, or "" if `line` causes no fault. */
 void play_undo_of(const char *line, char out[FAULT_LINE]);
 
-/* Checks the whole file against the dev of this folder, then plays it. What is not healed in it
- * stays; SIGINT and SIGTERM end it, and what it did. Returns the exit status. */
-int fault_play(const char *path, const char *folder);
+/* Checks the whole file with the dev process of this folder, and then plays it. Faults that the
+ * file does not heal remain. SIGINT and SIGTERM stop the timetable and undo its faults. *ret_status
+ * is EXIT_FAILURE if a step failed or the timetable was interrupted. */
+MUSTCHECK enum errc fault_play(const char *path, const char *folder, int *ret_status,
+                               struct err *err);
 
 #endif

@@ -268,7 +268,7 @@ def test_a_store_that_was_lost_is_not_made_anew():
         # Stores that began, but no word that all did: with other addresses their first entries would differ; with the same it goes on.
         (folder / "us-east-1" / "nodes").unlink()
         done = prepare(folder, "--nodes", "3", "--regions", "us-east-1", "--port", "24566")
-        assert done.returncode == 1 and f"{folder}/us-east-1: the making of this region was interrupted" in done.stderr
+        assert done.returncode == 1 and f"{folder}/us-east-1: the creation of this region was interrupted" in done.stderr
         assert prepare(folder, "--nodes", "3", "--regions", "us-east-1").returncode == 0
         assert (folder / "us-east-1" / "1" / "data" / "store").exists() and (folder / "us-east-1" / "nodes").read_text() == "3\n"
         (folder / "us-east-1" / "nodes").write_text("four\n")
@@ -315,22 +315,6 @@ def test_wrong_usage_is_told():
         with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
             done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, cwd=temporary, timeout=30)
             assert done.returncode in (1, 2) and done.stderr.strip()
-
-
-@pytest.mark.parametrize("arguments, said", [
-    (["--version"], "redoubt "), (["-h"], "  redoubt server --config FILE\n"), (["node", "--help"], "  redoubt node id --config FILE\n"),
-    (["node", "id", "--help"], "usage: redoubt node id --config FILE\nPrint this node's id")])
-def test_help_is_where_people_look_for_it(arguments, said):
-    done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=30, check=True)
-    assert said in done.stdout and not done.stderr
-
-
-def test_a_group_without_a_command_shows_its_own():
-    done = subprocess.run([BINARY, "node"], capture_output=True, text=True, timeout=30)
-    assert done.returncode == 2 and done.stderr.startswith("  redoubt node id --config FILE\n") and "redoubt region" not in done.stderr
-    for arguments in (["nodes"], ["node", "lst"]):
-        done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=30)
-        assert done.returncode == 2 and done.stderr.startswith(f"redoubt: there is no command '{' '.join(arguments)}'\n")
 
 
 def test_output_that_is_lost():

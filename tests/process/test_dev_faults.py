@@ -72,13 +72,13 @@ def test_what_cannot_be_done_is_told(dev):
             (("kill", f"{EAST}/"), 1, f"there is no node '' in {EAST}"),
             (("kill", f"{EAST}/-0"), 1, f"there is no node '-0' in {EAST}"),
             (("kill", f"{EAST}/99999999999999999999"), 1, "there is no node"),
-            (("kill", "a" * 1000), 1, "is no REGION"),
-            (("kill", "a b"), 1, "is no REGION"),
+            (("kill", "a" * 1000), 1, "is too long, or contains a space"),
+            (("kill", "a b"), 1, "is too long, or contains a space"),
             (("kill", ""), 1, "there is no region ''"),
             (("kill",), 2, "usage: redoubt fault kill REGION[/NODE]"),
             (("kill", EAST, WEST), 2, "unexpected argument"),
             (("list", EAST), 2, "unexpected argument"),
-            (("break", EAST), 2, "redoubt fault kill")):
+            (("break", EAST), 2, "there is no command 'fault break'")):
         done = dev.ask(*arguments)
         assert done[0] == status and sentence in done[1], (arguments, done)
     assert {row[0] for row in dev.list().values()} == {"running"}

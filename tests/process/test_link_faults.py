@@ -178,15 +178,15 @@ def test_what_cannot_be_done_is_told(dev):
             (("partition", f"{EAST}/0", f"{EAST}/1"), 1, "there is no node '1'"),
             (("partition", EAST), 2, "usage: redoubt fault partition A B"),
             (("partition", EAST, EU, "--one-way", "maybe"), 2, "unexpected argument 'maybe'"),
-            (("heal", EAST), 1, "it is: heal [A B]"),
+            (("heal", EAST), 1, "expected: heal [A B]"),
             (("heal", EAST, EU, "--one-way"), 2, "unrecognized option"),
             (("delay", EAST, EU), 2, "usage: redoubt fault delay"),
-            (("delay", EAST, EU, "200"), 1, "'200' is no time such as 200ms or 2s, 10s at most"),
+            (("delay", EAST, EU, "200"), 1, "'200' is not a delay such as 200ms or 2s, 10s at most"),
             (("delay", EAST, EU, "11s"), 1, "10s at most"),
-            (("delay", EAST, EU, "99999999999999999999s"), 1, "is no time"),
-            (("drop", EAST, EU, "5"), 1, "'5' is no part such as 5% or 0.5%"),
-            (("drop", EAST, EU, "101%"), 1, "is no part"),
-            (("drop", EAST, EU, "0.55%"), 1, "is no part")):
+            (("delay", EAST, EU, "99999999999999999999s"), 1, "is not a delay"),
+            (("drop", EAST, EU, "5"), 1, "'5' is not a percentage such as 5% or 0.5%"),
+            (("drop", EAST, EU, "101%"), 1, "is not a percentage"),
+            (("drop", EAST, EU, "0.55%"), 1, "is not a percentage")):
         done = dev.ask(*arguments)
         assert done[0] == status and sentence in done[1], (arguments, done)
     assert dev.links() == {}
@@ -225,11 +225,11 @@ def test_a_timetable(dev, tmp_path):
 def test_a_timetable_is_checked_before_it_begins(dev, tmp_path):
     for last, why in ((f"+1s partition {EAST} us-west-2", "line 2: there is no region 'us-west-2' here"),
                       (f"+1s kill {EAST}/7", f"line 2: there is no node '7' in {EAST}"),
-                      (f"+1s delay {EAST} {EU} long", "line 2: 'long' is no time"),
-                      (f"+1s partition {EAST}", "line 2: it is: partition A B [--one-way]"),
+                      (f"+1s delay {EAST} {EU} long", "line 2: 'long' is not a delay"),
+                      (f"+1s partition {EAST}", "line 2: expected: partition A B [--one-way]"),
                       ("+1s list", "line 2: this redoubt dev does not know 'list'"),
                       ("+1s check heal", "line 2: this redoubt dev does not know 'check'"),
-                      ("soon heal", "line 2: it begins with a time such as +10s")):
+                      ("soon heal", "line 2: each line begins with a time such as +10s")):
         process = play(dev, tmp_path, f"+0s partition {EAST} {EU}\n{last}\n")
         text = process.communicate(timeout=30)[0]
         assert process.returncode == 1 and why in text, text

@@ -60,10 +60,10 @@ static void test_bad_lines(void **state) {
     refuse("+10d heal", "begins with a time");
     refuse("+169h heal", "begins with a time");
     refuse("+99999999999999999999s heal", "begins with a time");
-    refuse("+10s", "behind the time comes a fault");
-    refuse("+10s # heal", "behind the time comes a fault");
+    refuse("+10s", "a fault must follow the time");
+    refuse("+10s # heal", "a fault must follow the time");
     (void)snprintf(text, sizeof(text), "+10s kill %0500d", 1);
-    refuse(text, "behind the time comes a fault");
+    refuse(text, "a fault must follow the time");
     add("+10s heal", 10000, "heal\n");
     refuse("+9s heal", "earlier than the one before");
     while (play.n < PLAY_STEPS_MAX) {
