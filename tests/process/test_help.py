@@ -1,4 +1,4 @@
-"""What is made from the table of subcommands: man pages in their formatters, completion in the real shells, and the version."""
+"""Everything that is derived from the command tables: the help, man pages in their formatters, completion in the real shells, and the version."""
 import json
 import os
 import pathlib
@@ -23,14 +23,17 @@ def run(*command, **options):
     return done.stdout
 
 
+def refuse(*arguments, **options):
+    done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=60, **options)
+    assert (done.returncode, done.stdout) == (2, ""), done
+    return done.stderr
+
+
 @pytest.fixture(scope="module")
 def commands():
-    """{"node join": its arguments}, as the help has them."""
-    found = {}
-    for line in re.findall(r"(?m)^  redoubt (.*)$", run(BINARY, "help")):
-        words, arguments = re.match(r"([a-z-]+(?: [a-z][a-z-]*(?= ))?) (.*)", line).groups()
-        found[words] = arguments
-    assert len(found) > 90
+    """{"node join": the arguments of its usage line}"""
+    found = dict(re.findall(r"(?m)^### redoubt (.*)\n\n    redoubt \1 ?(.*)", run(BINARY, "manual", "--markdown")))
+    assert len(found) > 100
     return found
 
 
@@ -177,7 +180,6 @@ def test_the_options_of_every_command_are_completed(complete, commands):
 def test_values_are_completed(complete):
     files = {"some file.conf", "some-folder"}
     expected = {
-        "redoubt dev --tls ": {"yes", "no"},
         "redoubt dev --port 7401 --nodes ": {"1", "3", "5"},
         "redoubt completion ": {"bash", "zsh", "fish"},
         "redoubt export secrets a b --as plain-j": {"plain-json"},
@@ -203,29 +205,55 @@ def test_an_unknown_shell():
 
 # ---- the help itself ----
 
-EXAMPLES = {"--endpoint": "http://127.0.0.1:1", "REGION": "us-east-1", "A": "us-east-1", "B": "eu-west-1"}
-LAST = "--no-such-option"
+def test_the_overview_fits_on_a_screen_and_names_every_command(commands):
+    text = run(BINARY, "--help")
+    assert text == run(BINARY, "-h") == run(BINARY, "help") == refuse()
+    assert len(text.splitlines()) <= 45 and max(map(len, text.splitlines())) <= 100
+    listed = re.findall(r"(?m)^  ([a-z-]+)  ", text) + re.search(r"(?m)^More: (.*)", text)[1].split(", ")
+    assert sorted(listed) == sorted({words.split()[0] for words in commands})
 
 
-def test_every_option_of_the_help_is_accepted(commands, tmp_path):
-    """Each command gets all its options, then one that it cannot have. It must stumble over that one, and so does nothing."""
-    refused = {}
+def test_a_family_lists_its_commands(commands):
+    text = run(BINARY, "region", "--help")
+    assert text == run(BINARY, "help", "region") == refuse("region")
+    assert re.findall(r"(?m)^  ([a-z-]+)  ", text) == [words.split()[1] for words in commands if words.startswith("region ")]
+    assert re.search(r"(?m)^  secrets  ", run(BINARY, "export", "--help"))
+
+
+def test_the_help_of_every_command_explains_its_options_and_has_an_example(commands):
     for words, arguments in commands.items():
-        given = [word for option, value in re.findall(r"(--[a-z0-9-]+)( [^-|(\[ ])?", arguments)
-                 for word in ([option, EXAMPLES.get(option, "x")] if value else [option])]
-        if not given:
-            continue
-        if words in ("operations", "metrics"):  # they only print, and take one option at a time
-            assert all(run(BINARY, words, option) for option in given)
-            continue
-        before = re.match(r"[^-(]*?(?=\[?--|\(|$)", arguments.replace("|-", ""))[0].split()
-        values = [EXAMPLES.get(word.strip("[]"), "x") for word in before]
-        done = subprocess.run([BINARY, *words.split(), *values, *given, LAST], capture_output=True, text=True, cwd=tmp_path,
-                              stdin=subprocess.DEVNULL, timeout=60)
-        if done.returncode != 2 or LAST not in done.stderr.partition("\n")[0]:
-            refused[words] = done.stderr
-    assert refused == {}
-    assert not list(tmp_path.iterdir())
+        text = run(BINARY, *words.split(), "--help")
+        assert " ".join(text.partition("\n\n")[0].split()) == f"usage: redoubt {words} {arguments}".strip()
+        assert set(re.findall(r"(?m)^  (--[a-z0-9-]+)", text)) == options_of(arguments), text
+        assert f"\nExample:\n  redoubt {words}" in text
+        assert max(map(len, text.splitlines())) <= 100, text
+    assert run(BINARY, "help", "key", "init") == run(BINARY, "key", "init", "--out", "x", "-h")
+
+
+@pytest.mark.parametrize("typed, message", [
+    ("stauts", "there is no command 'stauts'. Did you mean `redoubt status`?"),
+    ("nodes list", "there is no command 'nodes'. Did you mean `redoubt node`?"),
+    ("node lst", "there is no command 'node lst'. Did you mean `redoubt node list`?"),
+    ("unseal", "there is no command 'unseal'. Did you mean `redoubt key unseal`?"),
+    ("help bakup", "there is no command 'bakup'. Did you mean `redoubt backup`?"),
+    ("frobnicate", "there is no command 'frobnicate'. See `redoubt --help`"),
+    ("key frobnicate", "there is no command 'key frobnicate'. See `redoubt key --help`"),
+    ("key status --jsno", "unrecognized option '--jsno'. Did you mean --json?")])
+def test_a_typo_gets_one_line(typed, message):
+    assert refuse(*typed.split()) == f"redoubt: {message}\n"
+
+
+def test_a_machine_without_a_configuration_is_sent_to_init(tmp_path):
+    for words in ("key status", "health", "server"):
+        assert "run `redoubt init`" in refuse(*words.split(), env={"HOME": str(tmp_path)})
+
+
+def test_commands_read_only_arguments_that_are_declared():
+    """An argument with a mistyped name would silently read as not given."""
+    source = "".join(path.read_text() for path in (ROOT / "server").rglob("*.[ch]"))
+    declared = set(re.findall(r'\b(?:OPT|OPERAND)\w*\([\s\\]*(?:\w+,[\s\\]*)?"([\w-]+)"', source))
+    read = set(re.findall(r'\barg_\w+\([^,()]+,\s*"([\w-]+)"', source))
+    assert len(read) > 20 and read - declared == set()
 
 
 def test_version():
