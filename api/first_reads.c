@@ -8,18 +8,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* One command under way. */
+/* One command in flight. */
 struct write {
     struct first_reads *reads;
-    struct proposal *proposal;                  /* the node has it; NULL: the place is free */
-    void (*done_cb)(struct proposal *proposal); /* its owner's, as `arg` */
+    struct proposal *proposal;                  /* held by the node; NULL if the slot is free */
+    void (*done_cb)(struct proposal *proposal); /* the proposal's original callback and `arg` */
     void *arg;
-    struct message *sharers; /* a chain of proposals */
+    struct message *sharers; /* list of the proposals that wait for this command */
     size_t n_sharers;
 };
 
-/* A command has one place. Where another command has taken that, it is proposed unshared: no choice
- * of names makes a look-up longer. */
+/* Each command hashes to one slot. On a collision it is proposed without sharing, so an attacker's
+ * choice of names cannot slow down a lookup. */
 struct first_reads {
     pthread_mutex_t lock;
     size_t n_sharers;
@@ -53,7 +53,8 @@ static bool are_equal(const struct buf *a, const struct buf *b) {
     return a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
 }
 
-/* Frees the place, makes the proposal its owner's again, and tells the sharers. */
+/* Frees the slot, restores the proposal's original callback, and completes the waiting proposals.
+ */
 static void end_write(struct write *write, enum errc code) {
     struct first_reads *reads = write->reads;
     struct message *message;
@@ -73,7 +74,7 @@ static void end_write(struct write *write, enum errc code) {
     }
 }
 
-/* Raft thread. */
+/* Runs on the Raft thread. */
 static void on_written(struct proposal *proposal) {
     end_write(proposal->arg, proposal->code);
     proposal->done_cb(proposal);

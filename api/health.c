@@ -24,30 +24,32 @@ const char *health_reason(const struct node_status *status, bool is_sealed) {
     }
     if (status->is_outdated) {
         return "this node's store is older than what the node has acknowledged, or another process "
-               "runs with its identity: it waits to be rebuilt";
+               "is using its node id: the node must be rebuilt";
     }
     if (status->is_installing) {
-        return "this node is fetching a snapshot from another one";
+        return "this node is fetching a snapshot from another node";
     }
     if (strcmp(status->role, "leader") == 0) {
-        return "this node leads, but hears of no majority, or has not applied its first entry";
+        return "this node is the leader, but cannot reach a majority, or has not applied its first "
+               "entry";
     }
     if (status->leader != 0 && status->is_disk_full) {
-        return "this node's disk is full: it does not take what the others write";
+        return "this node's disk is full, so it cannot store new log entries";
     }
     if (status->leader == 0) {
-        return "no leader is known: it is being elected, or no majority of the nodes is reached";
+        return "no leader is known: an election is in progress, or a majority of the nodes is "
+               "unreachable";
     }
     if (status->applied < status->commit) {
-        return "this node has yet to apply what the others have committed";
+        return "this node has not yet applied all committed log entries";
     }
-    return "the leader was not heard of for too long";
+    return "this node has not heard from the leader for too long";
 }
 
 const char *health_service_reason(const struct service *service, const struct node_status *status) {
     return service->trail == NULL || trail_is_working(service->trail)
                ? health_reason(status, keyring_is_sealed(service->keyring))
-               : "no sink of the audit trail takes records";
+               : "no sink of the audit trail accepts records";
 }
 
 void health_write(struct buf *out, bool is_ready, const char *region, const char *role) {

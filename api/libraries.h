@@ -1,4 +1,4 @@
-/* The versions of the libraries that this folder uses, as they are loaded. Any thread. */
+/* Reports the run-time versions of the libraries that api/ uses. Any thread. */
 #ifndef API_LIBRARIES_H
 #define API_LIBRARIES_H
 

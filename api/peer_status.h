@@ -1,13 +1,13 @@
-/* What the HTTP status of an answer between nodes says. */
+/* HTTP status codes of responses between nodes. */
 #ifndef API_PEER_STATUS_H
 #define API_PEER_STATUS_H
 
 #include "base/errc.h"
 
-/* Not the leader, and nothing happened: whoever asked may look for it again. */
+/* The node is not the leader and did nothing. The caller may retry at the leader. */
 enum { PEER_MISDIRECTED = 421 };
 
-/* The HTTP status that tells another node of an error. */
+/* Returns the HTTP status that reports `code` to another node. */
 int peer_status(enum errc code);
 
 #endif

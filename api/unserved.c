@@ -9,15 +9,15 @@
 
 enum { NAME_MAX_SERVICE = 40, STATUS = 400 };
 
-/* How clients of AWS's services speak. */
+/* The wire protocols of AWS services. */
 enum protocol {
     PROTOCOL_JSON,      /* X-Amz-Target; application/x-amz-json-1.0 or -1.1 */
     PROTOCOL_CBOR,      /* smithy-protocol: rpc-v2-cbor */
     PROTOCOL_QUERY,     /* Action; XML */
-    PROTOCOL_EC2,       /* likewise, in a form of EC2's own */
+    PROTOCOL_EC2,       /* Query with EC2's own error format */
     PROTOCOL_REST_JSON, /* a path names the operation */
     PROTOCOL_REST_XML,
-    PROTOCOL_S3, /* likewise, in a form of S3's own */
+    PROTOCOL_S3, /* REST-XML with S3's own error format */
 };
 
 static bool header_is(const struct http_request *http, const char *name, const char *begin) {
@@ -59,7 +59,7 @@ static enum protocol protocol_of(const struct http_request *http, const struct s
     return PROTOCOL_REST_JSON;
 }
 
-/* Letters, digits and hyphens, so that no form of an answer has to escape it. */
+/* Accepts only letters, digits and hyphens, so that no response format has to escape the name. */
 static bool is_other_service(const char *name) {
     size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
 
@@ -74,7 +74,7 @@ static bool is_other_service(const char *name) {
 static void write_sentence(char *out, size_t size, const char *service) {
     int len = snprintf(out, size, "This server does not have the service %s, only", service);
 
-    for (int id = 0; id < AWS_REDOUBT; id++) { /* of AWS's */
+    for (int id = 0; id < AWS_REDOUBT; id++) { /* AWS's services come before AWS_REDOUBT */
         len += snprintf(out + len, size - (size_t)len, "%s %s",
                         id == 0                 ? ""
                         : id == AWS_REDOUBT - 1 ? " and"
@@ -85,7 +85,7 @@ static void write_sentence(char *out, size_t size, const char *service) {
     CHECK(len > 0 && (size_t)len < size);
 }
 
-/* A text of less than 256 bytes (RFC 8949, 3.1). */
+/* Writes a CBOR text string, which must be shorter than 256 bytes (RFC 8949, 3.1). */
 static void cbor_text(struct buf *out, const char *text) {
     enum { TEXT_OF_ONE_BYTE_LENGTH = 0x78 };
 

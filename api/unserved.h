@@ -1,5 +1,6 @@
-/* Requests for services of AWS that this server does not have, such as `aws ssm ...` in a shell
- * whose clients were led here: their clients are told so in the form that they read. Pure. */
+/* Rejects requests for AWS services that this server lacks, such as `aws ssm` in a shell whose
+ * AWS_ENDPOINT_URL points to this server. The error is in the protocol that the client expects.
+ * Pure. */
 #ifndef API_UNSERVED_H
 #define API_UNSERVED_H
 
@@ -9,9 +10,9 @@
 
 enum { UNSERVED_HEADERS = 256 };
 
-/* False: the request is not signed for another service, or cannot be read. Else *ret is the answer,
- * whose body is appended to `body` (look at body->failed) and whose headers are in `headers`. The
- * signature is not checked: the answer tells nothing but which services there are. */
+/* Returns false unless the request is signed for such a service. Otherwise fills in *ret, using
+ * `body` and `headers`; the caller must check body->failed. The signature is not verified, because
+ * the response reveals only the list of services. */
 bool unserved_answer(const struct http_request *http, const char *request_id, struct buf *body,
                      char headers[UNSERVED_HEADERS], struct http_response *ret);
 

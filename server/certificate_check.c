@@ -37,7 +37,7 @@ static enum condition check_certificate(struct findings *findings, const char *s
     return GOOD;
 }
 
-/* Whether the key can be read and belongs to the certificate. */
+/* Returns whether the key is readable and belongs to the certificate. */
 static bool check_key(struct findings *findings, const char *setting, const char *cert_path,
                       const char *key_path) {
     const struct tls_files files = {.cert_path = cert_path, .key_path = key_path};
@@ -53,7 +53,7 @@ static bool check_key(struct findings *findings, const char *setting, const char
     return fits;
 }
 
-/* The file may hold many authorities, so one that has expired is no error. */
+/* The file may hold many CA certificates, so an expired certificate is not an error. */
 static bool check_authorities(struct findings *findings, const char *setting, const char *path) {
     int64_t end_s = 0;
     struct err err;
@@ -77,7 +77,7 @@ void certificate_check_api(const struct config *config, struct findings *finding
     }
 }
 
-/* 0: the node has no id yet. node_identity_load would make one. */
+/* Returns 0 if the node has no id yet. node_identity_load alone would create an id. */
 static uint64_t node_id_of(const struct config *config, struct findings *findings) {
     char path[PATH_MAX];
     uint64_t id = 0;
@@ -91,7 +91,7 @@ static uint64_t node_id_of(const struct config *config, struct findings *finding
     return id;
 }
 
-/* As the peer client reads the files, and with a Raft listener as the transport does. */
+/* Loads the files with the code that the peer client and the Raft transport use at startup. */
 static void check_names(const struct config *config, struct findings *findings) {
     const struct tls_files files = certificates_peer_files(config);
     const uint64_t id = node_id_of(config, findings);
@@ -127,7 +127,7 @@ void certificate_check_peer(const struct config *config, struct findings *findin
     }
 }
 
-/* A start does not read this key: the server needs it only when a node joins. */
+/* Only a warning: the server needs the CA key when a node joins, but not to start. */
 void certificate_check_authority_key(const struct config *config, struct findings *findings) {
     const struct tls_files files = {.cert_path = config->peer_ca, .key_path = config->peer_ca_key};
     struct tls_context *context = NULL;

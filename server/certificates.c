@@ -64,7 +64,7 @@ static enum errc check_life(const char *path, int64_t *ret_end_s, struct err *er
     enum errc code = tls_cert_expiry(path, ret_end_s, err);
 
     return code == OK && *ret_end_s <= world_wall_ms(world_system()) / 1000
-               ? err_set(err, ERR_INVALID_PARAMETER, "it has expired")
+               ? err_set(err, ERR_INVALID_PARAMETER, "the certificate has expired")
                : code;
 }
 
@@ -77,8 +77,10 @@ static void tell_of_expired(const struct config *config) {
         int64_t end_s = 0;
         struct err err;
         if (paths[i][0] != '\0' && check_life(paths[i], &end_s, &err) != OK && end_s != 0) {
-            LOG_ERROR("server.certificate_expired", F_STR("path", paths[i]), F_I64("ended", end_s),
-                      F_STR("detail", "clients and other nodes refuse it: replace the file"));
+            LOG_ERROR(
+                "server.certificate_expired", F_STR("path", paths[i]), F_I64("ended", end_s),
+                F_STR("detail",
+                      "clients and other nodes will reject this certificate: replace the file"));
         }
     }
 }
@@ -146,7 +148,8 @@ static bool reload_peer(struct certificates *certificates) {
     enum errc code = tls_cert_name(config->peer_cert, &name, &err);
 
     if (code == OK && strcmp(name.region, config->region) != 0) {
-        code = err_set(&err, ERR_INVALID_PARAMETER, "it is of region %s, and this node of %s",
+        code = err_set(&err, ERR_INVALID_PARAMETER,
+                       "the certificate is for region %s, but this node is in region %s",
                        name.region, config->region);
     }
     code = code == OK ? check_life(config->peer_cert, &end_s, &err) : code;

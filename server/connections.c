@@ -5,14 +5,14 @@
 #include "base/open_files.h"
 
 enum {
-    API_MIN = 16,   /* a thread with fewer is of no use */
-    PEER_SHARE = 4, /* a quarter of the clients' connections is for other nodes and regions */
-    /* Administrators and those that read the metrics: a small part of a small limit. */
+    API_MIN = 16,   /* the fewest useful API connections per worker */
+    PEER_SHARE = 4, /* the peer listener gets a quarter of a worker's connections */
+    /* The admin and metrics listeners each get 1/64 of the limit, but 4 to 16 per worker. */
     OTHERS_SHARE = 64,
     OTHERS_MIN = 4,
     OTHERS_MAX = 16,
-    REGIONS_MIN = 3, /* some are added while the server runs */
-    /* SDKs keep some ten connections each: with fewer than this a hundred clients are refused. */
+    REGIONS_MIN = 3, /* leaves room for regions that are added at run time */
+    /* An SDK keeps about ten connections, so fewer than this cannot serve a hundred clients. */
     CLIENTS_USEFUL = 1000,
 };
 
@@ -20,7 +20,7 @@ static size_t between(size_t least, size_t n, size_t most) {
     return n < least ? least : n > most ? most : n;
 }
 
-/* Of one worker. */
+/* Returns the maximum number of API connections of one worker. */
 static size_t clients_max(size_t workers) {
     return between(LIMIT_HTTP_CONNECTIONS, LIMIT_HTTP_CLIENTS / workers, LIMIT_HTTP_CLIENTS);
 }
@@ -29,8 +29,8 @@ static void tell(size_t clients, size_t limit) {
     if (clients < CLIENTS_USEFUL) {
         LOG_WARN("server.few_connections", F_U64("connections", clients),
                  F_U64("open_files", limit),
-                 F_STR("detail", "raise the hard limit of open files: LimitNOFILE= of the service, "
-                                 "--ulimit nofile= of the container"));
+                 F_STR("detail", "raise the hard limit of open files: set LimitNOFILE= in the "
+                                 "systemd unit, or --ulimit nofile= for a container"));
     } else {
         LOG_INFO("server.connections", F_U64("connections", clients), F_U64("open_files", limit));
     }

@@ -1,5 +1,5 @@
-/* How many connections each thread of the HTTP server takes, by the limit of open files: clients
- * are refused long before the node lacks a file that it must open. */
+/* Divides the open-file limit among the HTTP listeners. Clients are refused long before the node
+ * runs out of descriptors for its own files. */
 #ifndef SERVER_CONNECTIONS_H
 #define SERVER_CONNECTIONS_H
 
@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-/* Of one thread. */
+/* The maximum number of connections per worker thread, for each listener. */
 struct connections {
     unsigned api;
     unsigned peer;
@@ -15,8 +15,8 @@ struct connections {
     unsigned metrics;
 };
 
-/* `workers` threads; `regions` others are called. Tells in the log how many clients there can be.
- * ERR_INVALID_PARAMETER: the limit of open files is too low to work with. */
+/* `regions` is the number of peer regions. Logs the resulting number of API connections. Fails with
+ * ERR_INVALID_PARAMETER if the open-file limit is too low. */
 MUSTCHECK enum errc connections_share(size_t workers, size_t regions, struct connections *ret,
                                       struct err *err);
 

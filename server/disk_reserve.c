@@ -17,16 +17,16 @@
 
 enum {
     PIECES = 8,
-    START_PIECES = 2, /* only a start frees these */
+    START_PIECES = 2, /* the last pieces are released only at startup */
     POLL_MS = 250,
-    RETRY_MS = 10 * 1000,    /* after an allocation has failed */
+    RETRY_MS = 10 * 1000,    /* delay after a failed allocation */
     BLOCK = 64 * 1024,       /* the size of a piece is a multiple of this */
     STAT_BLOCK = 512,        /* the unit of st_blocks */
-    AUDIT_LOW = 1024 * 1024, /* an audit file with less space in advance will soon need more */
-    /* A start writes the write-ahead log, of up to 64 MiB, into tables and allocates a new one. */
+    AUDIT_LOW = 1024 * 1024, /* the audit file's preallocated space is low below this */
+    /* At startup, RocksDB flushes up to 64 MiB of write-ahead log and allocates a new log. */
     START_BYTES = 128 * 1024 * 1024,
-    /* The store and the audit trail allocate about this much in advance at their first writes. On a
-       small disk, most pieces wait for that before they take what is left. */
+    /* The store and the audit trail preallocate about this much at their first writes. During the
+     * first SETTLE_MS, the reserve leaves that space free for them. */
     SETTLE_BYTES = 64 * 1024 * 1024,
     SETTLE_MS = 1000,
 };
@@ -35,9 +35,7 @@ uint64_t disk_reserve_size(const struct disk_reserve *reserve) {
     return PIECES * reserve->piece;
 }
 
-/* ---- the files ---- */
-
-/* False: the path is too long. */
+/* Returns false if the path is too long. */
 static bool piece_path(const struct disk_reserve *reserve, unsigned number, char out[PATH_MAX]) {
     const char name[] = {(char)('0' + number), '\0'};
 
@@ -69,7 +67,7 @@ static void remove_piece(const struct disk_reserve *reserve, unsigned number) {
     }
 }
 
-/* Asks the file system, because an operator may have deleted the files. */
+/* Checks the file system, because an operator may have deleted the files. */
 static unsigned count_pieces(struct disk_reserve *reserve) {
     unsigned held = 0;
 
@@ -93,7 +91,7 @@ static bool write_random(int fd, uint64_t size) {
     return is_done;
 }
 
-/* The file's length stays 0, so a copy of the data folder does not grow. Returns an errno. */
+/* The file's length stays 0, so a copy of the data folder does not grow. Returns 0 or an errno. */
 static int add_piece(const struct disk_reserve *reserve, unsigned number) {
     char path[PATH_MAX], folder[PATH_MAX];
     int fd, error = 0;
@@ -102,7 +100,7 @@ static int add_piece(const struct disk_reserve *reserve, unsigned number) {
         folder_path(folder, reserve->data, RESERVE_FOLDER, NULL, NULL) != OK) {
         return ENAMETOOLONG;
     }
-    (void)mkdir(folder, 0700); /* a failure shows when the file is opened */
+    (void)mkdir(folder, 0700); /* open() below reports a failure */
     (void)unlink(path);
     fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) {
@@ -118,7 +116,7 @@ static int add_piece(const struct disk_reserve *reserve, unsigned number) {
     return error;
 }
 
-/* Adds pieces until there are `wanted`, as far as `keep_free` bytes stay free. Returns an errno. */
+/* Adds pieces up to `wanted`, while `keep_free` bytes stay free. Returns 0 or an errno. */
 static int grow(struct disk_reserve *reserve, unsigned wanted, uint64_t keep_free) {
     unsigned held = count_pieces(reserve);
     int error = 0;
@@ -133,18 +131,16 @@ static int grow(struct disk_reserve *reserve, unsigned wanted, uint64_t keep_fre
     return error;
 }
 
-/* ---- spending ---- */
-
 static void log_release(const struct disk_reserve *reserve, uint64_t bytes, const char *purpose) {
     char mount[PATH_MAX];
 
     LOG_WARN("node.reserve_released", F_STR("disk", disk_mount_point(reserve->data, mount)),
              F_U64("bytes", bytes), F_STR("for", purpose),
-             F_STR("detail", "the disk is full, so the node uses its emergency space. Free space "
-                             "on this disk"));
+             F_STR("detail", "the disk is full, so the node is using its emergency space. Free "
+                             "some space on this disk"));
 }
 
-/* False: only the pieces for a start are left. With the lock. */
+/* Returns false if only the pieces for startup are left. The caller holds the lock. */
 static bool release_piece(struct disk_reserve *reserve, const char *purpose) {
     unsigned number = PIECES - 1;
 
@@ -166,8 +162,9 @@ bool disk_reserve_has_spare(void *arg) {
     return atomic_load(&reserve->held) > START_PIECES;
 }
 
-/* Each write frees one piece until two are free, so that the store can also write its tables. An
- * entry is written twice, to the log and to the state, and a large one may need more pieces. */
+/* While less than 1.5 pieces would stay free, each write releases a piece, so that the store can
+ * also flush its tables. An entry is written twice, to the log and to the state, and a large entry
+ * may need several pieces. */
 void disk_reserve_spend(void *arg, uint64_t bytes) {
     struct disk_reserve *reserve = arg;
     const uint64_t free_bytes = disk_free_bytes(reserve->data);
@@ -183,9 +180,7 @@ void disk_reserve_spend(void *arg, uint64_t bytes) {
     CHECK(pthread_mutex_unlock(&reserve->lock) == 0);
 }
 
-/* ---- the thread ---- */
-
-/* The node takes writes again at 125 % of the threshold, so the pieces leave it 150 %. */
+/* The node accepts writes again at 125 % of the threshold, so refilling leaves 150 % free. */
 static int refill(struct disk_reserve *reserve) {
     const bool is_settled = world_mono_ms(world_system()) >= reserve->started_ms + SETTLE_MS;
     const uint64_t keep_free = reserve->threshold / 2 * 3;
@@ -217,8 +212,6 @@ static uint64_t poll_disk(void *arg) {
     return error != 0 ? RETRY_MS : POLL_MS;
 }
 
-/* ---- start and stop ---- */
-
 void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t threshold) {
     const uint64_t piece = node_deletion_floor(threshold) / 4 / BLOCK * BLOCK;
     const bool is_needed =
@@ -229,7 +222,7 @@ void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t 
     CHECK(pthread_mutex_init(&reserve->lock, NULL) == 0);
     for (unsigned number = 0; number < PIECES; number++) {
         const uint64_t bytes = piece_bytes(reserve, number);
-        /* A piece is too large after the setting was lowered. */
+        /* A piece is too large if disk_reserve_mib was lowered since the last run. */
         if (bytes > 0 && (is_needed || bytes >= piece + BLOCK)) {
             reserve->held_at_start += has_piece(reserve, number);
             remove_piece(reserve, number);
@@ -244,10 +237,10 @@ void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t 
 void disk_reserve_start(struct disk_reserve *reserve) {
     metric_set(METRIC_DISK_HELD_TARGET, (int64_t)disk_reserve_size(reserve));
     reserve->started_ms = world_mono_ms(world_system());
-    /* Takes back what the start has not used, so that the next start works too. */
+    /* Reallocate the space that startup did not use, so that the next startup has it too. */
     (void)grow(reserve, reserve->held_at_start, reserve->piece / 2);
     if (reserve->piece > 0) {
-        (void)refill(reserve); /* the thread reports a failure */
+        (void)refill(reserve); /* poll_disk retries and logs a failure */
         ticker_start(&reserve->ticker, "disk-reserve", POLL_MS, poll_disk, reserve);
     }
 }

@@ -1,12 +1,12 @@
-/* Emergency space that a node allocates in its data folder, for when something else fills the disk.
+/* Emergency space that a node allocates in its data folder, in case another program fills the disk.
  *
- * `[node] disk_reserve_mib` only stops the node's own writes. It cannot stop another program from
- * taking the last byte. The node therefore holds eight files without content in `reserve/`. That
- * program would also take any space that the node frees, so the node deletes a file only at the
- * moment when the log or the audit trail needs it. The last two files are kept for a start. The
- * files come back when the disk has room, but never at the price of refusing writes.
+ * `[node] disk_reserve_mib` stops only the node's own writes. The node therefore also holds eight
+ * preallocated files in `reserve/`. The other program would take any space that the node frees, so
+ * the node deletes a file only when the log or the audit trail needs the space. The last two files
+ * are kept for startup. The node recreates the files when the disk has room, but never if that
+ * would make it refuse writes.
  *
- * The functions are for the main thread, unless they say otherwise. */
+ * Call the functions on the main thread, unless stated otherwise. */
 #ifndef SERVER_DISK_RESERVE_H
 #define SERVER_DISK_RESERVE_H
 
@@ -14,24 +14,24 @@
 
 /* Public only so that it can be embedded. */
 struct disk_reserve {
-    const char *data;       /* NULL: it is not open */
+    const char *data;       /* NULL until disk_reserve_open */
     uint64_t threshold;     /* `[node] disk_reserve_mib`, in bytes */
-    uint64_t piece;         /* the size of each file; 0: there is no emergency space */
-    unsigned held_at_start; /* the files that disk_reserve_open has deleted */
-    uint64_t started_ms;    /* monotonic */
+    uint64_t piece;         /* the size of each file; 0 disables the emergency space */
+    unsigned held_at_start; /* number of files that disk_reserve_open deleted */
+    uint64_t started_ms;    /* monotonic clock */
     bool has_failed;        /* the last allocation failed, and that was logged */
     pthread_mutex_t lock;   /* held while files are counted, created or deleted */
-    atomic_uint held;       /* the files that are complete */
+    atomic_uint held;       /* number of fully allocated files */
     struct ticker ticker;
 };
 
-/* Before the store is opened: frees the space if the start may need it. Borrows `data`. */
+/* Call before opening the store. Frees the space if startup may need it. Borrows `data`. */
 void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t threshold);
-/* The size of the emergency space when it is complete. */
+/* Returns the size of the emergency space when all its files exist. */
 uint64_t disk_reserve_size(const struct disk_reserve *reserve);
-/* After the store is opened: allocates the space, and starts a thread that keeps it up. */
+/* Call after opening the store. Allocates the space, and starts a thread that refills it. */
 void disk_reserve_start(struct disk_reserve *reserve);
-/* The files stay for the next start. Also takes a struct of zeros. */
+/* Keeps the files for the next run. Accepts a zeroed struct. */
 void disk_reserve_close(struct disk_reserve *reserve);
 
 /* The callbacks of struct node_options, with a struct disk_reserve as `arg`. Any thread. */

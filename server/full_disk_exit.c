@@ -11,14 +11,14 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-enum { RESTART_PAUSE_MS = 1000 }; /* at least this long between two starts */
+enum { RESTART_PAUSE_MS = 1000 }; /* minimum time between two starts */
 
 static char **arguments;
 static uint64_t started_ms;
-static int parent_signal; /* `redoubt dev` ends its nodes with it */
+static int parent_signal; /* `redoubt dev` uses it to stop its nodes when it exits */
 static atomic_int exit_status;
 
-/* The handlers use _exit, because exit would run RocksDB's destructors beside its threads. */
+/* The handlers use _exit: exit would run RocksDB's destructors while its threads still run. */
 static void end_command(const struct err *err) {
     (void)dprintf(STDERR_FILENO, "redoubt: %s\n", err->message);
     _exit(EXIT_FAILURE);
@@ -40,7 +40,8 @@ static void restart_server(const struct err *err) {
     }
     /* The new program must inherit neither the ports nor the lock of the store. */
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-    (void)prctl(PR_SET_PDEATHSIG, parent_signal); /* only the main thread has inherited it */
+    /* the setting is per thread, and exec keeps this one's */
+    (void)prctl(PR_SET_PDEATHSIG, parent_signal);
     if (program != NULL) {
         (void)execv(program, arguments);
     }

@@ -1,5 +1,5 @@
-/* The program's handlers for a store that cannot go on because its disk is full
- * (storage/engine/full_disk.h). The main thread calls these functions. */
+/* Decides what the process does when the store cannot continue because its disk is full
+ * (storage/engine/full_disk.h). Call these functions on the main thread. */
 #ifndef SERVER_FULL_DISK_EXIT_H
 #define SERVER_FULL_DISK_EXIT_H
 
@@ -8,8 +8,8 @@ void full_disk_exit_init(char **argv);
 /* For a server that is starting or stopping: the process logs the reason and exits with `status`.
  */
 void full_disk_exit_with(int status);
-/* For a server that is running: the process logs the reason and runs the program again. The new
- * start frees the node's reserve and recovers the store as after a crash. */
+/* For a running server: the process logs the reason and executes itself again. The new process
+ * frees the node's emergency space and recovers the store as after a crash. */
 void full_disk_exit_by_restart(void);
 
 #endif

@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Never changed once other threads can see it. */
+/* One version of the reloadable settings. It is immutable once other threads can see it. */
 struct generation {
     struct generation *older;
     struct credentials *credentials; /* owned */
-    struct tls_files peer_files;     /* points into what follows */
+    struct tls_files peer_files;     /* points to the three paths below */
     char peer_ca[CONFIG_TEXT], peer_cert[CONFIG_TEXT], peer_key[CONFIG_TEXT];
     char administrators[CONFIG_TEXT];
 };
@@ -77,7 +77,7 @@ enum errc live_settings_prepare(struct live_settings *live, const struct config 
     return code;
 }
 
-/* The quotas are missing here: they are atomic in the configuration itself. */
+/* Quotas need no update: requests read them from atomic members of the configuration. */
 void live_settings_apply(struct live_settings *live, const struct config *config,
                          struct service *service) {
     service->credentials = live->newest->credentials;
@@ -97,9 +97,10 @@ void live_settings_note(const struct live_settings *live, const struct config *c
     struct err err;
 
     if (config->credentials[0] != '\0' && !credentials_have_keys(credentials)) {
-        LOG_WARN("server.credentials_deleted", F_STR("path", config->credentials),
-                 F_STR("detail", "the file is gone, and its access keys are refused. If you "
-                                 "deleted it, remove [api] credentials too"));
+        LOG_WARN(
+            "server.credentials_deleted", F_STR("path", config->credentials),
+            F_STR("detail", "the credentials file no longer exists, so its access keys are "
+                            "refused. If you deleted it on purpose, remove [api] credentials too"));
     }
     if (root_credentials_note(config, credentials, &err) != OK) {
         LOG_WARN("server.root_account_not_noted", F_STR("error", err.message),

@@ -1,41 +1,41 @@
-/* Passes the settings that a reload can change on to the threads that serve requests.
+/* Publishes the settings that a reload can change to the threads that serve requests.
  *
  * Requests read them from atomic members of the service, without a lock. A request may hold an old
- * pointer for any time, so what a reload replaces is freed only when the server stops. A start
- * takes the same two steps as a reload. Main thread. */
+ * pointer for any length of time, so replaced values are freed only when the server stops. Startup
+ * and reload both call live_settings_prepare and then live_settings_apply. Main thread. */
 #ifndef SERVER_LIVE_SETTINGS_H
 #define SERVER_LIVE_SETTINGS_H
 
 #include "api/request.h"
 #include "server/config/config.h"
 
-/* Each reload that changes the credentials, the administrators or the paths of the peer files keeps
- * a generation: some 20 KiB with a usual credentials file. config/reference.c names the number. */
+/* Each reload that changes the credentials, the administrators or the peer files' paths allocates a
+ * generation, typically 20 KiB. The manual in config/reference.c repeats this limit. */
 enum { LIVE_GENERATIONS = 1000 };
 
 struct generation;
 
-/* All 0 at first. */
+/* Starts zeroed. */
 struct live_settings {
-    struct generation *newest; /* owned, with the older ones */
+    struct generation *newest; /* owned; head of the list of all generations */
     size_t n_generations;
-    struct throttle *throttle; /* owned; NULL until rates are first turned on */
-    bool has_new_keys;         /* the last live_settings_prepare found other access keys */
+    struct throttle *throttle; /* owned; NULL until throttling is first enabled */
+    bool has_new_keys;         /* the last live_settings_prepare found changed access keys */
 };
 
-/* The step that can fail: reads the credentials file, and allocates. The service is unchanged.
- * ERR_LIMIT_EXCEEDED after LIVE_GENERATIONS generations. */
+/* Does everything that can fail: reads the credentials file and allocates memory. Does not change
+ * the service. Fails with ERR_LIMIT_EXCEEDED after LIVE_GENERATIONS generations. */
 MUSTCHECK enum errc live_settings_prepare(struct live_settings *live, const struct config *config,
                                           struct err *err);
 /* Must follow a successful live_settings_prepare, with the same settings. */
 void live_settings_apply(struct live_settings *live, const struct config *config,
                          struct service *service);
-/* Notes the account of the credentials file in the data folder, which this process must have locked
- * (config/root_credentials.h). A failure is logged. */
+/* Records the account of the credentials file in the data folder (config/root_credentials.h). This
+ * process must hold the folder's lock. A failure is logged. */
 void live_settings_note(const struct live_settings *live, const struct config *config);
 /* The paths of [peer] ca, cert and key for other threads. Borrowed until live_settings_free. */
 const struct tls_files *live_settings_peer_files(const struct live_settings *live);
-/* Once no other thread runs. */
+/* Call only after all other threads have stopped. */
 void live_settings_free(struct live_settings *live);
 
 #endif

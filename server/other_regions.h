@@ -1,5 +1,5 @@
-/* The parts of the service that speak with other regions: the client for their nodes, what ships
- * changes to them, and those that are AWS Secrets Manager itself. Main thread. */
+/* Creates the subsystems that talk to other regions: the peer client, the shipper, and the workers
+ * for regions of AWS Secrets Manager. Main thread. */
 #ifndef SERVER_OTHER_REGIONS_H
 #define SERVER_OTHER_REGIONS_H
 
@@ -9,16 +9,16 @@
 #include "transfer/region/cloud_regions.h"
 
 struct other_regions {
-    _Atomic uint64_t client_calls; /* the service counts them, the shipper looks */
-    struct shipper *shipper;       /* owned, as is the next */
+    _Atomic uint64_t client_calls; /* the service increments it; the shipper reads it */
+    struct shipper *shipper;       /* owned */
     struct cloud_regions *clouds;
 };
 
-/* Without their threads. Fills in the service's members that are about other regions, which are its
- * caller's to free; what was made before an error is there, too. */
+/* Does not start any thread. Sets `peers`, `regions`, `board` and `calls` in the service. The
+ * caller must free the objects that were created, even after an error. */
 MUSTCHECK enum errc other_regions_open(struct service *service, const struct config *config,
                                        struct other_regions *ret, struct err *err);
-/* After peer_client_close. */
+/* Call after peer_client_close. */
 void other_regions_free(struct other_regions *regions);
 
 #endif

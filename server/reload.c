@@ -18,12 +18,12 @@ static void log_finding(bool is_error, const char *text) {
     }
 }
 
-/* Returns owned; NULL: there is a problem. */
+/* Returns owned, or NULL if the file has an error. */
 static struct config *read_again(const char *path, struct findings *findings) {
     struct config *wanted;
     struct stat st;
 
-    /* A pipe was read to its end at the start, and opening it again may wait for ever. */
+    /* A pipe was drained at startup, and opening it again could block forever. */
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
         findings_error(findings, "%s is not a regular file and cannot be read again", path);
         return NULL;
@@ -40,8 +40,8 @@ static bool differs(const char *a, const char *b) {
     return strcmp(a, b) != 0;
 }
 
-/* Files at the old paths are judged by reload_certificates, which keeps the old ones if they are
- * bad. A new path must be good now, because the old path is forgotten. */
+/* A certificate at a new path must be valid now, because the reload forgets the old path. Unchanged
+ * paths are left to reload_certificates, which keeps the old certificate on error. */
 static void check_new_paths(const struct config *running, const struct config *next,
                             struct findings *findings) {
     if (differs(running->api_cert, next->api_cert) || differs(running->api_key, next->api_key) ||
@@ -54,9 +54,9 @@ static void check_new_paths(const struct config *running, const struct config *n
     }
 }
 
-/* Does all that can fail, on a copy of the settings as they will be. */
+/* Runs every step that can fail, on a copy of the configuration with the new values. */
 static void prepare(struct parts *parts, const struct config *wanted, struct findings *findings) {
-    struct config *next = malloc(sizeof(*next)); /* borrows the peers */
+    struct config *next = malloc(sizeof(*next)); /* a shallow copy, which borrows `peers` */
     struct err err;
 
     if (next == NULL) {
@@ -87,7 +87,7 @@ struct counts {
     size_t taken, waiting;
 };
 
-/* Values stay out of the log: a URL may hold a token. */
+/* Logs only the setting's name, because a value such as a URL may hold a token. */
 static void tell(enum setting_verdict verdict, const char *name, struct counts *counts) {
     if (verdict == SETTING_TAKEN) {
         LOG_INFO("server.setting_changed", F_STR("setting", name));
@@ -129,11 +129,11 @@ void reload_configuration(struct parts *parts) {
     metric_set(METRIC_RELOAD_REFUSED, wanted == NULL || findings.errors > 0);
     if (wanted == NULL || findings.errors > 0) {
         LOG_ERROR("server.reload_refused", F_U64("problems", findings.errors),
-                  F_STR("detail", "the server keeps its settings and access keys"));
+                  F_STR("detail", "the server keeps its previous settings and access keys"));
         config_free(wanted);
         return;
     }
-    /* The reload itself is logged at the more detailed of the two levels. */
+    /* The reload itself is logged at the more verbose of the old and the new level. */
     if (level_of(wanted) < level_of(parts->config)) {
         log_set_level(level_of(wanted));
     }

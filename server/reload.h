@@ -1,16 +1,16 @@
-/* What a running server does on SIGHUP. Both functions report to the log. Main thread. */
+/* Handles SIGHUP in a running server. Both functions report to the log. Main thread. */
 #ifndef SERVER_RELOAD_H
 #define SERVER_RELOAD_H
 
 #include "server/subsystems.h"
 
-/* Reads the configuration file and the credentials file again. Takes all changed settings that
- * conf.def marks for a reload, or none if there is a problem. The other settings keep the values of
- * the process's start, also when the subsystems start again on a new store. New paths of
- * certificates count from the next reload_certificates. */
+/* Rereads the configuration file and the credentials file. Applies all changed settings that
+ * conf.def marks as reloadable, or none of them if there is an error. The other settings keep their
+ * values until the process restarts, even if the subsystems restart on a new store. New certificate
+ * paths take effect at the next reload_certificates. */
 void reload_configuration(struct parts *parts);
-/* Reads the certificates again, and reopens the audit trail's file. Returns as soon as the files
- * are read; the Raft thread and the peer client follow by themselves. */
+/* Rereads the certificates and reopens the audit file. The Raft thread and the peer client switch
+ * to the new certificates asynchronously. */
 void reload_certificates(struct parts *parts);
 
 #endif

@@ -130,7 +130,8 @@ static int run(struct config *config) {
     full_disk_exit_with(failed_status(true, ERR_DISK_FULL));
     if (config->faults) {
         LOG_INFO("server.faults_allowed",
-                 F_STR("detail", "[node] faults: links can be failed on purpose"));
+                 F_STR("detail", "[node] faults is on: redoubt fault can break this node's links. "
+                                 "Use it only for tests"));
         faults = link_faults_new(world_system());
         CHECK(faults != NULL);
     }

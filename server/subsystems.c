@@ -45,8 +45,8 @@
 #include <unistd.h>
 
 enum {
-    /* For requests that are under way at a stop. An election is over by then; what takes longer
-       waits for a machine that does not answer. */
+    /* How long a shutdown waits for requests in flight. This is enough for an election. A request
+     * that takes longer is waiting for a machine that does not answer. */
     SERVER_GRACE_MS = 2000,
     SERVER_PATH = CONFIG_TEXT + 64,
 };
@@ -55,12 +55,10 @@ static enum errc made(const void *part, struct err *err) {
     return part != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
-/* A setting that may be left out. */
+/* Returns NULL for a setting that is not set. */
 static const char *given(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
-
-/* ---- What the configuration names ---- */
 
 static enum errc read_files(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
@@ -98,24 +96,23 @@ static void free_files(struct parts *parts) {
     live_settings_free(&parts->live);
 }
 
-/* ---- The store ---- */
-
-/* What is in the folder is ours alone, but who may write to the folder can put other things in its
- * place. Not refused: volumes of containers are made like this. */
+/* A user who can write to the folder can replace the files in it. This is only a warning, because
+ * container volumes are often created with such a mode. */
 static void warn_of_open_folder(const char *path) {
     struct stat st;
 
     if (stat(path, &st) == 0 && (st.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-        LOG_WARN("server.data_open", F_STR("path", path),
-                 F_STR("detail", "others may write to this folder: its mode should be 0700"));
+        LOG_WARN(
+            "server.data_open", F_STR("path", path),
+            F_STR("detail", "other users can write to the data folder: change its mode to 0700"));
     }
 }
 
 static void say_that_the_index_is_built(void *arg) {
     (void)arg;
-    LOG_INFO(
-        "server.index_build",
-        F_STR("detail", "lists get their index: minutes for hundreds of thousands of secrets"));
+    LOG_INFO("server.index_build",
+             F_STR("detail", "building the index for listing secrets; with hundreds of thousands "
+                             "of secrets this takes minutes"));
 }
 
 static enum errc open_store(struct parts *parts, struct err *err) {
@@ -136,7 +133,7 @@ static enum errc open_store(struct parts *parts, struct err *err) {
         return code;
     }
     warn_of_open_folder(config->data);
-    /* The nodes of `redoubt dev` share a developer's disk, and would take a gigabyte of it. */
+    /* `redoubt dev` gets no reserve: its nodes together would take a gigabyte of one disk. */
     disk_reserve_open(&parts->disk_reserve, config->data,
                       parts->service.dev_socket != NULL ? 0
                                                         : (uint64_t)config->disk_reserve_mib << 20);
@@ -160,8 +157,6 @@ static void close_store(struct parts *parts) {
     disk_reserve_close(&parts->disk_reserve);
 }
 
-/* ---- What requests share ---- */
-
 static enum errc make_service(struct parts *parts, struct err *err) {
     struct service *service = &parts->service;
     enum errc code;
@@ -177,8 +172,8 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     return code == OK ? other_regions_open(service, parts->config, &parts->others, err) : code;
 }
 
-/* The parts that were made later are here too: a worker may have proposed something, or called a
- * peer, until now. */
+/* Also frees the objects of later subsystems, because HTTP workers may use the node and the peer
+ * client until the listeners are closed. */
 static void free_service(struct parts *parts) {
     struct service *service = &parts->service;
 
@@ -211,7 +206,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
             connections_share(http_server_workers(parts->http), config->n_peers, &connections, err);
     }
     const struct {
-        const char *setting; /* that is to be mended when it fails */
+        const char *setting; /* prefix of the error message */
         struct listener_options options;
     } listeners[] = {
         {"[api] listen: ",
@@ -259,8 +254,6 @@ static void close_listeners(struct parts *parts) {
     http_server_stop(parts->http, 0);
 }
 
-/* ---- The trail, and the node that leads only with one ---- */
-
 static enum errc open_trail(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
     struct audit_paths *paths = &parts->audit_paths;
@@ -293,17 +286,18 @@ static enum errc open_trail(struct parts *parts, struct err *err) {
 }
 
 static void close_trail(struct parts *parts) {
-    trail_close(parts->service.trail); /* the last answers have waited for it */
+    trail_close(parts->service.trail); /* the last responses needed the audit trail until now */
 }
 
-/* The Raft thread. */
+/* Runs on the Raft thread. A node may lead only while it can write audit records. */
 static bool may_lead(void *arg) {
     const struct service *service = arg;
 
     return service->trail == NULL || trail_is_working(service->trail);
 }
 
-/* A region's outbox has new entries, or copies in other accounts are behind. The Raft thread. */
+/* Runs on the Raft thread when a region's outbox has new entries, or a cross-account copy is stale.
+ */
 static void on_dirty(void *arg, const char *region) {
     struct parts *parts = arg;
 
@@ -327,7 +321,7 @@ static void on_due(void *arg, const char *region, const struct outbox_key *key) 
 
 static enum errc run_node(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
-    static struct member_list places; /* large, and of the main thread */
+    static struct member_list places; /* too large for the stack; main thread only */
     char address[LIMIT_ADDRESS + 1];
     struct node_options options = {
         .region = config->region,
@@ -368,7 +362,7 @@ static enum errc run_node(struct parts *parts, struct err *err) {
     return code == OK ? node_start(&options, &parts->service.node, err) : code;
 }
 
-/* The main thread stops all subsystems, and starts them again on the store that was fetched. */
+/* SIGUSR2 makes the main thread restart all subsystems on the store that was fetched. */
 static void on_snapshot_fetched(void *arg) {
     CHECK(kill(getpid(), SIGUSR2) == 0);
 }
@@ -439,7 +433,7 @@ static enum errc make_manager(struct parts *parts, struct err *err) {
     return made(service->manager, err);
 }
 
-/* Also without a target of its own: an administrator may name one. */
+/* The manager is needed even without [backup] target, because a request can name a target. */
 static enum errc make_backup_manager(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
     struct service *service = &parts->service;
@@ -471,7 +465,7 @@ static enum errc make_backup_manager(struct parts *parts, struct err *err) {
     return code == OK ? OK : err_set(err, code, "[backup] target: %s", why.message);
 }
 
-/* With all that proposes to it by itself. */
+/* Starts the Raft node, and creates the background workers that propose commands to it. */
 static enum errc start_node(struct parts *parts, struct err *err) {
     struct service *service = &parts->service;
     enum errc code = make_copier(parts, err);
@@ -495,7 +489,8 @@ static enum errc start_node(struct parts *parts, struct err *err) {
     return code == OK ? make_backup_manager(parts, err) : code;
 }
 
-/* What its users wait for is answered before they are waited for. */
+/* Stopping the node fails its pending proposals, which unblocks the threads that are joined next.
+ */
 static void stop_node(struct parts *parts) {
     backlog_free(parts->backlog);
     cloud_regions_join(parts->others.clouds);
@@ -508,8 +503,6 @@ static void stop_node(struct parts *parts) {
     backup_manager_join(parts->service.backups);
     root_key_manager_join(parts->service.manager);
 }
-
-/* ---- What others see of it ---- */
 
 static enum errc open_telemetry(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
@@ -552,10 +545,8 @@ static void drain(struct parts *parts) {
     http_server_drain(parts->http, SERVER_GRACE_MS);
 }
 
-/* ---- Start and stop ---- */
-
-/* Each may use what those before it have started, and is stopped before them: also when its own
- * start has failed half-way. */
+/* A subsystem may use the subsystems above it, and is stopped before them. Its `stop` is also
+ * called if its `start` failed halfway. */
 static const struct subsystem {
     enum errc (*start)(struct parts *parts, struct err *err);
     void (*stop)(struct parts *parts);
@@ -563,11 +554,11 @@ static const struct subsystem {
     {read_files, free_files},
     {open_store, close_store},
     {make_service, free_service},
-    {open_listeners, close_listeners}, /* binds: a taken port must not cost a replay first */
+    {open_listeners, close_listeners}, /* early, so that a busy port fails before the log replay */
     {open_trail, close_trail},
     {start_node, stop_node},
     {open_telemetry, close_telemetry},
-    {serve, drain}, /* clients are answered before what answers them goes away */
+    {serve, drain}, /* finishes open requests before anything else stops */
 };
 
 void subsystems_init(struct parts *parts, struct config *config, struct link_faults *faults,
@@ -591,14 +582,14 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
 size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *err) {
     size_t n = 0;
 
-    resolver_set_stopping(false); /* the process may have stopped before, for a new store */
+    resolver_set_stopping(false); /* this may be a restart on a new store */
     do {
         *ret_code = subsystems[n++].start(parts, err);
     } while (*ret_code == OK && n < ARRAY_LEN(subsystems));
     return n;
 }
 
-/* Calls to somebody else's machines are cancelled first: a stop waits for none that is silent. */
+/* Outbound calls are cancelled first, so that an unresponsive host cannot delay the shutdown. */
 void subsystems_stop(struct parts *parts, size_t n) {
     resolver_set_stopping(true);
     jobs_stop(parts->jobs);
@@ -608,7 +599,7 @@ void subsystems_stop(struct parts *parts, size_t n) {
     backup_manager_stop(parts->service.backups);
     web_identities_stop(&parts->web_identities);
     root_key_manager_stop(parts->service.manager);
-    functions_stop(parts->service.functions); /* requests wait for what it asks */
+    functions_stop(parts->service.functions); /* requests may be waiting for its calls */
     while (n > 0) {
         subsystems[--n].stop(parts);
     }

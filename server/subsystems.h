@@ -17,9 +17,9 @@
 
 /* Everything that lives as long as the server runs. */
 struct parts {
-    struct config *config;                 /* borrowed; a reload changes it */
+    struct config *config;                 /* borrowed; a reload modifies it */
     struct root_key_cache *root_key_cache; /* borrowed */
-    struct service service;                /* owns what its members name, but the faults */
+    struct service service;                /* owns the objects that it points to, except `faults` */
     struct live_settings live; /* owns the members of the service that a reload replaces */
     struct web_identities web_identities;
     struct root_source root_source;
@@ -35,13 +35,13 @@ struct parts {
     struct backlog *backlog;
     struct runner *runner;
     struct telemetry telemetry;
-    bool is_configured; /* the files that the configuration names could be read */
+    bool is_configured; /* all files that the configuration names were read */
 };
 
-/* Borrows all three; `faults` may be NULL. The parts stay where they are from now on. */
+/* Borrows the last three arguments. `faults` may be NULL. `parts` must not move afterwards. */
 void subsystems_init(struct parts *parts, struct config *config, struct link_faults *faults,
                      struct root_key_cache *root_key_cache);
-/* Returns how many subsystems are to be stopped, also after a failure. */
+/* Returns the number of subsystems to pass to subsystems_stop, even after a failure. */
 size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *err);
 void subsystems_stop(struct parts *parts, size_t n);
 

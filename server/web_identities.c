@@ -3,8 +3,8 @@
 #include "base/limits.h"
 #include "base/world.h"
 
-/* Providers change keys now and then, and mostly publish the next before they use it; otherwise the
- * first token with an unknown key has them read at once. */
+/* Providers rotate their keys, and usually publish a new key before they use it. If they do not,
+ * the first token with an unknown key id triggers an immediate refresh. */
 static uint64_t refresh_keys(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());
@@ -21,7 +21,8 @@ static void on_keys_wanted(void *refresh) {
     ticker_wake(refresh);
 }
 
-/* Users of the API choose these providers, whose servers must not keep the others waiting. */
+/* Providers that API users create have their own thread, so they cannot delay the configured ones.
+ */
 static uint64_t refresh_issuers(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());

@@ -1,5 +1,5 @@
-/* Whose web identity tokens are believed, and the threads that fetch their keys: of the providers
- * in the settings' file, and of those that users of the API have named. */
+/* Owns the trusted OpenID Connect providers and the threads that fetch their keys. Providers come
+ * from [identity] web_providers, or are created through IAM. */
 #ifndef SERVER_WEB_IDENTITIES_H
 #define SERVER_WEB_IDENTITIES_H
 
@@ -8,19 +8,19 @@
 #include "base/ticker.h"
 #include "server/config/config.h"
 
-/* All 0 before web_identities_open. Stays where it is. */
+/* Must be zeroed before web_identities_open, and must not move afterwards. */
 struct web_identities {
-    struct web_providers *providers; /* owned; NULL: nobody's */
-    struct web_issuers *issuers;     /* of `providers`; NULL: none may be called */
+    struct web_providers *providers; /* owned; NULL if no provider can be trusted */
+    struct web_issuers *issuers;     /* owned by `providers`; NULL without provider_hosts */
     struct ticker refresh, issuers_refresh;
-    uint64_t refresh_ms, issuers_refresh_ms; /* when all keys are read again */
+    uint64_t refresh_ms, issuers_refresh_ms; /* time of the next full refresh */
 };
 
 MUSTCHECK enum errc web_identities_open(struct web_identities *identities,
                                         const struct config *config, struct err *err);
-/* Begins to fetch nothing more. Does not wait. */
+/* Tells the threads to stop fetching. Does not wait for them. */
 void web_identities_stop(struct web_identities *identities);
-/* Takes one that is all 0, or half open, too. */
+/* Accepts a zeroed or partly opened struct. */
 void web_identities_close(struct web_identities *identities);
 
 #endif

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The key that the secret's next value would be sealed with; *ret NULL: it cannot be used. `there`
- * becomes the account whose key it is. */
+/* Finds the key that would encrypt the secret's next value, and sets there->account to the key's
+ * owner. *ret is NULL if the key is missing or not enabled. */
 static enum errc find_key(struct op_context *there, const char *account,
                           const Redoubt__Secret *secret, Redoubt__Key **ret) {
     char owner[LIMIT_ACCOUNT + 1];
@@ -47,15 +47,13 @@ enum errc copy_access_ask(struct op_context *context, const char *action, const 
     }
     if (key == NULL) {
         return err_set(context->err, ERR_ACCESS_DENIED,
-                       "KMS key %s does not exist, is disabled or is to be deleted.",
+                       "KMS key %s does not exist, is disabled, or is pending deletion.",
                        secret->kms_key_id != NULL ? secret->kms_key_id : VAULT_DEFAULT_ALIAS);
     }
     return key_access_ask(&there, action, &place, key, true);
 }
 
-/* --- the word that goes with a change --- */
-
-/* NULL: the command has none. */
+/* Returns the address of the command's `copy_leave` field, or NULL if it has no such field. */
 static void *place_of_leave(const struct op_command *command) {
     ProtobufCMessage *message = (ProtobufCMessage *)(uintptr_t)command->message;
     const ProtobufCFieldDescriptor *field =
@@ -73,7 +71,7 @@ static enum errc ask_both(struct op_context *context, const Redoubt__Secret *sec
         return err_default(context->err, code);
     }
     if (copy == NULL) {
-        return OK; /* which the copier finds out */
+        return OK; /* the copier handles a missing copy */
     }
     if (!op_keep(context->arena, copy)) {
         return op_no_memory(context);
@@ -90,7 +88,7 @@ enum errc copy_access_note(struct op_context *context, struct op_command *comman
     enum errc code;
 
     if (place == NULL || link->detached || link->role_arn != NULL) {
-        return OK; /* or the role is asked, when the copy is made */
+        return OK; /* with a role, the copier checks the role's permissions instead */
     }
     leave = arena_alloc(context->arena, sizeof(*leave));
     if (leave == NULL) {

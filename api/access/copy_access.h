@@ -1,24 +1,23 @@
-/* May a secret be copied to another account in somebody's name? The service opens its values with
- * one KMS key and seals them with the other's, and who makes a change needs the right to both
- * (docs/reference/aws.md 4.7). Worker threads, and the copier's. */
+/* Checks the KMS permissions for copying a secret to another account. Values are decrypted with one
+ * key and encrypted with another, so the caller who changes the secret needs permission for both
+ * keys (docs/reference/aws.md 4.7). Worker threads and the copier's thread. */
 #ifndef API_ACCESS_COPY_ACCESS_H
 #define API_ACCESS_COPY_ACCESS_H
 
 #include "api/operations/op.h"
 
 #define COPY_SERVICE "secretsmanager.amazonaws.com"
-/* What a StatusMessage begins with. */
+/* The prefix of a failed copy's StatusMessage. */
 #define COPY_FAILED  "Replication failed: "
-enum { COPY_REASON_MAX = 1000 }; /* of what follows: 1,024 is the service\'s bound */
+enum { COPY_REASON_MAX = 1000 }; /* AWS limits the whole message to 1,024 characters */
 
-/* May context->caller have `action` (kms:Decrypt, kms:Encrypt) done to the key of this secret of
- * `account`? ERR_ACCESS_DENIED: context->err has the service's sentence, also where the key cannot
- * be used by anybody. */
+/* Checks that context->caller may perform `action` (kms:Decrypt or kms:Encrypt) with the secret's
+ * key. Fails with ERR_ACCESS_DENIED and AWS's message, also if the key is missing or disabled. */
 MUSTCHECK enum errc copy_access_ask(struct op_context *context, const char *action,
                                     const char *account, const Redoubt__Secret *secret);
 
-/* For a change of context->secret that the caller makes: whether he may have it copied goes with
- * the command, if it is one that can concern the copy. A refusal is none of the change. */
+/* Records in `command` whether the caller may have this change of context->secret copied. Does
+ * nothing if the command cannot affect the copy. A denial fails the copy, but not the change. */
 MUSTCHECK enum errc copy_access_note(struct op_context *context, struct op_command *command);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Of this kind; NULL: the request has none. */
+/* Returns the request's member with this name and kind, or NULL if the client did not send it. */
 static const void *member(const struct shape *shape, const void *in, const char *wire,
                           enum field_kind kind, const struct field **ret) {
     for (size_t i = 0; shape != NULL && i < shape->n_fields; i++) {
@@ -26,7 +26,7 @@ const struct text_map *grant_request_constraint(const struct access_question *qu
         const struct field *pairs;
         const struct text_map *map =
             member(field->extra, *(void *const *)at, types[i], FIELD_TEXTS, &pairs);
-        if (map != NULL && map->n > 0) { /* clients send the other one empty */
+        if (map != NULL && map->n > 0) { /* clients send an empty map for the unused constraint */
             if (ret_type != NULL) {
                 *ret_type = types[i];
             }

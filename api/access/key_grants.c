@@ -8,10 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* --- What a grant allows --- */
-
-/* Names without regard to case, values with it. Two pairs whose names differ in case alone must
- * have the same value: nobody knows which is meant. */
+/* Names are compared without case, and values with case. If two names differ only in case, both
+ * must have the expected value, because it is ambiguous which name is meant. */
 static bool has_pair(const struct text_map *encryption, const Redoubt__Tag *pair) {
     bool has = false;
 
@@ -42,7 +40,7 @@ static bool fits_context(const Redoubt__Grant *grant, const struct text_map *enc
     return true;
 }
 
-/* Who may make grants by a grant gives no more than it gives him: some of its operations, under a
+/* A grantee can delegate no more than its own grant allows: a subset of the operations, under a
  * constraint that is at least as strict. */
 static bool covers(const Redoubt__Grant *grant, const struct access_question *question) {
     const char *type = NULL;
@@ -71,8 +69,6 @@ static bool allows(const Redoubt__Grant *grant, const struct access_question *qu
     return strcmp(operation, "DescribeKey") == 0 || fits_context(grant, encryption);
 }
 
-/* --- Whom it means --- */
-
 bool key_grant_means(const char *principal, const char *id, const struct caller *caller) {
     struct policy_principal meant;
     struct policy_principal asks;
@@ -82,8 +78,6 @@ bool key_grant_means(const char *principal, const char *id, const struct caller 
            (id == NULL || strcmp(id, caller->user_id) == 0 ||
             (caller->issuer_id != NULL && strcmp(id, caller->issuer_id) == 0));
 }
-
-/* --- As a statement --- */
 
 const char *key_grant_policy(struct arena *arena, const char *principal, const char *action) {
     return arena_printf(arena,
@@ -97,7 +91,7 @@ struct search {
     const struct access_question *question;
     const struct text_map *encryption;
     struct arena *arena;
-    const char *principal; /* of a grant that allows it; NULL: none does yet */
+    const char *principal; /* the grantee of a matching grant; NULL until one is found */
 };
 
 static bool look_at(void *arg, const Redoubt__Grant *grant) {

@@ -1,45 +1,43 @@
-/* Which KMS key a request is about, whose it is, what policies see of it, and whether they let the
- * caller have it.
+/* Finds the KMS key that a request refers to, and describes it for policy evaluation.
  *
- * Keys are the request's own copies, and released with it. Functions that return a pointer give
- * NULL only when the arena is out of memory. Worker threads. */
+ * Each key record is the request's own copy and is freed with the request. Functions that return a
+ * pointer return NULL only when the arena is out of memory. Worker threads. */
 #ifndef API_ACCESS_KMS_KEY_H
 #define API_ACCESS_KMS_KEY_H
 
 #include "api/operations/op.h"
 
-/* The key that the request `in` of context->op is about: the one that its member with F_KEY names,
- * else the one that its ciphertext (F_CIPHERTEXT) was made under, of context->account. The record
- * is the request's own, free to be changed.
- * ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN; ERR_KMS_INVALID_CIPHERTEXT; ERR_ACCESS_DENIED: another
- * account's. */
+/* Finds the key that the request's F_KEY member names, or else the key of its F_CIPHERTEXT member,
+ * in context->account. The caller may modify the record. Errors: ERR_KMS_NOT_FOUND,
+ * ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_CIPHERTEXT, and ERR_ACCESS_DENIED for another account's key.
+ */
 MUSTCHECK enum errc kms_find_key(struct op_context *context, const void *in, Redoubt__Key **ret);
-/* The same for a text: an id, an ARN or, unless `flags` has F_NO_ALIAS, an alias. */
+/* Finds a key by its id, its ARN or, unless `flags` has F_NO_ALIAS, an alias. */
 MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text, unsigned flags,
                                    Redoubt__Key **ret);
-/* The key of context->account with this id; *ret NULL: there is none. */
+/* Reads a key of context->account by its id. *ret is NULL if the key does not exist. */
 MUSTCHECK enum errc kms_read_key(struct op_context *context, const char *key_id,
                                  Redoubt__Key **ret);
-/* The request as it is in the account whose key `text` names: an ARN's, else (also for NULL) the
- * caller's. Its account is NULL: no memory. */
+/* Returns a copy of `context` for the key's account: the account in `text` if that is an ARN, and
+ * otherwise the caller's. `text` may be NULL. The copy's account is NULL without memory. */
 struct op_context kms_context_of(const struct op_context *context, const char *text);
-/* Does `text` name the very key that the request is about? */
+/* Returns whether `text` names the same key as the request `in`. */
 bool kms_is_same_key(struct op_context *context, const void *in, const char *text);
-/* arn:PARTITION:kms:REGION:ACCOUNT:key/ID */
+/* Returns "arn:PARTITION:kms:REGION:ACCOUNT:key/ID". */
 const char *kms_key_arn(struct op_context *context, const char *key_id);
-/* ... of an alias, which begins with "alias/". */
+/* Returns the ARN of an alias. `alias` starts with "alias/". */
 const char *kms_alias_arn(struct op_context *context, const char *alias);
-/* Fails with "ARN WHAT", the sentence about a key that is not as it should be. */
+/* Fails with `code` and a message of the key's ARN and `what`, such as "is pending deletion." */
 MUSTCHECK enum errc kms_refuse(struct op_context *context, enum errc code, const Redoubt__Key *key,
                                const char *what);
-/* Its policy, also where none was put. */
+/* Returns the key's policy, or the default policy if none was set. */
 const char *kms_policy(struct op_context *context, const Redoubt__Key *key);
-/* What policies see of a key of context->account. The arena may be out of memory afterwards. */
+/* Describes a key of context->account for policy evaluation. Check the arena for failure. */
 struct op_target kms_target_of(struct op_context *context, const Redoubt__Key *key);
-/* ... of the key that the request `in` of context->op is about. Another account's is there for
- * members with F_ACROSS only. */
+/* Describes the key that the request `in` refers to. Another account's key is found only if the
+ * request member has the flag F_ACROSS. */
 MUSTCHECK enum errc kms_target(struct op_context *context, const void *in, struct op_target *ret);
-/* May the caller also do `action` to the key that `text` names? ERR_ACCESS_DENIED. */
+/* Checks that the caller may also perform `action` on the key `text`. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc kms_authorize(struct op_context *context, const void *in, const char *action,
                                   const char *text);
 

@@ -23,8 +23,8 @@ struct check {
     const char *account;
     const Redoubt__Secret *secret;
     char arn[ARN_MAX];
-    /* Why the statement applies to everybody here, although it need not in AWS. It continues a
-     * sentence. "" if the statement means the same in both. */
+    /* A clause, ", because ...", that says why the statement applies to everybody on this server
+     * although it might not in AWS. Empty if the statement means the same in both. */
     char cause[CAUSE];
 };
 
@@ -32,7 +32,7 @@ static const char *behind(const char *text, const char *head) {
     return strncasecmp(text, head, strlen(head)) == 0 ? text + strlen(head) : NULL;
 }
 
-/* Keeps the first cause. A compiled key is in small letters, so the document's spelling is used. */
+/* Keeps the first cause. Compiled keys are lowercase, so the document's spelling is used. */
 static void blame(struct check *check, const char *key, const char *reason) {
     const char *spelled = strcasestr(check->checker->text, key);
 
@@ -42,14 +42,12 @@ static void blame(struct check *check, const char *key, const char *reason) {
     }
 }
 
-/* --- whom a statement spares --- */
-
 static bool has_account(struct check *check, const char *account) {
     return strcmp(account, check->account) == 0 ||
            principal_index_has_account(&check->checker->principals, check->view, account);
 }
 
-/* The roots of the secret's account and of the credentials file need not be in the directory. */
+/* The root users of the secret's account and of the credentials file have no directory entry. */
 static bool matches_root(struct check *check, const char *pattern) {
     const char *named = pattern + strlen("iam::");
     const bool is_named = strspn(named, "0123456789") == LIMIT_ACCOUNT;
@@ -133,12 +131,10 @@ static bool names_everybody(struct check *check, const struct policy_statement *
         }
     }
     if (statement->not_principal) {
-        blame(check, "NotPrincipal", "spares nobody who exists here");
+        blame(check, "NotPrincipal", "exempts no principal that exists on this server");
     }
     return statement->not_principal;
 }
-
-/* --- conditions --- */
 
 /* Evaluates the condition for a request in which its key has this value, or is absent (NULL). */
 static bool holds_with(const struct check *check, const struct policy_condition *condition,
@@ -164,7 +160,7 @@ static bool has_variables(const struct policy_condition *condition) {
     return false;
 }
 
-/* Tags can differ in case alone. A Deny then applies if its condition holds for one of them. */
+/* Tag keys may differ only in case. A Deny applies if its condition holds for any such tag. */
 static bool holds_for_tag(const struct check *check, const struct policy_condition *condition,
                           const char *name) {
     bool is_there = false;
@@ -201,7 +197,8 @@ static const char *fixed_value(const struct check *check, const char *key) {
     return NULL;
 }
 
-/* A negated condition on who calls holds for everybody if none of its values can match anybody. */
+/* A negated condition on the caller holds for everybody if no existing principal matches a value.
+ */
 static bool spares_nobody(struct check *check, const struct policy_condition *condition) {
     const struct policy_operator_kind *kind = &policy_operator_kinds[condition->op];
     bool (*can_match)(struct check *, const char *) =
@@ -218,7 +215,7 @@ static bool spares_nobody(struct check *check, const struct policy_condition *co
             return false;
         }
     }
-    blame(check, condition->key, "spares nobody who exists here");
+    blame(check, condition->key, "exempts no principal that exists on this server");
     return true;
 }
 
@@ -228,7 +225,7 @@ static bool always_holds(struct check *check, const struct policy_condition *con
     const char *tag = behind(key, "aws:ResourceTag/");
 
     if (!condition_key_is_supplied(key)) {
-        blame(check, key, "is in no request to this server");
+        blame(check, key, "is never set in requests to this server");
         return holds_with(check, condition, NULL);
     }
     if (has_variables(condition)) {
@@ -245,8 +242,6 @@ static bool always_holds(struct check *check, const struct policy_condition *con
     return fixed != NULL ? holds_with(check, condition, fixed) : spares_nobody(check, condition);
 }
 
-/* --- statements --- */
-
 static bool denies_everybody(struct check *check, const struct policy_statement *statement) {
     check->cause[0] = '\0';
     if (statement->effect != POLICY_DENY ||
@@ -261,7 +256,8 @@ static bool denies_everybody(struct check *check, const struct policy_statement 
     return names_everybody(check, statement);
 }
 
-/* A Deny of other actions that means the same in AWS, as one that forbids deletion, is intended. */
+/* A Deny of other actions is not reported if it means the same in AWS. For example, a policy may
+ * forbid deletion on purpose. */
 static void check_statement(struct check *check, const struct policy_statement *statement,
                             struct lockout *ret) {
     if (!denies_everybody(check, statement)) {
@@ -298,8 +294,8 @@ static enum errc compile(struct lockout_checker *checker, const char *text) {
     return checker->text != NULL ? OK : ERR_NO_MEMORY;
 }
 
-/* Compiling costs far more than reading a secret, and most policies only allow. A policy that
- * cannot be compiled can have come only from another region. */
+/* Avoids compiling the policy, which costs far more than reading the secret. Most policies have no
+ * Deny, and only a policy from another region can fail to compile. */
 static bool is_harmless(const Redoubt__Secret *secret) {
     return secret->policy == NULL || secret->has_deletion_ms ||
            (secret->replica_of == NULL && secret->promoted_from == NULL &&
@@ -333,7 +329,7 @@ enum errc lockout_check(struct lockout_checker *checker, const struct view *view
     }
     for (char *at = ret->why; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~') {
-            *at = '?'; /* the policy's text goes to terminals */
+            *at = '?'; /* the message quotes the policy and is printed on terminals */
         }
     }
     return checker->principals.code;

@@ -1,12 +1,12 @@
 /* Finds resource policies that lock everybody out of a secret in this region.
  *
- * A policy that was written for AWS can mean something else here. A Deny unless aws:SourceVpce has
- * some value always applies, because no request has that key. So does a Deny that spares only roles
- * which do not exist here. PutResourcePolicy refuses the worst of such policies, but imports and
- * replicas bring them along.
+ * A policy written for AWS can mean something else on this server. A Deny unless aws:SourceVpce has
+ * some value always applies, because no request has that key. So does a Deny that exempts only
+ * roles which do not exist. PutResourcePolicy refuses the worst of these policies, but imports and
+ * replication can still introduce them.
  *
- * A Deny is reported only if it certainly applies to every caller. If it depends on what a caller
- * can choose, such as the address or TLS, it is not reported. One thread at a time. */
+ * A Deny is reported only if it certainly applies to every caller. A Deny that depends on the
+ * caller's choices, such as its address or TLS, is not reported. One thread at a time. */
 #ifndef API_ACCESS_LOCKOUT_H
 #define API_ACCESS_LOCKOUT_H
 
@@ -26,11 +26,11 @@ struct lockout {
     char why[LOCKOUT_WHY]; /* a sentence in printable ASCII */
 };
 
-/* Checks many secrets. It starts as all zeros but for `region` and `principals.credentials`. */
+/* Reusable for many secrets. Zero it, then set `region` and `principals.credentials`. */
 struct lockout_checker {
     const char *region; /* borrowed */
     struct principal_index principals;
-    /* The last policy, because neighbouring secrets often have the same one. Both are owned. */
+    /* Caches the last policy, which neighbouring secrets often share. Both pointers are owned. */
     char *text;
     struct policy *policy;
     enum policy_fault fault;
@@ -38,7 +38,7 @@ struct lockout_checker {
 
 void lockout_checker_fini(struct lockout_checker *checker);
 
-/* `secret` needs its name, suffix, tags and policy. Errors: ERR_NO_MEMORY, and the view's. */
+/* Uses the secret's name, suffix, tags and policy. Errors: ERR_NO_MEMORY and read errors. */
 MUSTCHECK enum errc lockout_check(struct lockout_checker *checker, const struct view *view,
                                   const char *account, const Redoubt__Secret *secret,
                                   struct lockout *ret);

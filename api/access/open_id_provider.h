@@ -1,5 +1,4 @@
-/* OpenID Connect providers that accounts have through IAM, where the directory keeps them. Any
- * thread. */
+/* Looks up OpenID Connect providers that were created through IAM in the directory. Any thread. */
 #ifndef API_ACCESS_OPEN_ID_PROVIDER_H
 #define API_ACCESS_OPEN_ID_PROVIDER_H
 
@@ -7,9 +6,9 @@
 
 enum { OPEN_ID_PROVIDER_ID = 64 };
 
-/* What the entry of a URL (without https://) is called by. */
+/* Computes the id of a provider's directory entry from its URL without "https://". */
 void open_id_provider_id(const char *url, char out[OPEN_ID_PROVIDER_ID + 1]);
-/* The account's provider whose tokens say that they are of `issuer`, owned; *ret NULL: none. */
+/* Finds the account's provider for a token's `issuer`. *ret is owned, or NULL if none exists. */
 MUSTCHECK enum errc open_id_provider_of_issuer(const struct view *view, const char *account,
                                                const char *issuer, Redoubt__DirectoryEntry **ret);
 

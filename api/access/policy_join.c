@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* As a list, also where there is one without brackets. Owned. */
+/* Returns the statements as an owned array, even if the document has a single statement object. */
 static json_t *statements_of(const json_t *document) {
     json_t *value = json_object_get(document, "Statement");
 

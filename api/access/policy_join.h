@@ -1,11 +1,12 @@
-/* Two policies of one thing, which both count. Any thread. */
+/* Merges two policies that apply to the same resource. Any thread. */
 #ifndef API_ACCESS_POLICY_JOIN_H
 #define API_ACCESS_POLICY_JOIN_H
 
 #include "base/arena.h"
 
-/* `policy` with the statements of `more` behind its own, in the arena. NULL: no memory, and never a
- * policy that lacks a part. One that cannot be read comes back alone: it refuses everything. */
+/* Returns `policy` with the statements of `more` appended, in the arena. Returns NULL without
+ * memory, never a partial policy. An unparsable `policy` is returned unchanged and denies
+ * everything. */
 const char *policy_join(struct arena *arena, const char *policy, const char *more);
 
 #endif

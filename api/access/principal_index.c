@@ -8,11 +8,11 @@
 #include <string.h>
 #include <strings.h>
 
-/* These bound the time that a worker or the census spends on one question. */
+/* These limits bound the time that a worker or the census spends on one lookup. */
 enum {
     NAMES_MAX = 40000, /* two for each user or role */
     BYTES_MAX = 32 * 1024 * 1024,
-    CANDIDATES_MAX = 1000, /* names that a pattern with wildcards is tried on */
+    CANDIDATES_MAX = 1000, /* a wildcard pattern is compared with at most this many names */
 };
 
 static void add_name(struct principal_index *index, const char *name) {
@@ -49,7 +49,7 @@ static int compare_names(const void *a, const void *b) {
     return strcasecmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Returns false if the index does not have all names. */
+/* Loads the index on first use. Returns false if the index is incomplete. */
 static bool load(struct principal_index *index, const struct view *view) {
     static const char *const prefixes[] = {"account/", "role/", "user/"};
 
@@ -76,7 +76,7 @@ void principal_index_fini(struct principal_index *index) {
     }
 }
 
-/* Returns the place of the first name that does not sort before the first `len` bytes of `text`. */
+/* Returns the position of the first name that is not less than the first `len` bytes of `text`. */
 static size_t lower_bound(const struct principal_index *index, const char *text, size_t len) {
     size_t low = 0;
     size_t high = index->n;

@@ -1,20 +1,20 @@
-/* Whom a policy is about: whether the identities that it names are there. Worker threads. */
+/* Checks whether the principals that a policy names exist. Worker threads. */
 #ifndef API_ACCESS_PRINCIPALS_H
 #define API_ACCESS_PRINCIPALS_H
 
 #include "api/operations/op.h"
 #include "model/policy.h"
 
-/* The first user, role or role of a session that is in no account, as the policy writes it (which
- * *ret borrows); NULL: all are there, in the request's view. Accounts, federated users, services
- * and identity providers are not looked up. Neither are identities of other accounts than the
- * caller's, who must not learn which there are. */
+/* Finds the first user or role that the policy names and that does not exist. A session counts as
+ * its role. *ret borrows the name from the policy, or is NULL. Only the caller's account is
+ * searched, because the caller must not learn which identities other accounts have. Accounts,
+ * federated users, services and identity providers are not looked up. */
 MUSTCHECK enum errc principals_find_unknown(struct op_context *context, const struct policy *policy,
                                             const char **ret);
 
-/* The user or role of a principal, that of a session too, in whatever account: who asks for this
- * must not let callers learn it of other accounts. *ret_id: what tells it from another one of the
- * same name; NULL: it has none, as have accounts and federated users, who are always there. */
+/* Looks up a principal's user or role in any account. The result for another account must not reach
+ * the client. *ret_id is the unique id. It is NULL for accounts and federated users, which always
+ * count as existing. */
 MUSTCHECK enum errc principals_find(struct op_context *context,
                                     const struct policy_principal *principal, bool *ret_is_there,
                                     const char **ret_id);

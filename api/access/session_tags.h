@@ -1,9 +1,7 @@
-/* Tags of a session: those that the calling session hands on, and those that a request or an
- * identity provider's token gives. They take the place of the user's or the role's own tags of the
- * same key (api/access/signer.c).
+/* Builds a session's tags from the calling session's transitive tags and the tags in the request or
+ * identity token. They override the user's or role's tags with the same key (api/access/signer.c).
  *
- * Keys that differ in case alone are one key. Everything returned lives in the request's arena.
- * Worker threads. */
+ * Tag keys are case-insensitive. All results live in the request's arena. Worker threads. */
 #ifndef API_ACCESS_SESSION_TAGS_H
 #define API_ACCESS_SESSION_TAGS_H
 
@@ -16,20 +14,20 @@
 
 DECLARE_SHAPE_STRUCT(sts_tag, STS_TAG)
 
-extern const struct str_rule sts_name_rule;    /* of sessions */
-extern const struct str_rule sts_tag_key_rule; /* also of an element of a list */
+extern const struct str_rule sts_name_rule;    /* for session names */
+extern const struct str_rule sts_tag_key_rule; /* for a tag key, alone or in a list */
 extern const struct str_rule sts_tag_value_rule;
 
-/* Borrows. */
+/* All pointers are borrowed. */
 struct sts_tags {
     const struct sts_tag *items;
     size_t n;
-    const char *const *transitive; /* keys of those that go on into the next role */
+    const char *const *transitive; /* keys of the tags that are passed on in role chaining */
     size_t n_transitive;
 };
 
-/* ERR_VALIDATION: a key of the system's, a key twice, a key that the calling session hands on, or a
- * transitive key without a tag. */
+/* Fails with ERR_VALIDATION if a key starts with "aws:", is repeated, or is already inherited from
+ * the calling session, or if a transitive key has no tag. */
 MUSTCHECK enum errc sts_tags_fill(struct op_context *context, const struct sts_tags *tags,
                                   Redoubt__Session *session);
 

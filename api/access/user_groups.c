@@ -19,7 +19,7 @@ enum errc group_find_by_id(struct pending_changes *pending, const struct view *v
         code = pending_changes_read(pending, view, name.text, ret);
     }
     redoubt__directory_entry__free_unpacked(place, NULL);
-    /* A copy may have the name already, and there still the former group. */
+    /* In a region that copies the directory, the name may still belong to a deleted group. */
     if (*ret != NULL && strcmp((*ret)->group->id, id) != 0) {
         redoubt__directory_entry__free_unpacked(*ret, NULL);
         *ret = NULL;

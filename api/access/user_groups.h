@@ -1,6 +1,6 @@
-/* The groups that a user is in, whose policies bind the user like its own.
+/* Reads the groups that a user belongs to. Their policies apply to the user.
  *
- * A user names its groups by their ids, since a group may get another name. Worker threads. */
+ * A user refers to its groups by id, because a group can be renamed. Worker threads. */
 #ifndef API_ACCESS_USER_GROUPS_H
 #define API_ACCESS_USER_GROUPS_H
 
@@ -8,16 +8,15 @@
 #include "storage/directory.h"
 
 struct user_groups {
-    const Redoubt__Group *items[LIMIT_USER_GROUPS]; /* in order of joining */
+    const Redoubt__Group *items[LIMIT_USER_GROUPS]; /* in the order in which the user joined */
     size_t n;
-    size_t n_missing; /* a copy of the directory may get them in a moment */
+    size_t n_missing; /* groups that have not replicated to this region yet */
 };
 
-/* With the pending changes (NULL: there are none). *ret NULL: there is no such group, or not yet.
- * Owned by the caller. */
+/* Sees the changes in `pending`, which may be NULL. *ret is owned, or NULL if no group is found. */
 MUSTCHECK enum errc group_find_by_id(struct pending_changes *pending, const struct view *view,
                                      const char *id, Redoubt__DirectoryEntry **ret);
-/* They stay until the request's arena ends. */
+/* The groups live as long as the request's arena. */
 MUSTCHECK enum errc user_groups_read(struct op_context *context, const Redoubt__User *user,
                                      struct user_groups *ret);
 

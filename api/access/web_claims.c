@@ -17,7 +17,7 @@ enum { TAGS_MAX = 50, ROLES_MAX = 100, SOURCE_MIN = 2, SOURCE_MAX = 64 };
 struct reader {
     struct arena *arena;
     struct web_claims *ret;
-    struct sts_tag *tags; /* room for TAGS_MAX */
+    struct sts_tag *tags; /* has room for TAGS_MAX tags */
     struct err *err;
 };
 
@@ -26,7 +26,7 @@ static enum errc bad(struct reader *reader, const char *claim, const char *what)
                    claim, what);
 }
 
-/* One text, or a list of texts. */
+/* Reads a claim that is a string or an array of strings. */
 static enum errc read_texts(struct reader *reader, const char *claim, const json_t *json,
                             size_t max, struct str_list *ret) {
     size_t n = json_is_array(json) ? json_array_size(json) : 1;
@@ -42,23 +42,21 @@ static enum errc read_texts(struct reader *reader, const char *claim, const json
     for (size_t i = 0; i < n; i++) {
         const char *text = json_string_value(json_is_array(json) ? json_array_get(json, i) : json);
         if (text == NULL) {
-            return bad(reader, claim, "a text or a list of texts");
+            return bad(reader, claim, "a string or a list of strings");
         }
         ret->items[ret->n++] = arena_strdup(reader->arena, text);
     }
     return reader->arena->failed ? err_default(reader->err, ERR_NO_MEMORY) : OK;
 }
 
-/* --- tags --- */
-
-/* So many characters, of those that the rule allows. */
+/* Returns whether `text` has `min` to `max` characters and matches the rule. */
 static bool fits(const char *text, const struct str_rule *rule, int64_t min, int64_t max) {
     int64_t len = json_text_characters(text, strlen(text));
 
     return len >= min && len <= max && (len == 0 || rule->matches(text));
 }
 
-/* A tag has one value, mostly in a list. */
+/* A tag has one value. Most providers wrap it in an array. */
 static enum errc add_tag(struct reader *reader, const char *key, const json_t *value) {
     const char *text =
         json_string_value(json_array_size(value) == 1 ? json_array_get(value, 0) : value);
@@ -69,7 +67,7 @@ static enum errc add_tag(struct reader *reader, const char *key, const json_t *v
     }
     if (text == NULL || !fits(key, &sts_tag_key_rule, 1, LIMIT_TAG_KEY) ||
         !fits(text, &sts_tag_value_rule, 0, LIMIT_TAG_VALUE)) {
-        return bad(reader, TAGS, "tags with a key and one value each, as IAM has them");
+        return bad(reader, TAGS, "valid IAM tags, each with a key and one value");
     }
     *tag = (struct sts_tag){.key = arena_strdup(reader->arena, key),
                             .value = arena_strdup(reader->arena, text)};
@@ -118,8 +116,6 @@ static enum errc read_tags(struct reader *reader, const json_t *claims) {
     return code;
 }
 
-/* --- all of them --- */
-
 static enum errc read_source(struct reader *reader, const json_t *claim) {
     const char *text = json_string_value(claim);
 
@@ -127,7 +123,7 @@ static enum errc read_source(struct reader *reader, const json_t *claim) {
         return OK;
     }
     if (text == NULL || !fits(text, &sts_name_rule, SOURCE_MIN, SOURCE_MAX)) {
-        return bad(reader, SOURCE_IDENTITY, "a text of 2 to 64 letters, digits and _+=,.@-");
+        return bad(reader, SOURCE_IDENTITY, "a string of 2 to 64 letters, digits and _+=,.@-");
     }
     reader->ret->source_identity = arena_strdup(reader->arena, text);
     return reader->arena->failed ? err_default(reader->err, ERR_NO_MEMORY) : OK;

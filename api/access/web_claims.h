@@ -1,5 +1,5 @@
-/* What an identity provider's token says of the session besides who somebody is: claims whose names
- * begin with https://aws.amazon.com/.
+/* Reads the claims of a web identity token that configure the session. Their names begin with
+ * https://aws.amazon.com/.
  *
  *     "https://aws.amazon.com/tags": {"principal_tags": {"team": ["blue"]},
  *                                     "transitive_tag_keys": ["team"]},
@@ -17,15 +17,15 @@
 
 struct web_claims {
     struct sts_tags tags;
-    const char *source_identity; /* NULL: none */
-    struct str_list roles;       /* ARNs, where it is present: the token is good for no other */
+    const char *source_identity; /* NULL if the token has none */
+    struct str_list roles;       /* if present, the token is valid only for these role ARNs */
 };
 
-/* All in the arena. ERR_INVALID_IDENTITY_TOKEN: a claim of these is not what it should be; then the
- * token is good for nothing, as a session without the claim could do more. */
+/* The result lives in the arena. A malformed claim rejects the whole token with
+ * ERR_INVALID_IDENTITY_TOKEN, because a session without the claim could have more permissions. */
 MUSTCHECK enum errc web_claims_read(const json_t *claims, struct arena *arena,
                                     struct web_claims *ret, struct err *err);
-/* Where the token names roles, is it one of them? */
+/* Returns true if the token has no roles claim, or if the claim lists `role_arn`. */
 bool web_claims_admit(const struct web_claims *claims, const char *role_arn);
 
 #endif

@@ -6,8 +6,6 @@
 
 #define DIGITS "0123456789"
 
-/* --- names --- */
-
 static bool is_one_of(const char *text, size_t len, const char *const *names, size_t n) {
     for (size_t i = 0; i < n; i++) {
         if (strncasecmp(text, names[i], len) == 0 && names[i][len] == '\0') {
@@ -17,7 +15,7 @@ static bool is_one_of(const char *text, size_t len, const char *const *names, si
     return false;
 }
 
-/* Does the text continue a host name as a port would: "8443:sub", "8443/realm:sub"? */
+/* Returns whether the text starts with a port number, as in "8443:sub" or "8443/realm:sub". */
 static bool begins_with_port(const char *text) {
     const size_t len = strspn(text, DIGITS);
 
@@ -59,9 +57,7 @@ static bool poses_as_mapped(const char *claim) {
     return is_one_of(last, strlen(last), identifying, ARRAY_LEN(identifying));
 }
 
-/* --- values --- */
-
-/* NULL: the value is null, a list or an object. */
+/* Returns NULL if the value is null, an array or an object. */
 static const char *scalar_text(const json_t *value, struct arena *arena) {
     if (json_is_string(value)) {
         return arena_strdup(arena, json_string_value(value));
@@ -87,8 +83,9 @@ static size_t count_elements(const json_t *value) {
     return json_is_array(value) ? json_array_size(value) : 1;
 }
 
-/* Makes one key, yet without a name, of `n` claims whose names differ only in case. If there are
- * several, nobody knows which one a policy means: a Deny needs one value to match, an Allow all. */
+/* Merges `n` claims whose names differ only in case into one unnamed key. With several claims, it
+ * is ambiguous which claim a policy means: a Deny needs one value to match, and an Allow needs all.
+ */
 static struct policy_key key_of(const struct claim *claims, size_t n, struct arena *arena) {
     struct policy_key key = {.is_doubtful = n > 1};
     const char **values;
@@ -107,7 +104,7 @@ static struct policy_key key_of(const struct claim *claims, size_t n, struct are
             key.n += values[key.n] != NULL ? 1 : 0;
         }
         if (key.is_doubtful && key.n == before) {
-            values[key.n++] = ""; /* an empty claim must count against an Allow too */
+            values[key.n++] = ""; /* an empty claim must also prevent an Allow */
         }
     }
     key.values = values;
@@ -117,8 +114,6 @@ static struct policy_key key_of(const struct claim *claims, size_t n, struct are
 static struct policy_key key_of_claim(const json_t *claims, const char *name, struct arena *arena) {
     return key_of(&(struct claim){.name = name, .value = json_object_get(claims, name)}, 1, arena);
 }
-
-/* --- keys --- */
 
 struct writer {
     const char *issuer;

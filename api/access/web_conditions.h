@@ -17,19 +17,19 @@
 struct web_conditions {
     struct policy_key *keys; /* for the role's trust policy */
     size_t n;
-    const char *const *methods; /* the claim "amr", which stays with the session */
+    const char *const *methods; /* the claim "amr", which is stored in the session */
     size_t n_methods;
 };
 
-/* `claims` are those of a verified token, and `audience` is the value of ISSUER:aud. The result
- * lives in the arena and borrows `audience`. Without memory the arena has failed. */
+/* `claims` come from a verified token, and `audience` is the value of ISSUER:aud. The result lives
+ * in the arena and borrows `audience`. The caller must check the arena for failure. */
 void web_conditions_of_token(const char *issuer, const json_t *claims, const char *audience,
                              struct arena *arena, struct web_conditions *ret);
 
 enum { WEB_SESSION_CONDITIONS = 3 };
 
-/* Writes the keys that every request of a web identity's session has (sub, aud and amr), and
- * returns their number. They borrow from `caller`. Without memory the arena has failed. */
+/* Writes the keys sub, aud and amr, which every request of a web identity's session has, and
+ * returns their number. They borrow from `caller`. The caller must check the arena for failure. */
 size_t web_conditions_of_session(const struct caller *caller, struct arena *arena,
                                  struct policy_key ret[WEB_SESSION_CONDITIONS]);
 

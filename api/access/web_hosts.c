@@ -14,7 +14,7 @@ static bool is_same(struct text a, struct text b) {
     return a.len == b.len && strncasecmp(a.at, b.at, a.len) == 0;
 }
 
-/* "HOST" or "HOST:PORT" of an https URL, without the port that all of them have. */
+/* Extracts "HOST" or "HOST:PORT" from an https URL. The default port 443 is dropped. */
 static bool read_host(const char *url, struct text *ret) {
     static const char scheme[] = "https://";
     static const char port[] = ":443";
@@ -24,7 +24,7 @@ static bool read_host(const char *url, struct text *ret) {
         return false;
     }
     *ret = (struct text){.at = host, .len = strcspn(host, "/?#")};
-    /* What somebody could read as another host. */
+    /* Reject characters that could make another URL parser see a different host. */
     if (ret->len == 0 || strcspn(host, "@\\%\"'<> \t\r\n*") < ret->len) {
         return false;
     }
@@ -35,7 +35,7 @@ static bool read_host(const char *url, struct text *ret) {
     return true;
 }
 
-/* "*" or "*.example.com", which stands for any host below it. */
+/* The pattern "*" matches any host, and "*.example.com" matches any subdomain of example.com. */
 static bool pattern_covers(struct text pattern, struct text host) {
     const size_t tail = pattern.len - 1;
 

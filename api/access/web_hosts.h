@@ -1,10 +1,10 @@
-/* Which hosts this node may call for identity providers that somebody has made through IAM: that is
- * for the operator to say, not for users of the API. Pure, any thread.
+/* The operator's list of hosts that this node may call for identity providers created through IAM.
+ * Pure, any thread. For example:
  *
  *     token.actions.githubusercontent.com, *.example.com, k8s.internal:6443
  *
- * A name, with a port unless it is 443, means this host wherever it is, also in a private network.
- * A pattern, or "*" for all hosts, means port 443 of public addresses alone. */
+ * A host name, with a port unless that is 443, allows the host even in a private network. A
+ * wildcard pattern allows only port 443 of public addresses. */
 #ifndef API_ACCESS_WEB_HOSTS_H
 #define API_ACCESS_WEB_HOSTS_H
 
@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-/* `*ret_public`: only if its address is a public one. False also for what is no https URL. */
+/* Returns false unless `url` is an allowed https URL. *ret_public: its address must be public. */
 MUSTCHECK bool web_hosts_allow(const char *hosts, const char *url, bool *ret_public);
 
 #endif

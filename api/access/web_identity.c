@@ -25,8 +25,8 @@ enum {
     ISSUER_MAX = 255,
     AUDIENCE_MAX = 255,
     PLACE_MAX = 1024,
-    SIGNATURE_MAX = 512, /* of an RSA key of 4096 bits */
-    SKEW_S = 300,        /* between our clock and the provider's */
+    SIGNATURE_MAX = 512, /* the signature size of a 4096-bit RSA key */
+    SKEW_S = 300,        /* tolerated clock skew between this node and the provider */
 };
 
 #define HTTPS "https://"
@@ -36,27 +36,25 @@ struct provider {
     char account[LIMIT_ACCOUNT + 1];
     char (*audiences)[AUDIENCE_MAX + 1]; /* owned */
     size_t n_audiences;
-    char place[PLACE_MAX + 1];   /* of the keys: a path or a URL */
-    char ca[PLACE_MAX + 1];      /* of its server; empty: the system's authorities */
-    char bearer[PLACE_MAX + 1];  /* the file with the token for its server; empty: none */
-    char sign_in[PLACE_MAX + 1]; /* where people sign in; empty: they do not */
-    char role[PLACE_MAX + 1];    /* that they get then */
-    struct web_keys *keys;       /* owned; NULL: not yet read. Guarded by the providers' lock */
-    atomic_llong asked_ms;       /* when keys were wanted last before their time */
+    char place[PLACE_MAX + 1];   /* the path or URL of the key set */
+    char ca[PLACE_MAX + 1];      /* CA file for that URL; empty for the system's CAs */
+    char bearer[PLACE_MAX + 1];  /* file with a bearer token for that URL; may be empty */
+    char sign_in[PLACE_MAX + 1]; /* the sign-in URL for the console; may be empty */
+    char role[PLACE_MAX + 1];    /* the role that console users assume */
+    struct web_keys *keys;       /* owned; NULL until read. Guarded by web_providers.lock */
+    atomic_llong asked_ms;       /* when a token last triggered an early refresh */
     atomic_bool is_wanted;
-    atomic_bool is_read; /* by the refresh that runs now */
+    atomic_bool is_read; /* a refresh is reading the keys now */
 };
 
 struct web_providers {
-    pthread_rwlock_t lock; /* held for writing only while keys are exchanged */
+    pthread_rwlock_t lock; /* held for writing only while keys are replaced */
     struct provider items[PROVIDERS_MAX];
     size_t n;
-    void (*wake)(void *arg); /* NULL: nobody fetches keys before their time */
+    void (*wake)(void *arg); /* requests an early refresh; may be NULL */
     void *wake_arg;
-    struct web_issuers *issuers; /* owned; NULL: none may be called */
+    struct web_issuers *issuers; /* owned; NULL without [identity] provider_hosts */
 };
-
-/* --- the file --- */
 
 static bool copy_text(const json_t *json, char *out, size_t max) {
     const char *text = json_string_value(json);
@@ -73,7 +71,7 @@ static bool is_url(const char *text) {
     return strncmp(text, HTTPS, sizeof(HTTPS) - 1) == 0;
 }
 
-/* A path is one beside the file that names it. */
+/* Copies a URL or a path. A relative path is resolved against the folder of the file `path`. */
 static bool copy_place(const json_t *json, const char *path, char out[PLACE_MAX + 1]) {
     const char *text = json_string_value(json);
     const char *slash = strrchr(path, '/');
@@ -116,7 +114,7 @@ static enum errc read_provider(const json_t *json, const char *path, struct prov
         (ca != NULL && !copy_place(ca, path, provider->ca))) {
         return err_set(err, ERR_CORRUPT,
                        "%s: a provider needs \"issuer\" (https://...), \"account\" (12 digits), "
-                       "\"audiences\" (a list of texts) and \"keys\" (a file or an https URL)",
+                       "\"audiences\" (a list of strings) and \"keys\" (a file or an https URL)",
                        path);
     }
     if (bearer != NULL &&
@@ -129,8 +127,8 @@ static enum errc read_provider(const json_t *json, const char *path, struct prov
         (!copy_text(sign_in, provider->sign_in, PLACE_MAX) || !is_url(provider->sign_in) ||
          !copy_text(json_object_get(json, "role"), provider->role, PLACE_MAX))) {
         return err_set(err, ERR_CORRUPT,
-                       "%s: with \"sign_in\" (an https URL) a provider needs \"role\" (the ARN of "
-                       "the role that people get)",
+                       "%s: a provider with \"sign_in\" (an https URL) also needs \"role\" (the "
+                       "ARN of the role that console users assume)",
                        path);
     }
     return OK;
@@ -142,8 +140,9 @@ static enum errc read_providers(const json_t *json, const char *path,
     enum errc code = OK;
 
     if (!json_is_array(list) || json_array_size(list) > PROVIDERS_MAX) {
-        return err_set(err, ERR_CORRUPT, "%s: expected {\"providers\": [...]}, at most %d of them",
-                       path, PROVIDERS_MAX);
+        return err_set(err, ERR_CORRUPT,
+                       "%s: expected {\"providers\": [...]} with at most %d providers", path,
+                       PROVIDERS_MAX);
     }
     for (size_t i = 0; code == OK && i < json_array_size(list); i++) {
         code = read_provider(json_array_get(list, i), path, &providers->items[providers->n++], err);
@@ -171,8 +170,6 @@ void web_providers_write(const struct web_providers *providers, struct buf *out)
         comma = ",";
     }
 }
-
-/* --- keys --- */
 
 static enum errc read_keys(const struct provider *provider, struct web_keys **ret,
                            struct err *err) {
@@ -247,7 +244,7 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
     former = provider->keys;
     provider->keys = keys;
-    atomic_store(&provider->is_read, false); /* whoever finds these keys knows that they came */
+    atomic_store(&provider->is_read, false); /* under the lock, so that it changes with the keys */
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
     web_keys_free(former);
     return code;
@@ -268,7 +265,7 @@ void web_providers_refresh(struct web_providers *providers, bool only_wanted,
         atomic_store(&provider->is_read, true);
         atomic_store(&provider->is_wanted, false);
         if (!only_wanted) {
-            atomic_store(&provider->asked_ms, 0); /* they came without a call for their sake */
+            atomic_store(&provider->asked_ms, 0); /* a periodic refresh resets the rate limit */
         }
         if (refresh(providers, provider, is_stopping, &err) != OK && !is_set(is_stopping)) {
             LOG_WARN("identity.keys", F_STR("issuer", provider->issuer),
@@ -283,7 +280,8 @@ void web_providers_on_wanted(struct web_providers *providers, void (*wake)(void 
     providers->wake_arg = arg;
 }
 
-/* False: they were, a moment ago. Under the lock, so that no keys come in between. */
+/* Requests an early refresh. Returns false if the last request was too recent. The caller holds the
+ * lock, so the keys cannot be replaced meanwhile. */
 static bool are_on_their_way(struct web_providers *providers, struct provider *provider,
                              int64_t now_ms) {
     int64_t since_ms = now_ms - atomic_load(&provider->asked_ms);
@@ -300,9 +298,7 @@ static bool are_on_their_way(struct web_providers *providers, struct provider *p
     return true;
 }
 
-/* --- life --- */
-
-/* Reads the local files that a provider names, so that a mistake shows at start. */
+/* Reads the local files that a provider names, so that a mistake is reported at startup. */
 static enum errc read_files(struct web_providers *providers, struct provider *provider,
                             struct err *err) {
     struct secret token = {NULL, 0};
@@ -369,9 +365,7 @@ void web_providers_add_issuers(struct web_providers *providers, struct web_issue
     providers->issuers = issuers;
 }
 
-/* --- tokens --- */
-
-/* Its three parts as they stand there. */
+/* The three parts of a JWT, still base64url-encoded. */
 struct parts {
     const char *head, *claims, *signature;
     size_t head_len, claims_len, signature_len;
@@ -395,7 +389,7 @@ static bool split(const struct secret *token, struct parts *ret) {
     return true;
 }
 
-/* An object, owned; NULL: it is none. */
+/* Returns an owned JSON object, or NULL if the part does not decode to an object. */
 static json_t *decode_part(const char *text, size_t len) {
     uint8_t *bytes = wipe_malloc(len + 1);
     size_t n = 0;
@@ -427,22 +421,22 @@ static struct provider *find_provider(struct web_providers *providers, const cha
     return NULL;
 }
 
-/* Who is believed: the file's provider, the account's own, or one issuer that is both. */
+/* The trusted provider of a token's issuer. It can be in the file, in the directory, or in both. */
 struct believed {
-    struct provider *of_file;           /* NULL: none */
-    const Redoubt__OpenIdProvider *own; /* NULL: none */
+    struct provider *of_file;           /* from [identity] web_providers; may be NULL */
+    const Redoubt__OpenIdProvider *own; /* created through IAM; may be NULL */
     const char *account;
     const char *issuer;
 };
 
-/* A token, on its way to be believed. */
+/* A token whose signature is being verified. */
 struct proof {
     const struct parts *parts;
     const json_t *head;
 };
 
-/* The header only chooses among the provider's keys: its algorithm must be the key's own, and what
- * it says must be understood is not. */
+/* The header only selects among the provider's keys, and its "alg" must be the key's algorithm. A
+ * token with "crit" is rejected, because no extension is supported (RFC 7515, 4.1.11). */
 static bool is_signed_by(const struct web_keys *keys, const struct proof *proof) {
     const json_t *head = proof->head;
     const struct parts *parts = proof->parts;
@@ -465,8 +459,6 @@ static bool is_signed_by(const struct web_keys *keys, const struct proof *proof)
                                       .len = len});
 }
 
-/* --- claims --- */
-
 static bool is_believed(const struct believed *believed, const json_t *audience) {
     const char *text = json_string_value(audience);
     const struct provider *of_file = believed->of_file;
@@ -485,7 +477,7 @@ static bool is_believed(const struct believed *believed, const json_t *audience)
     return false;
 }
 
-/* One text, or a list of which one is ours. NULL: none is. */
+/* "aud" is a string or an array. Returns the first audience that the provider accepts, or NULL. */
 static const char *find_audience(const struct believed *believed, const json_t *claim) {
     if (is_believed(believed, claim)) {
         return json_string_value(claim);
@@ -520,7 +512,7 @@ static enum errc check_audience(const struct believed *believed, const json_t *c
     return *ret != NULL ? OK : invalid(err, "Incorrect token audience");
 }
 
-/* Seconds since 1970; false: absent or no number. */
+/* Reads seconds since 1970. Returns false if the claim is absent or is not a valid time. */
 static bool read_time(const json_t *claims, const char *name, int64_t *ret) {
     const json_t *claim = json_object_get(claims, name);
     double value = json_number_value(claim);
@@ -551,8 +543,8 @@ static enum errc check_times(const json_t *claims, int64_t now_s, struct err *er
     for (size_t i = 0; i < ARRAY_LEN(beginnings); i++) {
         if (json_object_get(claims, beginnings[i]) != NULL &&
             (!read_time(claims, beginnings[i], &at) || at > now_s + SKEW_S)) {
-            return err_set(err, ERR_REJECTED_CLAIM, "The token is not valid yet: its claim %s",
-                           beginnings[i]);
+            return err_set(err, ERR_REJECTED_CLAIM,
+                           "The token is not valid yet, according to its claim %s", beginnings[i]);
         }
     }
     return OK;
@@ -587,7 +579,7 @@ static enum errc check_claims(const struct believed *believed, const json_t *cla
                          : web_claims_read(claims, arena, &ret->claims, err);
 }
 
-/* Names a key that its provider did not have when it was asked last. */
+/* Returns whether the token names a key id that the provider's cached key set lacks. */
 static bool has_new_key(const struct provider *provider, const json_t *head) {
     const char *id = json_string_value(json_object_get(head, "kid"));
 
@@ -618,7 +610,7 @@ static bool ask_keys(void *proof, const struct web_keys *keys) {
     return is_signed_by(keys, proof);
 }
 
-/* By keys that are fetched from the issuer. */
+/* Verifies the signature for a provider that was created through IAM. */
 static enum errc check_own(struct web_providers *providers, const Redoubt__OpenIdProvider *own,
                            struct proof *proof, int64_t now_ms, struct err *err) {
     const char *key_id = json_string_value(json_object_get(proof->head, "kid"));
@@ -626,8 +618,8 @@ static enum errc check_own(struct web_providers *providers, const Redoubt__OpenI
                                      key_id, ask_keys, proof);
 
     if (code == ERR_ACCESS_DENIED) {
-        return invalid(err, "Couldn't retrieve verification key from your identity provider: the "
-                            "setting [identity] provider_hosts does not have its host");
+        return invalid(err, "Couldn't retrieve verification key from your identity provider: its "
+                            "host is not listed in the setting [identity] provider_hosts");
     }
     if (code == ERR_IDP_COMMUNICATION) {
         return err_default(err, code);

@@ -1,21 +1,17 @@
-/* Identities of the web: who an OpenID Connect provider says that somebody is, in a signed token.
- *
- * Which providers are believed, by which accounts, is a file:
+/* Verifies the signed tokens of OpenID Connect providers. A file lists the providers that each
+ * account trusts:
  *
  *     {"providers": [{"issuer": "https://token.actions.githubusercontent.com",
- *                     "account": "123456789012",
- *                     "audiences": ["sts.amazonaws.com"],
+ *                     "account": "123456789012", "audiences": ["sts.amazonaws.com"],
  *                     "keys": "github.json"}]}
  *
- * `keys` is a file with the provider's key set, beside that one, or an https URL of it; then `ca`
- * may name a file of the authorities that the URL's server is believed by, instead of the system's.
- * "bearer_token_file" names a file with a token that is sent to that URL, and nowhere else.
- * People sign in to the console at "sign_in", the provider's authorization endpoint, and become
- * "role"; the first audience is the client's id there.
+ * "keys" is the path or https URL of the key set. For a URL, "ca" may name a CA file that replaces
+ * the system's CAs, and "bearer_token_file" may name a token that is sent only to that URL.
+ * "sign_in" is the provider's authorization endpoint for the console. Console users assume "role",
+ * and the first audience is the console's client id.
  *
- * Keys are read anew by web_providers_refresh, on a thread that may wait; checks never wait. A
- * token that names an unknown key asks for that at once (OpenID Connect Core 10.1.1). Any thread.
- */
+ * Verification never blocks: web_providers_refresh fetches keys on another thread. A token with an
+ * unknown key id triggers an early refresh (OpenID Connect Core 10.1.1). Any thread. */
 #ifndef API_ACCESS_WEB_IDENTITY_H
 #define API_ACCESS_WEB_IDENTITY_H
 
@@ -33,39 +29,37 @@
 
 struct web_providers;
 
-/* Returns owned. Key sets in files are read now, and must be there; those of URLs with the first
- * refresh. `path` "": there is no such file. */
+/* Returns owned. Key sets in files are read now and must exist. Key sets at URLs are fetched by the
+ * first refresh. An empty `path` means that no file is configured. */
 MUSTCHECK enum errc web_providers_load(const char *path, struct web_providers **ret,
                                        struct err *err);
-void web_providers_free(struct web_providers *providers); /* NULL is fine */
-/* Providers that accounts have through IAM are believed besides. Takes `issuers`, before any check.
- */
+void web_providers_free(struct web_providers *providers); /* accepts NULL */
+/* Also trusts providers created through IAM. Takes `issuers`. Call before verifying any token. */
 void web_providers_add_issuers(struct web_providers *providers, struct web_issuers *issuers);
-/* Where people can sign in, as JSON objects between commas; appended. `providers` NULL: nowhere. */
+/* Appends the console's sign-in providers as comma-separated JSON objects. Accepts NULL. */
 void web_providers_write(const struct web_providers *providers, struct buf *out);
-/* Before any check: `wake` is called, by a check, when keys are wanted before their time, every
- * LIMIT_WEB_ASK_MS at most for each provider. Without it an unknown key is just unknown. */
+/* Call before verifying any token. An unknown key id then calls `wake` to request an early refresh,
+ * at most once per LIMIT_WEB_ASK_MS and provider. */
 void web_providers_on_wanted(struct web_providers *providers, void (*wake)(void *arg), void *arg);
-/* Of all providers, or of those whose keys are wanted. Keys that cannot be had leave the former
- * ones in force, and a warning in the log. `is_stopping` (may be NULL) ends it soon, whatever the
- * providers' servers do. */
+/* Fetches the keys of all providers, or only the requested ones. A failure is logged and keeps the
+ * previous keys. Setting the optional `is_stopping` aborts the refresh, even if a server hangs. */
 void web_providers_refresh(struct web_providers *providers, bool only_wanted,
                            const atomic_bool *is_stopping);
 
-/* What a token says that is true; in the arena. */
+/* The content of a verified token. It lives in the arena. */
 struct web_identity {
-    const char *provider; /* ARN */
-    const char *issuer;   /* without https://: what condition keys begin with */
+    const char *provider; /* the provider's ARN */
+    const char *issuer;   /* without "https://"; the prefix of the condition keys */
     const char *subject;
-    const char *audience;     /* the claim "azp" if the token has one, else our entry of "aud" */
-    struct web_claims claims; /* of the session */
+    const char *audience;     /* the claim "azp" if present, else the accepted entry of "aud" */
+    struct web_claims claims; /* session tags, source identity and allowed roles */
     struct web_conditions conditions;
 };
 
-/* The signature, by a key of the provider that `account` believes, by the file or by the directory
- * in `view` (may be NULL); then issuer, audience, subject and times. ERR_INVALID_IDENTITY_TOKEN,
- * ERR_EXPIRED_WEB_IDENTITY, ERR_REJECTED_CLAIM with the service's sentences; ERR_IDP_COMMUNICATION,
- * which clients try again: its key is being fetched. `providers` NULL: none is believed. */
+/* Verifies the signature, issuer, audience, subject and times. `account` must trust the issuer, in
+ * `providers` or in the directory of `view`; both may be NULL. Errors, with AWS's messages:
+ * ERR_INVALID_IDENTITY_TOKEN, ERR_EXPIRED_WEB_IDENTITY, ERR_REJECTED_CLAIM. While the key is being
+ * fetched, the error is ERR_IDP_COMMUNICATION, which clients retry. */
 MUSTCHECK enum errc web_identity_check(struct web_providers *providers, const struct view *view,
                                        const char *account, const struct secret *token,
                                        int64_t now_ms, struct arena *arena,

@@ -15,9 +15,9 @@
 
 enum { SLOTS = 256, URL_MAX = 255, PLACE_MAX = 1024, THUMBPRINTS_MAX = 5, THUMBPRINT = 40 };
 
-/* Whose keys they are. */
+/* Identifies the provider that a slot's keys belong to. */
 struct owner {
-    char account[LIMIT_ACCOUNT + 1]; /* empty: nobody's */
+    char account[LIMIT_ACCOUNT + 1]; /* empty if the slot is unused */
     char url[URL_MAX + 1];           /* without https:// */
     char thumbprints[THUMBPRINTS_MAX][THUMBPRINT + 1];
     size_t n_thumbprints;
@@ -26,19 +26,19 @@ struct owner {
 
 struct slot {
     struct owner owner;
-    struct web_keys *keys; /* owned; NULL: none yet */
+    struct web_keys *keys; /* owned; NULL until fetched */
     int64_t used_ms;
-    int64_t asked_ms;   /* when they were wanted last */
+    int64_t asked_ms;   /* when a token last triggered a fetch */
     int64_t fetched_ms; /* when the last attempt to fetch them ended, successful or not */
     bool is_wanted;
-    bool is_read; /* by the refresh that runs now; the slot stays whose it is */
+    bool is_read; /* a refresh is fetching the keys; the slot must not be reassigned */
 };
 
 struct web_issuers {
     const char *hosts;
-    pthread_mutex_t lock; /* of the slots; never held while something is fetched */
+    pthread_mutex_t lock; /* guards the slots; never held during a fetch */
     struct slot slots[SLOTS];
-    void (*wake)(void *arg); /* NULL: nobody fetches */
+    void (*wake)(void *arg); /* requests a refresh; may be NULL */
     void *wake_arg;
 };
 
@@ -76,8 +76,6 @@ static void unlock(struct web_issuers *issuers) {
     CHECK(pthread_mutex_unlock(&issuers->lock) == 0);
 }
 
-/* --- fetching --- */
-
 static enum errc fetch(const char *hosts, const struct owner *owner, const char *url,
                        const atomic_bool *is_stopping, struct buf *out, struct err *err) {
     char *thumbprints[THUMBPRINTS_MAX];
@@ -90,10 +88,10 @@ static enum errc fetch(const char *hosts, const struct owner *owner, const char 
     return web_hosts_allow(hosts, url, &place.is_public)
                ? web_fetch(&place, is_stopping, out, err)
                : err_set(err, ERR_ACCESS_DENIED,
-                         "%s: [identity] provider_hosts does not have its host", url);
+                         "%s: the host is not listed in [identity] provider_hosts", url);
 }
 
-/* Where the discovery document says that the keys are. */
+/* Reads the URL of the key set from the issuer's discovery document. */
 static enum errc find_keys(const char *hosts, const struct owner *owner,
                            const atomic_bool *is_stopping, char ret[PLACE_MAX + 1],
                            struct err *err) {
@@ -104,7 +102,7 @@ static enum errc find_keys(const char *hosts, const struct owner *owner,
     const char *place;
     enum errc code;
 
-    /* A slash at the issuer's end is not doubled. */
+    /* Drop the issuer's trailing slash, so that the URL has no double slash. */
     (void)snprintf(url, sizeof(url), "https://%.*s/.well-known/openid-configuration",
                    (int)(len > 0 && owner->url[len - 1] == '/' ? len - 1 : len), owner->url);
     buf_init(&text, LIMIT_WEB_KEYS);
@@ -146,7 +144,8 @@ static bool is_further_than(int64_t then_ms, int64_t now_ms, int64_t seconds) {
     return llabs(now_ms - then_ms) > seconds * 1000;
 }
 
-/* Keys that are no longer refreshed must go: the provider might withdraw one unnoticed. */
+/* Keys that are no longer refreshed are dropped, because the provider might withdraw one unnoticed.
+ */
 static void drop_if_idle(struct slot *slot, int64_t now_ms) {
     if (!slot->is_wanted && is_further_than(slot->used_ms, now_ms, LIMIT_WEB_IDLE_S)) {
         web_keys_free(slot->keys);
@@ -154,7 +153,7 @@ static void drop_if_idle(struct slot *slot, int64_t now_ms) {
     }
 }
 
-/* The next that is to be fetched, from `*at` on. */
+/* Claims the next slot whose keys must be fetched, starting at index `*at`. */
 static bool take_next(struct web_issuers *issuers, bool all, size_t *at, struct owner *ret) {
     const int64_t now_ms = world_wall_ms(world_system());
     bool found = false;
@@ -205,8 +204,6 @@ void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_boo
     }
 }
 
-/* --- questions --- */
-
 static bool describe(const Redoubt__OpenIdProvider *provider, struct owner *ret) {
     const bool fits = strlen(provider->account) <= LIMIT_ACCOUNT &&
                       strlen(provider->url) <= URL_MAX &&
@@ -239,7 +236,7 @@ static bool has_same_trust(const struct owner *a, const struct owner *b) {
     return same;
 }
 
-/* Gives the slot to `owner`, without keys. NULL: the slot's keys are being fetched. */
+/* Gives the slot to `owner`, without keys. Returns NULL if the slot's keys are being fetched. */
 static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     if (slot == NULL || slot->is_read) {
         return NULL;
@@ -249,7 +246,8 @@ static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     return slot;
 }
 
-/* The provider's slot, or else the least recently used one. NULL: it is busy; try again. */
+/* Returns the provider's slot, or reassigns the least recently used slot. NULL means retry later.
+ */
 static struct slot *slot_of(struct web_issuers *issuers, const struct owner *owner) {
     struct slot *oldest = NULL;
 
@@ -265,7 +263,7 @@ static struct slot *slot_of(struct web_issuers *issuers, const struct owner *own
     return reassign(oldest, owner);
 }
 
-/* False: they were fetched for such a token a moment ago. */
+/* Requests a fetch. Returns false if another token requested a fetch too recently. */
 static bool are_coming(struct web_issuers *issuers, struct slot *slot, int64_t now_ms) {
     const int64_t since_ms = now_ms - slot->asked_ms;
 

@@ -17,10 +17,10 @@ enum {
 
 static const char *const rsa_algorithms[] = {"RS256", "RS384", "RS512"};
 
-/* A key for one algorithm. A published RSA key that names none is a row for each. */
+/* A key for one algorithm. An RSA key without "alg" gets one row for each RSA algorithm. */
 struct row {
     struct jwt_key *key; /* owned */
-    char id[ID_MAX + 1]; /* empty: none */
+    char id[ID_MAX + 1]; /* empty if the key has no "kid" */
 };
 
 struct web_keys {
@@ -34,12 +34,11 @@ static const char *text_of(const json_t *key, const char *member) {
     return text != NULL ? text : "";
 }
 
-/* Absent members promise nothing, and forbid nothing. */
 static bool is_or_absent(const json_t *key, const char *member, const char *value) {
     return json_object_get(key, member) == NULL || strcmp(text_of(key, member), value) == 0;
 }
 
-/* Takes the key. */
+/* Takes ownership of `key`. */
 static void add_row(struct web_keys *keys, struct jwt_key *key, const char *id) {
     struct row *row = &keys->rows[keys->n++];
 
@@ -79,7 +78,7 @@ static enum errc read_ec(const json_t *json, const char *id, struct web_keys *ke
     return OK;
 }
 
-/* ERR_CRYPTO: it is none for us. */
+/* Returns ERR_CRYPTO for a key that cannot be used to verify tokens. */
 static enum errc read_key(const json_t *json, struct web_keys *keys) {
     const char *type = text_of(json, "kty");
     const char *id = text_of(json, "kid");
@@ -127,7 +126,7 @@ static enum errc read_keys(const json_t *list, struct web_keys *keys, struct err
     return OK;
 }
 
-/* Has room for the first key above the limit, because only reading a key shows that it counts. */
+/* Allocates room for one key above the limit: a key must be parsed to know whether it counts. */
 static struct web_keys *keys_new(size_t listed) {
     const size_t n = listed <= LIMIT_WEB_KEY_COUNT ? listed : LIMIT_WEB_KEY_COUNT + 1;
 
@@ -144,7 +143,7 @@ enum errc web_keys_read(const void *text, size_t len, struct web_keys **ret, str
     if (keys == NULL) {
         code = err_default(err, ERR_NO_MEMORY);
     } else if (!json_is_array(list)) {
-        code = err_set(err, ERR_CORRUPT, "it is no key set (JWKS)");
+        code = err_set(err, ERR_CORRUPT, "the document is not a key set (JWKS)");
     } else {
         code = read_keys(list, keys, err);
     }
@@ -189,7 +188,7 @@ bool web_keys_verify(const struct web_keys *keys, const struct web_signature *si
         }
     }
     if (signature->id == NULL && n > 1) {
-        return false; /* the token has to name its key (OpenID Connect Core 10.1) */
+        return false; /* the token must name its key (OpenID Connect Core 10.1) */
     }
     for (size_t i = 0; i < n; i++) {
         if (jwt_key_signed(found[i], signature->text, signature->text_len, signature->bytes,

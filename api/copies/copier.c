@@ -21,9 +21,9 @@
 #include <string.h>
 
 enum {
-    REST_MS = 1000, /* between two looks that nobody asked for */
+    REST_MS = 1000, /* time between two scans while the copier is idle */
     COPIER_ARENA = 1024 * 1024,
-    COPIER_ROWS = 64, /* looked at with one view */
+    COPIER_ROWS = 64, /* rows that are read from one view */
 };
 
 struct copier {
@@ -32,27 +32,25 @@ struct copier {
     const struct region_clock *clock;
     atomic_bool is_stopping;
     struct ticker ticker;
-    atomic_bool has_started; /* before, nobody can be woken */
-    /* The thread's: what is behind, as this look has found it. */
+    atomic_bool has_started; /* copier_wake does nothing until this is set */
+    /* The stale copies that the current scan has found. Only the copier's thread uses them. */
     struct name_place rows[COPIER_ROWS];
     size_t n_rows;
 };
 
-/* One copy that is behind. */
+/* The state for updating one stale copy. */
 struct work {
     struct copier *copier;
     struct view *view;
     const struct name_place *place;
-    struct arena arena; /* of the questions */
+    struct arena arena; /* for the permission checks */
     struct err err;
     Redoubt__Secret *primary;
     Redoubt__Secret *copy;
-    Redoubt__NewValue **values; /* owned, with what they hold */
+    Redoubt__NewValue **values; /* owned, including the elements */
     size_t n_values;
     size_t bytes;
 };
-
-/* --- values --- */
 
 static struct vault_place place_of(const struct work *work, const char *account,
                                    const Redoubt__Secret *secret, const char *version_id) {
@@ -63,7 +61,7 @@ static struct vault_place place_of(const struct work *work, const char *account,
                                 .version_id = version_id};
 }
 
-/* Opened for the primary, and sealed again for the copy. */
+/* Decrypts a value of the primary, and encrypts it under the copy's key. */
 static enum errc seal_again(struct work *work, const Redoubt__Version *version,
                             const char *key_name, Redoubt__NewValue *ret) {
     struct keyring *keyring = work->copier->options.keyring;
@@ -117,7 +115,8 @@ static enum errc add_value(struct work *work, const Redoubt__Version *version,
     return seal_again(work, version, key_name, value);
 }
 
-/* Those with labels first; what is too much for one command waits for the next. */
+/* Adds the missing labelled or unlabelled versions. Values beyond LIMIT_BATCH_BYTES wait for the
+ * next command. */
 static enum errc add_values(struct work *work, const char *key_name, bool with_labels) {
     enum errc code = OK;
 
@@ -151,8 +150,6 @@ static enum errc gather(struct work *work) {
     return code;
 }
 
-/* --- the command --- */
-
 static enum errc ask(struct work *work) {
     const struct copier_options *options = &work->copier->options;
     struct op_context context = {.arena = &work->arena,
@@ -168,7 +165,7 @@ static enum errc ask(struct work *work) {
     return copy_right_ask(&context, work->primary, work->copy);
 }
 
-/* For the audit trail. */
+/* Writes the outcome to the audit trail. */
 static void tell(const struct work *work, const char *failure) {
     const struct copier_options *options = &work->copier->options;
     const Redoubt__AccountLink *link = work->primary->account_link;
@@ -196,7 +193,8 @@ static void tell(const struct work *work, const char *failure) {
     trail_tell(options->trail, &events);
 }
 
-/* Returns whether it was decided. `failure` NULL: the copy becomes as the secret is. */
+/* Proposes COPY_PUT, and returns whether it was applied. The command updates the copy, or records
+ * `failure` if that is not NULL. */
 static bool decide(struct work *work, const char *failure) {
     Redoubt__SecretRef ref = REDOUBT__SECRET_REF__INIT;
     Redoubt__CopyPut put = REDOUBT__COPY_PUT__INIT;
@@ -207,7 +205,7 @@ static bool decide(struct work *work, const char *failure) {
     if (!replicated_fields_init(&fields, work->primary)) {
         return false;
     }
-    fields.secret.rotation = NULL; /* these are the copy's own */
+    fields.secret.rotation = NULL; /* rotation, policy and tags are not copied */
     fields.secret.policy = NULL;
     fields.secret.n_tags = 0;
     ref.account = (char *)(uintptr_t)work->place->account;
@@ -234,8 +232,6 @@ static bool decide(struct work *work, const char *failure) {
     return is_decided;
 }
 
-/* --- one copy --- */
-
 static enum errc read_both(struct work *work) {
     enum errc code =
         view_secret(work->view, work->place->account, work->place->name, &work->primary);
@@ -252,7 +248,8 @@ static enum errc read_both(struct work *work) {
     return code;
 }
 
-/* What somebody has to mend becomes the link's failure; what passes by itself is tried again. */
+/* A permanent error is recorded as the link's failure. A transient error is retried by a later
+ * scan. */
 static bool settle(struct work *work, enum errc code) {
     char failure[LINK_MESSAGE + 1];
 
@@ -260,7 +257,7 @@ static bool settle(struct work *work, enum errc code) {
         return decide(work, NULL);
     }
     if (errc_http_status(code) >= 500) {
-        if (code != ERR_SEALED) { /* which cluster/root_key/root_key_manager tells, once */
+        if (code != ERR_SEALED) { /* the root key manager already logs a sealed node */
             LOG_WARN("copies.copy", F_STR("error", errc_sentence(code)));
         }
         return false;
@@ -280,14 +277,15 @@ static void work_fini(struct work *work) {
     arena_fini(&work->arena);
 }
 
-/* Returns whether something was decided about it. */
+/* Returns whether a command was applied for this copy. */
 static bool copy_one(struct copier *copier, struct view *view, const struct name_place *place) {
     struct work work = {.copier = copier, .view = view, .place = place};
     enum errc code = read_both(&work);
     bool is_settled = false;
 
     arena_init(&work.arena, COPIER_ARENA);
-    if (code != OK || work.copy != NULL) { /* else the row is of a later state, or an earlier one */
+    if (code != OK ||
+        work.copy != NULL) { /* without a copy, the row does not match the current link */
         code = code == OK ? ask(&work) : code;
         code = code == OK ? gather(&work) : code;
         is_settled = settle(&work, code);
@@ -295,8 +293,6 @@ static bool copy_one(struct copier *copier, struct view *view, const struct name
     work_fini(&work);
     return is_settled;
 }
-
-/* --- a look --- */
 
 static bool take_row(void *arg, const struct name_place *place, int64_t since_ms) {
     struct copier *copier = arg;
@@ -306,7 +302,8 @@ static bool take_row(void *arg, const struct name_place *place, int64_t since_ms
     return copier->n_rows < COPIER_ROWS;
 }
 
-/* *ret_done: how many were settled. False: there are no more behind these. */
+/* Processes the rows after `after`, and adds the applied commands to *ret_done. Returns whether the
+ * scan should continue. */
 static bool look_behind(struct copier *copier, const struct name_place *after, unsigned *ret_done) {
     struct view *view = view_new(copier->options.engine);
     enum errc code;
@@ -324,7 +321,7 @@ static bool look_behind(struct copier *copier, const struct name_place *after, u
     return code == OK && copier->n_rows == COPIER_ROWS && !atomic_load(&copier->is_stopping);
 }
 
-/* Returns how many copies were made or have failed. */
+/* Returns the number of copies that were updated or marked as failed. */
 static unsigned look(struct copier *copier) {
     struct name_place last;
     unsigned n_done = 0;
@@ -341,12 +338,11 @@ static unsigned look(struct copier *copier) {
     return n_done;
 }
 
-/* What was only begun, or has changed meanwhile, goes on at once. */
+/* Scans again at once after any progress: a copy may be incomplete, or may have changed meanwhile.
+ */
 static uint64_t turn(void *arg) {
     return look(arg) > 0 ? 0 : REST_MS;
 }
-
-/* --- its life --- */
 
 struct copier *copier_new(const struct copier_options *options) {
     struct copier *copier = calloc(1, sizeof(*copier));

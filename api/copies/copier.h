@@ -1,10 +1,9 @@
-/* Who copies secrets to other accounts of the region: on the leader it looks which copies are
- * behind (view_each_copying), opens the values that they lack, seals them under the copies' keys,
- * and proposes COPY_PUT, one after another.
+/* Copies secrets to other accounts of the region. On the leader, a thread finds stale copies
+ * (view_each_copying), re-encrypts the missing values under each copy's key, and proposes COPY_PUT.
  *
- * Nothing is kept that matters: what is behind is in the state, so that another leader goes on.
- * What somebody changes was judged with the change (api/access/copy_access.h); for the rest this
- * asks the role of the link, or the copy's key whether it is for the primary's account. */
+ * The list of stale copies is part of the replicated state, so a new leader continues the work. A
+ * caller's permissions are checked with its change (api/access/copy_access.h). For other changes,
+ * the copier checks the link's role, or that the primary's account may use the copy's key. */
 #ifndef API_COPIES_COPIER_H
 #define API_COPIES_COPIER_H
 
@@ -18,27 +17,28 @@
 
 struct copier;
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct copier_options {
-    const char *region; /* own */
+    const char *region; /* this node's region */
     struct engine *engine;
     struct keyring *keyring;
-    struct policy_cache *policies; /* NULL: none are kept */
-    struct trail *trail;           /* NULL: there is none */
+    struct policy_cache *policies; /* may be NULL */
+    struct trail *trail;           /* may be NULL */
     const struct world *world;
 };
 
-/* Without its thread. Returns owned; NULL without memory. */
+/* Does not start the thread. Returns owned, or NULL without memory. */
 struct copier *copier_new(const struct copier_options *options);
-/* Borrows what proposes its commands, and what dates them. */
+/* Starts the thread. Borrows `node` and `clock`. */
 void copier_start(struct copier *copier, struct node *node, const struct region_clock *clock);
-/* A copy is behind since now. Any thread; never waits. Takes NULL too, as the next ones do. */
+/* Signals that a copy has become stale. Any thread; never blocks. This and the functions below
+ * accept NULL. */
 void copier_wake(struct copier *copier);
-/* Begins nothing any more. Does not wait. */
+/* Tells the thread to start no more work. Does not wait. */
 void copier_stop(struct copier *copier);
-/* After node_stop, which answers what was proposed: waits for its thread. */
+/* Waits for the thread. Call after node_stop, which completes the pending proposals. */
 void copier_join(struct copier *copier);
-/* When nobody wakes it any more. Joins, unless that was done. */
+/* Joins the thread if necessary. Call when no thread can call copier_wake any more. */
 void copier_free(struct copier *copier);
 
 #endif

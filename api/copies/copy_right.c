@@ -7,10 +7,8 @@
 
 #include <string.h>
 
-/* What the service calls its session of the role: this and the copy's account. */
+/* AWS's name for its session of the replication role. The copy's account is appended. */
 #define SESSION "SecretsManagerCrossAccountReplication-"
-
-/* --- the account itself: rotations and pruning are nobody's --- */
 
 static enum errc become_account(struct op_context *context) {
     struct caller *caller = arena_alloc(context->arena, sizeof(*caller));
@@ -28,9 +26,7 @@ static enum errc become_account(struct op_context *context) {
     return op_done(context);
 }
 
-/* --- a role --- */
-
-/* The role has to let the service in, for this secret. */
+/* The role's trust policy must let Secrets Manager assume it for this secret. */
 static bool role_admits(struct op_context *context, const Redoubt__Secret *primary,
                         const Redoubt__Role *role) {
     static const char *const service = COPY_SERVICE, *const yes = "true";
@@ -96,7 +92,8 @@ static enum errc become_role(struct op_context *context, const Redoubt__Secret *
     return op_done(context);
 }
 
-/* The service's own key is for who asks the service; a role does that for nobody. */
+/* The key aws/secretsmanager serves only callers of Secrets Manager, and the role is not a caller.
+ */
 static enum errc check_own_key(struct op_context *context, const Redoubt__Secret *primary) {
     if (primary->kms_key_id != NULL) {
         return OK;

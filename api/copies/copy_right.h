@@ -1,13 +1,13 @@
-/* In whose name a copy is made that nobody's change has paid for, and whether he may. The copier's
- * thread. */
+/* Checks the permissions for a copy that no caller's change has authorized, such as a copy after a
+ * rotation. Runs on the copier's thread. */
 #ifndef API_COPIES_COPY_RIGHT_H
 #define API_COPIES_COPY_RIGHT_H
 
 #include "api/operations/op.h"
 
-/* `primary`, of context->account, has a link to `copy`: asks the link's role, or the copy's key
- * whether the primary's account may use it; nobody where the change was judged when it was made.
- * context->caller becomes who was asked. ERR_ACCESS_DENIED with the service's sentence. */
+/* `primary` belongs to context->account and is linked to `copy`. If the link has a role, the role
+ * must be allowed to use both keys. Otherwise, for a change that the service made, the primary's
+ * account must be allowed to use the copy's key. Sets context->caller. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc copy_right_ask(struct op_context *context, const Redoubt__Secret *primary,
                                    const Redoubt__Secret *copy);
 

@@ -1,17 +1,17 @@
-/* Work that a worker does between two turns of its loop, and that may block: see worker_aside.
+/* Runs work that may block between two turns of a worker's event loop (see worker_aside).
  *
- * A thread needs a worker's seat to touch the worker. The worker's own thread leaves the seat for
- * such work. When the work lasts, the server's stand-in takes the seat and runs the loop until the
- * thread is back: so no disk that hangs keeps a connection from its answer. */
+ * A thread must hold the worker's `seat` mutex to touch the worker. The worker's thread releases
+ * the seat during such work. If the work takes long, the stand-in thread takes the seat and runs
+ * the loop until the worker's thread returns. A hanging disk therefore cannot stall connections. */
 #include "api/http/http_internal.h"
 
 #include <stdatomic.h>
 
 enum { LOOK_MS = 200 };
 
-/* What this thread has posted to its own worker while it was away from the seat. */
+/* The tasks that this thread has posted to its own worker while it did not hold the seat. */
 static _Thread_local struct {
-    const struct worker *of; /* NULL: it is not away */
+    const struct worker *of; /* NULL while the thread holds its seat */
     struct message *first, **last;
 } away;
 
@@ -70,14 +70,12 @@ struct message *aside_run(struct worker *worker) {
     aside.run(aside.arg, aside.first, true);
     (void)atomic_fetch_add(&worker->absences, 1);
     if (pthread_mutex_trylock(&worker->seat) != 0) {
-        mailbox_wake(worker->mailbox); /* ends the stand-in's turn */
+        mailbox_wake(worker->mailbox); /* makes the stand-in thread release the seat */
         CHECK(pthread_mutex_lock(&worker->seat) == 0);
     }
     away.of = NULL;
     return away.first;
 }
-
-/* ---- the stand-in ---- */
 
 static void stand_in(struct worker *worker, uint64_t absence) {
     if (pthread_mutex_trylock(&worker->seat) != 0) {

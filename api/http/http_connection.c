@@ -482,7 +482,7 @@ static void connection_on_timer(evutil_socket_t fd, short what, void *arg) {
     if (left > 0) {
         connection_arm(connection, left);
     } else if (connection->phase == PHASE_HEAD || connection->phase == PHASE_BODY) {
-        connection_refuse(connection, 408, "the request came too slowly");
+        connection_refuse(connection, 408, "the request arrived too slowly");
     } else {
         connection_close(connection);
     }
@@ -543,7 +543,7 @@ static struct bufferevent *stream_new(struct worker *worker, const struct listen
 }
 
 static void refuse_overload(struct worker *worker, const struct listener *listener, int fd) {
-    static const char page[] = HTTP_PAGE("this node has no room for a connection");
+    static const char page[] = HTTP_PAGE("this node has too many open connections");
     int64_t now_s = now_ms() / 1000;
 
     metric_add_at(METRIC_HTTP_REFUSED, listener->options.label, 1);

@@ -2,7 +2,7 @@
 #ifndef API_HTTP_HTTP_LOG_H
 #define API_HTTP_HTTP_LOG_H
 
-/* Before any thread uses libevent. */
+/* Call before any thread uses libevent. */
 void http_log_take_over(void);
 
 #endif

@@ -141,7 +141,7 @@ static bool parse_version(struct http_parser *parser, const char *text, size_t l
         return refuse(parser, 400, "malformed request line");
     }
     if (text[5] != '1' || text[7] > '1') {
-        return refuse(parser, 505, "only HTTP/1.1 and HTTP/1.0 are spoken here");
+        return refuse(parser, 505, "only HTTP/1.1 and HTTP/1.0 are supported");
     }
     facts->is_1_0 = text[7] == '0';
     return true;
@@ -288,7 +288,7 @@ static bool parse_header(struct http_parser *parser, const char *line, size_t le
 
 static bool judge_head(struct http_parser *parser, const struct head_facts *facts) {
     if (facts->hosts > 1 || (facts->hosts == 0 && !facts->is_1_0)) {
-        return refuse(parser, 400, "exactly one Host is needed");
+        return refuse(parser, 400, "the request must have exactly one Host header");
     }
     if (facts->codings > 0 && (facts->lengths > 0 || facts->is_1_0)) {
         return refuse(parser, 400, "the length of the body is ambiguous");
@@ -346,7 +346,7 @@ static size_t feed_head(struct http_parser *parser, const uint8_t *data, size_t 
         take = (size_t)(lf - data) + 1;
     } else if (take < len) {
         (void)(parser->line_start == 0 ? refuse(parser, 414, "the request line is too long")
-                                       : refuse(parser, 431, "the head is too long"));
+                                       : refuse(parser, 431, "the request headers are too long"));
         return take;
     }
     if (head->len == 0) {

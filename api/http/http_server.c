@@ -112,18 +112,19 @@ static enum errc address_split(const char *address, char host[HOST_MAX + 1], con
     unsigned long port;
 
     if (colon == NULL || colon[1] < '0' || colon[1] > '9') {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: an address is host:port", address);
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: the address must be host:port", address);
     }
     errno = 0;
     port = strtoul(colon + 1, &stop, 10);
     if (errno != 0 || *stop != '\0' || port > 65535) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: the port is a number up to 65535", address);
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: the port must be a number up to 65535",
+                       address);
     }
     if (*begin == '[' && end > begin + 1 && end[-1] == ']') {
         begin++;
         end--;
     } else if (memchr(begin, ':', (size_t)(end - begin)) != NULL) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: an IPv6 address is written [address]:port",
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: write an IPv6 address as [address]:port",
                        address);
     }
     if ((size_t)(end - begin) > HOST_MAX) {

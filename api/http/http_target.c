@@ -8,9 +8,9 @@ static char *find(char *begin, const char *end, char wanted) {
     return begin < end ? memchr(begin, wanted, (size_t)(end - begin)) : NULL;
 }
 
-/* The path of an absolute target; NULL for any other. One without a path gets its '/' in the place
- * of the authority's last character, which is not needed any more. User names in it are refused
- * with the rest (RFC 9110, 4.2.4). */
+/* Returns the path of an absolute-form target, or NULL for any other target. If the path is
+ * missing, a '/' overwrites the last character of the authority. A target with a user name also
+ * returns NULL (RFC 9110, 4.2.4). */
 static char *skip_authority(char *target, char *end) {
     static const char *const schemes[] = {"http://", "https://"};
     char *path = NULL;
@@ -44,7 +44,7 @@ static bool is_simple(const char *path, const char *end) {
     return true;
 }
 
-/* Segment by segment, in place. Returns the new end. */
+/* Removes empty, "." and ".." segments in place. Returns the new end of the path. */
 static char *simplify_path(char *path, const char *end) {
     const bool is_folder = end[-1] == '/';
     char *out = path;
@@ -69,7 +69,7 @@ static char *simplify_path(char *path, const char *end) {
     return out;
 }
 
-/* The bytes from `from` on move to `to`. */
+/* Removes the bytes between `to` and `from`, and moves the rest of `head` down. */
 static void close_gap(struct buf *head, char *to, const char *from) {
     const char *end = (const char *)head->data + head->len;
 

@@ -1,16 +1,15 @@
-/* The target of a request line as its origin form: "/path?query".
+/* Normalizes the target of a request line to origin form, "/path?query".
  *
- * Proxies send absolute targets, and clients that join a base URL and a path send "//": both mean
- * an ordinary path. Whoever reads the request after this, here or on another node, sees only that.
- * Pure. */
+ * Proxies send absolute targets, and clients that join a base URL and a path send "//". All later
+ * code, on this node or another, sees only the normalized form. Pure. */
 #ifndef API_HTTP_HTTP_TARGET_H
 #define API_HTTP_HTTP_TARGET_H
 
 #include "base/buf.h"
 
-/* `head` holds a whole head, whose lines end in CRLF. An absolute target loses its scheme and
- * authority, a path its empty segments, "." and ".." (as signatures see it: crypto/sigv4/sigv4.h).
- * What is neither stays as it is, for the parser to refuse. */
+/* `head` holds the request line and all headers, with CRLF line ends. Removes the scheme and
+ * authority, and empty, "." and ".." segments, as SigV4 does (crypto/sigv4/sigv4.h). A malformed
+ * target is left for the parser to refuse. */
 void http_target_simplify(struct buf *head);
 
 #endif

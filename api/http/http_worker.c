@@ -424,7 +424,7 @@ enum errc worker_init(struct worker *worker, struct http_server *server, struct 
     worker->mailbox = mailbox_new(1); /* replies only, which have no bound */
     worker->base = event_base_new();
     if (worker->mailbox == NULL || worker->base == NULL) {
-        return err_set(err, ERR_IO, "cannot make an event loop");
+        return err_set(err, ERR_IO, "cannot create an event loop");
     }
     CHECK(event_assign(&worker->mailbox_event, worker->base, mailbox_fd(worker->mailbox),
                        EV_READ | EV_PERSIST, worker_on_mailbox, worker) == 0);

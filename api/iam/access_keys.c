@@ -1,21 +1,21 @@
-/* Access keys of users and of the account's root. A key's secret is told once, in the reply of
- * CreateAccessKey; afterwards it is there sealed, to check signatures. */
+/* Access keys of users and of the account's root user. Only the reply of CreateAccessKey shows a
+ * key's secret. The secret is stored encrypted, for verifying signatures. */
 #include "api/iam/iam_resources.h"
 #include "crypto/digest.h"
 #include "storage/directory_seal.h"
 
 #include <string.h>
 
-/* Whose keys a request is about. */
+/* The user or root user whose keys a request refers to. */
 struct owner {
-    struct iam_change *change; /* that rests on it; NULL: none */
+    struct iam_change *change; /* NULL for a read */
     Redoubt__DirectoryEntry *entry;
-    const char *user; /* NULL: the root */
+    const char *user; /* NULL for the root user */
     char ***ids;
     size_t *n;
 };
 
-/* The account's own entry; one is made up where there is none. */
+/* The account's entry lists the root user's keys. It is created here if it does not exist yet. */
 static enum errc find_root(struct op_context *context, bool edits, struct owner *ret) {
     struct iam_change *change = edits ? iam_change_new(context) : NULL;
     Redoubt__Account account = REDOUBT__ACCOUNT__INIT;
@@ -43,7 +43,7 @@ static enum errc find_root(struct op_context *context, bool edits, struct owner 
     return code;
 }
 
-/* The user that the request names, or the caller. `edits`: a change is to rest on it. */
+/* Finds the user that the request names, or else the caller. With `edits`, starts a change. */
 static enum errc find_owner(struct op_context *context, const struct iam_request *in, bool edits,
                             struct owner *ret) {
     struct iam_request named = {.user = in->user};
@@ -76,7 +76,7 @@ static enum errc not_found(struct op_context *context, const char *id) {
                    id);
 }
 
-/* One of the owner's, and its place among them. */
+/* Finds one of the owner's keys. *ret_at is its index in the owner's list. */
 static enum errc find_key(struct op_context *context, const struct owner *owner, const char *id,
                           Redoubt__DirectoryEntry **ret, size_t *ret_at) {
     size_t at = 0;
@@ -102,17 +102,15 @@ static struct iam_entity key_out(const Redoubt__AccessKey *key) {
     };
 }
 
-/* --- a new one --- */
-
-/* What the reply tells. */
+/* Passed from create() to reply(). */
 struct new_key {
     const Redoubt__AccessKey *key;
     struct secret *secret;
 };
 
-enum { SECRET_BYTES = 30, SECRET_TEXT = 40 }; /* as base64, without padding */
+enum { SECRET_BYTES = 30, SECRET_TEXT = 40 }; /* 30 bytes are 40 characters of base64 */
 
-/* NULL: no memory. */
+/* Returns NULL without memory. */
 static struct secret *new_secret(struct op_context *context) {
     struct secret *secret = op_new_secret(context->arena, SECRET_TEXT);
     uint8_t bytes[SECRET_BYTES];
@@ -185,7 +183,7 @@ static enum errc create(struct op_context *context, const void *in, struct op_co
     if (code == OK) {
         code = iam_read(context, owner.change, DIRECTORY_ACCESS_KEY, key->access_key->id, &taken);
     }
-    if (code == OK && taken != NULL) { /* once in 2^80 */
+    if (code == OK && taken != NULL) { /* an id collision: prepare again with a new id */
         return err_default(context->err, ERR_OUTDATED);
     }
     if (code != OK) {
@@ -216,14 +214,11 @@ static enum errc reply(struct op_context *context, const void *in, const Redoubt
 }
 
 const struct op op_iam_create_access_key = IAM_OP(
-    "CreateAccessKey", "Create an access key for a user; its secret is shown this once",
+    "CreateAccessKey", "Create an access key for a user; its secret is shown only once",
     .class = OP_WRITE, .target = iam_target, .in = IAM_IN(IAM_USER(F_NONE, 128)),
     .out = IAM_OUT_ONE("AccessKey", &iam_new_key_shape),
     .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED), .prepare = create, .reply = reply);
 
-/* --- those that are there --- */
-
-/* A key that is inactive signs nothing, until it is active again. */
 static enum errc update(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     Redoubt__DirectoryEntry *key;
@@ -264,7 +259,7 @@ static enum errc delete_key(struct op_context *context, const void *in_any,
     return iam_propose(context, owner.change, NULL, ret);
 }
 
-/* In order of creation. */
+/* Lists the keys in the order of their creation. */
 static enum errc list(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct owner owner;
@@ -304,8 +299,6 @@ const struct op op_iam_list_access_keys =
              IAM_IN(IAM_USER(F_NONE, 128), IAM_PAGE),
              IAM_OUT_LIST("AccessKeyMetadata", &iam_key_shape), ERR_NO_SUCH_ENTITY);
 
-/* --- whose it is --- */
-
 struct last_used {
     struct opt_int date;
     const char *service;
@@ -317,7 +310,7 @@ static const struct shape last_used_shape =
               IAM_SHOWN(struct last_used, STR, service, "ServiceName", NULL),
               IAM_SHOWN(struct last_used, STR, region, "Region", NULL));
 
-/* *ret NULL: the account has no such key. */
+/* *ret is NULL if the account has no such key. */
 static enum errc look_up(struct op_context *context, const char *id, Redoubt__AccessKey **ret) {
     Redoubt__DirectoryEntry *entry = NULL;
     enum errc code = iam_read(context, NULL, DIRECTORY_ACCESS_KEY, id, &entry);
@@ -328,8 +321,7 @@ static enum errc look_up(struct op_context *context, const char *id, Redoubt__Ac
     return code;
 }
 
-/* Uses are not recorded, so the answer is always that of a key that was not used since the service
- * began to record it. */
+/* Redoubt does not record key use, so it gives AWS's answer for a key that was never used. */
 static enum errc get_last_used(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;
@@ -349,7 +341,7 @@ static enum errc get_last_used(struct op_context *context, const void *in_any, v
     return OK;
 }
 
-/* Of a key that nobody has here, the operation says so. */
+/* For an unknown key, the target stays empty and the operation reports the error. */
 static enum errc target_owner(struct op_context *context, const void *in, struct op_target *ret) {
     Redoubt__AccessKey *key;
     enum errc code = look_up(context, ((const struct iam_request *)in)->key_id, &key);
@@ -360,7 +352,7 @@ static enum errc target_owner(struct op_context *context, const void *in, struct
 }
 
 const struct op op_iam_get_access_key_last_used =
-    IAM_OP("GetAccessKeyLastUsed", "Whose access key it is; uses are not recorded",
+    IAM_OP("GetAccessKeyLastUsed", "The user of an access key; uses of the key are not recorded",
            .class = OP_READ, .target = target_owner, .in = IAM_IN(IAM_KEY_ID),
            .out = IAM_OUT(IAM_ANSWER(STR, name, "UserName", NULL),
                           IAM_ANSWER(STRUCT, entity, "AccessKeyLastUsed", &last_used_shape)),

@@ -1,5 +1,5 @@
-/* Managed policies on users, groups and roles. Two entries change together: a policy counts what it
- * is attached to, so that none goes that is still in use. */
+/* Attaches managed policies to users, groups and roles. The policy's entry changes in the same
+ * command: it counts its attachments, so that a policy in use cannot be deleted. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 #include "model/partition.h"
@@ -43,7 +43,8 @@ static enum errc attach(struct op_context *context, const void *in_any, struct o
                              in->arn);
     }
     permissions = to.permissions;
-    if (attached_index(permissions, in->arn) < permissions->n_attached) { /* again: no failure */
+    if (attached_index(permissions, in->arn) <
+        permissions->n_attached) { /* attaching twice succeeds */
         return iam_propose(context, to.change, NULL, ret);
     }
     if (permissions->n_attached == LIMIT_ATTACHED_POLICIES) {
@@ -88,12 +89,12 @@ static enum errc detach(struct op_context *context, const void *in_any, struct o
     return save(context, &from, policy, -1, ret);
 }
 
-/* arn:PARTITION:iam::ACCOUNT:policy/PATH/NAME has the path behind its last colon's word. */
+/* The path starts at the first '/' of arn:PARTITION:iam::ACCOUNT:policy/PATH/NAME. */
 static bool is_below(const char *arn, const char *path_prefix) {
     return path_prefix == NULL || strncmp(strchr(arn, '/'), path_prefix, strlen(path_prefix)) == 0;
 }
 
-/* In order of attachment. */
+/* Lists the policies in the order in which they were attached. */
 static enum errc list(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;

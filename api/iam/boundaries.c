@@ -1,7 +1,7 @@
-/* What a user or role may do at most, whatever its policies allow. */
+/* Permissions boundaries, which limit a user or role whatever its policies allow. */
 #include "api/iam/iam_resources.h"
 
-/* Without a boundary in the request the one that is there goes. */
+/* Sets the boundary, or removes it if the request names none. */
 static enum errc set(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     struct iam_resource resource;

@@ -1,8 +1,7 @@
-/* Groups, whose policies bind the users that are in them.
+/* Groups, whose policies apply to their members.
  *
- * A user says which groups it is in, and a group only how many users it has: to join costs the same
- * whatever the number of members, and users that join at the same time do not wait for each other.
- */
+ * A user's entry lists its groups, and a group's entry only counts its members. Joining therefore
+ * costs the same for any group size, and concurrent joins do not conflict. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -12,9 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* --- coming, changing and going --- */
-
-/* The entry by which a group's id leads to its name; *ret NULL: there is none yet. */
+/* Reads the entry that maps a group's id to its name. *ret is NULL for a new group. */
 static enum errc read_id(struct op_context *context, const struct iam_resource *group,
                          Redoubt__DirectoryEntry **ret) {
     return iam_read(context, group->change, DIRECTORY_GROUP_ID, group->id, ret);
@@ -62,7 +59,7 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     return code == OK ? iam_save(context, &made, ret) : code;
 }
 
-/* Its members stay, and so do its policies. */
+/* A renamed group keeps its id, and with it its members and policies. */
 static enum errc update(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     struct iam_resource group;
@@ -122,7 +119,7 @@ const struct op op_iam_create_group =
            .errors = ERRS(ERR_IAM_LIMIT_EXCEEDED, ERR_ENTITY_EXISTS), .prepare = create,
            .reply = iam_reply_entry);
 const struct op op_iam_update_group =
-    IAM_WRITE("UpdateGroup", "Give a group another name or path", update,
+    IAM_WRITE("UpdateGroup", "Change the name or path of a group", update,
               IAM_IN(IAM_GROUP, IAM_PATH("NewPath", &iam_path_rule),
                      IAM_TEXT(new_name, "NewGroupName", F_NONE, 1, 128, &iam_name_rule)),
               ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED, ERR_ENTITY_EXISTS);
@@ -130,9 +127,6 @@ const struct op op_iam_delete_group =
     IAM_WRITE("DeleteGroup", "Delete a group that has neither members nor policies", delete_group,
               IAM_IN(IAM_GROUP), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT, ERR_IAM_LIMIT_EXCEEDED);
 
-/* --- members --- */
-
-/* Where the user names the group; n_group_ids: nowhere. */
 static size_t index_of(const Redoubt__User *user, const char *group_id) {
     size_t i = 0;
 
@@ -142,7 +136,7 @@ static size_t index_of(const Redoubt__User *user, const char *group_id) {
     return i;
 }
 
-/* The change is to rest on the user alone: iam_count_member sees to the group. */
+/* Normally only the user is a precondition of the change. iam_count_member updates the group. */
 static enum errc find_both(struct op_context *context, const struct iam_request *in,
                            struct iam_resource *ret_group, struct iam_resource *ret_user) {
     struct iam_change *change = iam_change_new(context);
@@ -153,7 +147,7 @@ static enum errc find_both(struct op_context *context, const struct iam_request 
     return code == OK ? iam_find_named(context, change, DIRECTORY_USER, in->user, ret_user) : code;
 }
 
-/* Whoever is in it already stays so: no failure. */
+/* Adding a user who is already a member succeeds. */
 static enum errc join(struct op_context *context, const void *in, struct op_command *ret) {
     struct iam_resource group, member;
     Redoubt__User *user;
@@ -179,7 +173,7 @@ static enum errc join(struct op_context *context, const void *in, struct op_comm
     return code == OK ? iam_save(context, &member, ret) : code;
 }
 
-/* Nor is it a failure to leave a group that one is not in. */
+/* Removing a user who is not a member succeeds. */
 static enum errc leave(struct op_context *context, const void *in, struct op_command *ret) {
     struct iam_resource group, member;
     Redoubt__User *user;
@@ -202,13 +196,11 @@ static enum errc leave(struct op_context *context, const void *in, struct op_com
 }
 
 const struct op op_iam_add_user_to_group =
-    IAM_WRITE("AddUserToGroup", "Put a user into a group", join,
+    IAM_WRITE("AddUserToGroup", "Add a user to a group", join,
               IAM_IN(IAM_GROUP, IAM_USER(F_REQ, 128)), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED);
 const struct op op_iam_remove_user_from_group =
-    IAM_WRITE("RemoveUserFromGroup", "Take a user out of a group", leave,
+    IAM_WRITE("RemoveUserFromGroup", "Remove a user from a group", leave,
               IAM_IN(IAM_GROUP, IAM_USER(F_REQ, 128)), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED);
-
-/* --- showing them --- */
 
 struct members {
     const char *group_id;
@@ -231,8 +223,7 @@ static bool show_member(struct op_context *context, void *arg,
     return true;
 }
 
-/* With its users, in order of name. All of the account are looked at, but the first page ends with
- * the last member. */
+/* Scans the account's users in name order for members. The first page stops at the last member. */
 static enum errc get(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;
@@ -267,7 +258,7 @@ static enum errc get(struct op_context *context, const void *in_any, void *out_a
     return code == OK ? op_done(context) : code;
 }
 
-/* In order of joining. */
+/* Lists the groups in the order in which the user joined them. */
 static enum errc list_of_user(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct user_groups groups;
@@ -289,7 +280,7 @@ static enum errc list_of_user(struct op_context *context, const void *in, void *
     for (size_t i = 0; items != NULL && i < span.n; i++) {
         Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
         entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_GROUP;
-        entry.group = (Redoubt__Group *)(uintptr_t)groups.items[span.from + i]; /* only read */
+        entry.group = (Redoubt__Group *)(uintptr_t)groups.items[span.from + i]; /* not modified */
         iam_entry_out(context, &entry, true, &items[i]);
     }
     out->list = (struct shape_list){.present = true, .items = items, .n = span.n};

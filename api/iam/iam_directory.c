@@ -159,8 +159,8 @@ static enum errc require_level(struct op_context *context, unsigned needed, bool
         return OK;
     }
     return err_set(context->err, ERR_UNAVAILABLE,
-                   "The region %s is at level %u, this needs %u in all regions. When all of its "
-                   "nodes run this release: redoubt node raise-level",
+                   "Region %s is at level %u, but this operation needs level %u in all regions. "
+                   "Upgrade all nodes of that region, then run: redoubt node raise-level",
                    region, level, needed);
 }
 

@@ -9,8 +9,6 @@
 
 #define AWS_ACCOUNT "aws"
 
-/* --- documents --- */
-
 size_t iam_document_size(const char *document) {
     size_t n = 0;
 
@@ -45,7 +43,7 @@ static enum errc check_principals(struct op_context *context, const struct polic
                          "Invalid principal in policy: \"AWS\":\"%s\"", unknown);
 }
 
-/* `asks`: whether the principals that it names are there. */
+/* With `asks`, also checks that the principals in the document exist. */
 static enum errc check_document(struct op_context *context, enum policy_use use,
                                 const char *document, bool asks) {
     struct policy *policy = NULL;
@@ -76,8 +74,6 @@ enum errc iam_check_trust(struct op_context *context, const char *document) {
     return check_document(context, POLICY_OF_ROLE, document, true);
 }
 
-/* --- finding one --- */
-
 bool iam_policy_is_own(const Redoubt__ManagedPolicy *policy) {
     return strcmp(policy->account, AWS_ACCOUNT) != 0;
 }
@@ -86,7 +82,7 @@ const char *iam_version_id(struct op_context *context, uint32_t number) {
     return arena_printf(context->arena, "v%u", (unsigned)number);
 }
 
-/* As if it were an entry of an account named aws. */
+/* Builds a directory entry for an AWS managed policy, in the account "aws". */
 static Redoubt__DirectoryEntry *entry_of_aws(struct op_context *context,
                                              const struct aws_policy *from) {
     Redoubt__PolicyVersion version = REDOUBT__POLICY_VERSION__INIT;
@@ -151,7 +147,7 @@ enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
     if (code != OK) {
         return code;
     }
-    /* The path and the account, too, and names as they are written. */
+    /* The entry was found by name alone. The ARN must also match in path, account and case. */
     if (*ret != NULL) {
         policy = (*ret)->policy;
         own = iam_arn(context, policy->account, "policy", policy->path, policy->name);

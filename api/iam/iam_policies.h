@@ -1,29 +1,29 @@
-/* Managed policies, and documents of all policies of identities. Worker threads; see
- * iam_directory.h. */
+/* Finds managed policies and validates IAM policy documents. Worker threads; see iam_directory.h.
+ */
 #ifndef API_IAM_IAM_POLICIES_H
 #define API_IAM_IAM_POLICIES_H
 
 #include "api/iam/iam_directory.h"
 #include "model/policy.h"
 
-/* ERR_IAM_MALFORMED_POLICY; ERR_IAM_LIMIT_EXCEEDED: more than `max` characters, without white
- * space, of the quota that is named `quota`. Among pending changes its principals are not looked
- * for: they may come later. */
+/* Fails with ERR_IAM_MALFORMED_POLICY, or with ERR_IAM_LIMIT_EXCEEDED if the document is larger
+ * than `max`; `quota` names that limit in the message. With pending changes, principals are not
+ * checked, because a later change may create them. */
 MUSTCHECK enum errc iam_check_document(struct op_context *context, enum policy_use use,
                                        const char *document, size_t max, const char *quota);
-/* A role's trust policy, once the pending changes have everything: its principals are there.
- * ERR_IAM_MALFORMED_POLICY. */
+/* Checks a trust policy, including that its principals exist. Call it after all pending changes
+ * have been prepared. Error: ERR_IAM_MALFORMED_POLICY. */
 MUSTCHECK enum errc iam_check_trust(struct op_context *context, const char *document);
-/* Characters that quotas count. */
+/* Returns the size that quotas apply to, which excludes white space. */
 size_t iam_document_size(const char *document);
 
-/* The policy that an ARN names, for a change unless that is NULL. ERR_INVALID_INPUT: it is no ARN
- * of a policy; ERR_NO_SUCH_ENTITY. Of those that the service brings along (`account` "aws") an
- * entry is made up, which must not be put. */
+/* Finds a policy by its ARN. `change` is NULL for a read. An AWS managed policy gets a synthetic
+ * entry, which must not be stored. Errors: ERR_INVALID_INPUT (malformed ARN), ERR_NO_SUCH_ENTITY.
+ */
 MUSTCHECK enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
                                     const char *arn, Redoubt__DirectoryEntry **ret);
 bool iam_policy_is_own(const Redoubt__ManagedPolicy *policy);
-/* "v3" */
+/* Formats a version number, such as "v3". */
 const char *iam_version_id(struct op_context *context, uint32_t number);
 
 #endif

@@ -40,9 +40,7 @@ struct iam_resource iam_resource_of(const Redoubt__DirectoryEntry *entry) {
     return (struct iam_resource){.kind = DIRECTORY_KINDS};
 }
 
-/* --- finding one --- */
-
-/* Where an entry has its permissions; NULL: it never has any. */
+/* Returns the address of the entry's permissions, or NULL for a kind that has none. */
 static Redoubt__Permissions **permissions_of(Redoubt__DirectoryEntry *entry) {
     return entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER    ? &entry->user->permissions
            : entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_GROUP ? &entry->group->permissions
@@ -50,7 +48,8 @@ static Redoubt__Permissions **permissions_of(Redoubt__DirectoryEntry *entry) {
                                                                     : NULL;
 }
 
-/* For an operation, whose copy the entry is. */
+/* Fills in *ret for the request's own copy of an entry. Allocates `permissions` if they are absent.
+ */
 static enum errc bring(struct op_context *context, struct iam_change *change,
                        Redoubt__DirectoryEntry *entry, struct iam_resource *ret) {
     Redoubt__Permissions **permissions = permissions_of(entry);
@@ -70,7 +69,7 @@ static enum errc bring(struct op_context *context, struct iam_change *change,
     return OK;
 }
 
-/* NULL: the request names a managed policy, or nothing. */
+/* Returns NULL if the request names no group, instance profile, user or role. */
 static const char *name_in(const struct iam_request *in, enum directory_kind *ret) {
     *ret = in->group != NULL     ? DIRECTORY_GROUP
            : in->profile != NULL ? DIRECTORY_INSTANCE_PROFILE
@@ -127,12 +126,10 @@ enum errc iam_edit(struct op_context *context, const struct iam_request *in,
 
     if (code == OK && ret->kind == DIRECTORY_POLICY && !iam_policy_is_own(ret->entry->policy)) {
         return err_set(context->err, ERR_ACCESS_DENIED,
-                       "Policy %s belongs to no account and cannot be changed.", in->arn);
+                       "Policy %s is an AWS managed policy and cannot be changed.", in->arn);
     }
     return code;
 }
-
-/* --- coming, changing and going --- */
 
 enum errc iam_check_free(struct op_context *context, struct iam_change *change,
                          const struct iam_resource *resource, const char *name) {
@@ -174,8 +171,6 @@ enum errc iam_remove(struct op_context *context, const struct iam_resource *reso
     iam_delete(resource->change, resource->entry);
     return iam_propose(context, resource->change, NULL, ret);
 }
-
-/* --- tags --- */
 
 size_t iam_tag_index(Redoubt__Tag *const *tags, size_t n, const char *key) {
     size_t i = 0;
@@ -241,8 +236,6 @@ void iam_remove_tags(const struct str_list *keys, const struct iam_resource *res
     }
 }
 
-/* --- boundaries --- */
-
 static enum errc count_boundary(struct op_context *context, struct iam_change *change,
                                 const char *arn, int by) {
     Redoubt__DirectoryEntry *entry = NULL;
@@ -279,9 +272,7 @@ enum errc iam_set_boundary(struct op_context *context, const struct iam_resource
     return code;
 }
 
-/* --- what a request is about --- */
-
-/* As the caller writes it, whether there is such a one or not. */
+/* Builds the ARN from the request alone, whether or not the resource exists. */
 enum errc iam_target_new(struct op_context *context, const void *in_any, struct op_target *ret) {
     static const char *const words[DIRECTORY_KINDS] = {
         [DIRECTORY_GROUP] = "group",
@@ -301,7 +292,6 @@ enum errc iam_target_new(struct op_context *context, const void *in_any, struct 
     return op_done(context);
 }
 
-/* Of one that is there. */
 static void target_of(struct op_context *context, const struct iam_resource *resource,
                       struct op_target *ret) {
     ret->arn = iam_arn(context, resource->account, resource->word, resource->path, resource->name);
@@ -324,7 +314,7 @@ enum errc iam_target(struct op_context *context, const void *in_any, struct op_t
     enum errc code;
 
     if (name_in(&named, &kind) == NULL && named.arn == NULL) {
-        if (context->caller->kind != CALLER_USER) { /* a root, or nobody */
+        if (context->caller->kind != CALLER_USER) { /* the root user or a role session */
             ret->arn = context->caller->arn;
             return OK;
         }

@@ -1,11 +1,11 @@
-/* Users, groups, roles, instance profiles and managed policies, which operations find, change and
- * refer to alike. Worker threads; see iam_directory.h. */
+/* A common view of users, groups, roles, instance profiles and managed policies, with the steps
+ * that their operations share. Worker threads; see iam_directory.h. */
 #ifndef API_IAM_IAM_RESOURCES_H
 #define API_IAM_IAM_RESOURCES_H
 
 #include "api/iam/iam_directory.h"
 
-/* One of them: its parts, to be read and changed in place. */
+/* Points into a directory entry, so that the entry can be read and modified in place. */
 struct iam_resource {
     enum directory_kind kind;
     const char *word;  /* "user" */
@@ -15,62 +15,60 @@ struct iam_resource {
     const char *path;
     const char *id;
     struct opt_int created;
-    Redoubt__Permissions *permissions; /* NULL: it has none */
-    Redoubt__Tag ***tags;              /* NULL: likewise */
+    Redoubt__Permissions *permissions; /* NULL for a kind that has none */
+    Redoubt__Tag ***tags;              /* NULL for a kind that has none */
     size_t *n_tags;
     Redoubt__DirectoryEntry *entry;
-    struct iam_change *change; /* that rests on it; NULL: none */
+    struct iam_change *change; /* the change that will modify the entry; NULL for a read */
 };
 
-/* The parts of an entry, without `entry` and `change`; `kind` DIRECTORY_KINDS: it is none. Borrows.
- */
+/* Borrows the entry, and leaves `entry` and `change` NULL. For an entry of another kind, such as an
+ * access key, `kind` is DIRECTORY_KINDS. */
 struct iam_resource iam_resource_of(const Redoubt__DirectoryEntry *entry);
 
-/* What the request names, to be read (iam_request). Of users, groups and roles `permissions` is
- * never NULL. ERR_NO_SUCH_ENTITY; ERR_INVALID_INPUT: no ARN of a policy. */
+/* Finds the resource that the request names, for reading. A user, group or role always has
+ * `permissions`. Errors: ERR_NO_SUCH_ENTITY, and ERR_INVALID_INPUT for a malformed ARN. */
 MUSTCHECK enum errc iam_find(struct op_context *context, const struct iam_request *in,
                              struct iam_resource *ret);
-/* The same for an operation that changes it. Besides, ERR_ACCESS_DENIED: a policy that the service
- * brings along. */
+/* Like iam_find, but starts a change. An AWS managed policy fails with ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc iam_edit(struct op_context *context, const struct iam_request *in,
                              struct iam_resource *ret);
-/* One of another kind than managed policies, for a change unless that is NULL. ERR_NO_SUCH_ENTITY.
+/* Finds a user, group, role or instance profile. `change` may be NULL. Error: ERR_NO_SUCH_ENTITY.
  */
 MUSTCHECK enum errc iam_find_named(struct op_context *context, struct iam_change *change,
                                    enum directory_kind kind, const char *name,
                                    struct iam_resource *ret);
-/* A new one. `entry` is copied; NULL: no memory. ERR_ENTITY_EXISTS. */
+/* Starts a change that creates a copy of `entry`. Error: ERR_ENTITY_EXISTS. */
 MUSTCHECK enum errc iam_create(struct op_context *context, const Redoubt__DirectoryEntry *entry,
                                struct iam_resource *ret);
-/* What an op_prepare_fn ends with: the entry as it is now is the one to be, and `made` for the
- * reply; or it goes. Errors of iam_propose. */
+/* These two end an op_prepare_fn, and fail like iam_propose. iam_save stores the modified entry and
+ * passes it to the reply in op_context.made. iam_remove deletes the entry. */
 MUSTCHECK enum errc iam_save(struct op_context *context, const struct iam_resource *resource,
                              struct op_command *ret);
 MUSTCHECK enum errc iam_remove(struct op_context *context, const struct iam_resource *resource,
                                struct op_command *ret);
 
-/* No other has this name. ERR_ENTITY_EXISTS. */
+/* Fails with ERR_ENTITY_EXISTS if a resource of the same kind already has this name. */
 MUSTCHECK enum errc iam_check_free(struct op_context *context, struct iam_change *change,
                                    const struct iam_resource *resource, const char *name);
-/* Those of a request are added, or change. ERR_INVALID_INPUT, ERR_IAM_LIMIT_EXCEEDED. */
+/* Adds tags or replaces their values. Errors: ERR_INVALID_INPUT, ERR_IAM_LIMIT_EXCEEDED. */
 MUSTCHECK enum errc iam_add_tags(struct op_context *context, const struct shape_list *tags,
                                  const struct iam_resource *resource);
-/* Keys that are not there are no failure. */
+/* Ignores keys that the resource does not have. */
 void iam_remove_tags(const struct str_list *keys, const struct iam_resource *resource);
-/* Where the tag with this key is; `n`: nowhere. Keys are told apart without regard to case. */
+/* Returns the index of the tag with this key, ignoring case, or `n` if there is none. */
 size_t iam_tag_index(Redoubt__Tag *const *tags, size_t n, const char *key);
-/* A user's or role's; NULL: none. Policies count whose boundary they are. ERR_NO_SUCH_ENTITY,
- * ERR_INVALID_INPUT: of the policy. */
+/* Sets the boundary of a user or role, or removes it if `arn` is NULL. Updates the usage counts of
+ * both policies. Errors: ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT. */
 MUSTCHECK enum errc iam_set_boundary(struct op_context *context,
                                      const struct iam_resource *resource, const char *arn);
 
-/* Of what is to be made. */
+/* The authorization target of an operation that creates a resource. */
 op_target_fn iam_target_new;
-/* A caller may only rename or move something to where they may change it, too. ERR_ACCESS_DENIED.
- */
+/* A rename or move also needs permission for the new ARN. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc iam_may_become(struct op_context *context, const struct iam_request *in,
                                    const struct iam_resource *resource);
-/* The caller may hand this role on to an instance. ERR_ACCESS_DENIED. */
+/* Checks that the caller has iam:PassRole for the role. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc iam_may_pass(struct op_context *context, const struct iam_resource *role);
 
 #endif

@@ -1,8 +1,8 @@
-/* What requests and replies of IAM are made of, and the rows that its operations are.
+/* The shapes of IAM requests and replies, and the macros that declare IAM operations.
  *
- * Sixty operations speak of the same few things, and most of them in the same way of users and of
- * roles. So all requests share one struct and all replies another; an operation is a row that lists
- * the members that it has. Constant tables and pure predicates; any thread. */
+ * The operations use the same few members, mostly in the same way for users and roles. All requests
+ * therefore share one struct, and all replies another. Each operation lists the members that it
+ * has. Constant tables and pure predicates; any thread. */
 #ifndef API_IAM_IAM_SHAPES_H
 #define API_IAM_IAM_SHAPES_H
 
@@ -11,37 +11,39 @@
 /* --- requests --- */
 
 struct iam_request {
-    const char *group;   /* what it is about, by the first that is named: a group, to which users */
-    const char *profile; /* come, an instance profile, to which roles do, */
-    const char *user;    /* a user, a role, or a managed policy */
+    /* The request refers to the first of these members that is set. AddUserToGroup, for example,
+     * refers to the group. */
+    const char *group;
+    const char *profile;
+    const char *user;
     const char *role;
-    const char *arn; /* of a managed policy */
+    const char *arn;
     const char *new_name;
     const char *path;
     const char *policy_name;
     const char *document;
-    const char *boundary; /* ARN of a managed policy */
+    const char *boundary; /* the ARN of a managed policy */
     const char *description;
     const char *version;
     const char *key_id;
-    const char *status; /* of an access key */
+    const char *status;
     const char *marker;
     const char *path_prefix;
-    const char *scope; /* enumerations that narrow a list */
+    const char *scope; /* `scope`, `usage` and `entities` filter a list */
     const char *usage;
     const char *entities;
-    const char *service; /* of credentials that nobody has here */
+    const char *service; /* accepted and ignored */
     struct opt_int max_items;
     struct opt_int max_session;
     struct opt_bool is_default;
     struct opt_bool only_attached;
-    struct opt_bool of_all_users; /* credentials that nobody has here */
-    struct opt_bool refused;      /* of SHAPE_REFUSED: never given */
+    struct opt_bool of_all_users; /* accepted and ignored */
+    struct opt_bool refused;      /* for SHAPE_REFUSED members; never set */
     struct shape_list tags;
     struct str_list keys;
 };
 
-/* The offset of a member whose type is the kind's: another one does not compile. */
+/* Works like offsetof, but does not compile if the member's C type does not match `kind`. */
 #define IAM_OFFSET(self, kind, member)                                                             \
     (offsetof(self, member) +                                                                      \
      0 * sizeof(char[_Generic(((self *)NULL)->member, SHAPE_C_##kind : 1, default                  \
@@ -75,7 +77,7 @@ struct iam_request {
 #define IAM_PAGE                                                                                   \
     IAM_TEXT(marker, "Marker", F_NONE, 1, 320, &iam_marker_rule),                                  \
         IAM_MEMBER(INT, max_items, "MaxItems", F_NONE, 1, 1000, NULL)
-/* Of AWS's sign-in, which is not here. */
+/* Refuses a member that only AWS's sign-in service supports. */
 #define IAM_REFUSED(wire) SHAPE_REFUSED(IAM_MEMBER, refused, wire)
 
 extern const struct str_rule iam_name_rule;
@@ -94,8 +96,8 @@ extern const struct str_rule iam_usage_rule;
 /* --- replies --- */
 
 struct iam_reply {
-    void *entity;           /* the struct iam_entity that it is about */
-    struct shape_list list; /* of such ones */
+    void *entity;           /* usually a struct iam_entity */
+    struct shape_list list; /* usually holds struct iam_entity */
     struct shape_list roles;
     struct shape_list groups;
     struct str_list names;
@@ -106,17 +108,17 @@ struct iam_reply {
     const char *document;
 };
 
-/* A user, group, role, instance profile, policy, version of one, boundary or access key: each shows
- * what it has. */
+/* A user, group, role, instance profile, policy, policy version, boundary or access key in a reply.
+ * Each shape selects the members that it shows. */
 struct iam_entity {
     const char *path;
-    const char *name; /* of a key: its user's */
+    const char *name; /* for an access key: the name of its user */
     const char *id;
     const char *arn;
     const char *type;
     const char *description;
     const char *document;
-    const char *version; /* in force */
+    const char *version;
     struct opt_int created;
     struct opt_int changed;
     struct opt_int max_session;
@@ -126,11 +128,11 @@ struct iam_entity {
     struct opt_bool is_default;
     struct secret *secret;
     void *boundary;
-    struct shape_list roles; /* of an instance profile */
+    struct shape_list roles; /* for an instance profile */
     struct shape_list tags;
 };
 
-extern const struct shape iam_tag_shape; /* over struct op_tag; those below over iam_entity */
+extern const struct shape iam_tag_shape; /* for struct op_tag; the rest are for struct iam_entity */
 extern const struct shape iam_user_shape;
 extern const struct shape iam_group_shape;
 extern const struct shape iam_role_shape;
@@ -138,11 +140,11 @@ extern const struct shape iam_profile_shape;
 extern const struct shape iam_policy_shape;
 extern const struct shape iam_version_shape;
 extern const struct shape iam_attached_shape;
-extern const struct shape iam_user_name_shape; /* name and id */
+extern const struct shape iam_user_name_shape; /* only the name and id */
 extern const struct shape iam_group_name_shape;
 extern const struct shape iam_role_name_shape;
 extern const struct shape iam_key_shape;
-extern const struct shape iam_new_key_shape; /* with its secret */
+extern const struct shape iam_new_key_shape; /* includes the secret */
 
 #define IAM_SHOWN(self, kind, member, wire, extra)                                                 \
     IAM_FIELD(self, kind, member, wire, F_NONE, 0, SHAPE_NO_MAX, extra)
@@ -157,29 +159,29 @@ extern const struct shape iam_new_key_shape; /* with its secret */
         .size = sizeof(self), .fields = (const struct field[]){__VA_ARGS__},                       \
         .n_fields = sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field)             \
     }
-/* Of the members above. */
+/* These macros take members such as IAM_ROLE and IAM_ANSWER(...). */
 #define IAM_IN(...)            (&(const struct shape)IAM_SHAPE(struct iam_request, __VA_ARGS__))
 #define IAM_OUT(...)           (&(const struct shape)IAM_SHAPE(struct iam_reply, __VA_ARGS__))
 #define IAM_OUT_ONE(wire, of)  IAM_OUT(IAM_ANSWER(STRUCT, entity, wire, of))
 #define IAM_OUT_LIST(wire, of) IAM_OUT(IAM_ANSWER(LIST, list, wire, of), IAM_PAGE_END)
 #define IAM_OUT_NAMES(wire)    IAM_OUT(IAM_ANSWER(STRS, names, wire, NULL), IAM_PAGE_END)
 
-/* A `struct op`: its name, what it does, and whatever else there is to say. */
+/* Initializes a `struct op` from its name, its summary and further designated initializers. */
 #define IAM_OP(called, does, ...)                                                                  \
     {                                                                                              \
         .name = (called), .service = AWS_IAM, .iam_action = "iam:" called, .summary = (does),      \
         .resource = RESOURCE_ANY, __VA_ARGS__                                                      \
     }
-/* Of what the request names: the function that does it, the request, the reply, the errors. */
+/* Declares a read of the resource that the request names. The last arguments are its errors. */
 #define IAM_READ(called, does, function, request, answer, ...)                                     \
     IAM_OP(called, does, .class = OP_READ, .target = iam_target, .read = function, .in = request,  \
            .out = answer, .errors = ERRS(__VA_ARGS__))
-/* Likewise; the reply has no members. */
+/* Declares a write to the resource that the request names, with an empty reply. */
 #define IAM_WRITE(called, does, function, request, ...)                                            \
     IAM_OP(called, does, .class = OP_WRITE, .target = iam_target, .prepare = function,             \
            .in = request, .errors = ERRS(__VA_ARGS__))
 
-/* iam_resources.h: what the request names, or the caller */
+/* Targets the resource that the request names, or else the caller. Defined in iam_resources.c. */
 op_target_fn iam_target;
 
 #endif

@@ -1,11 +1,11 @@
-/* Policies that belong to one user, group or role alone. */
+/* Inline policies, which belong to a single user, group or role. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
 
 #include <string.h>
 
-/* Where the policy of that name is, or would be: they lie in order of name. */
+/* Policies are sorted by name. Returns where `name` is or belongs; *ret says whether it exists. */
 static size_t index_of(const Redoubt__Permissions *permissions, const char *name, bool *ret) {
     size_t i = 0;
 
@@ -62,13 +62,13 @@ static enum errc add(struct op_context *context, Redoubt__Permissions *permissio
     return op_done(context);
 }
 
-/* A new one, or in place of the one of that name. */
+/* Adds a policy, or replaces the policy with the same name. */
 static enum errc put(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     struct iam_resource of;
     enum errc code = iam_edit(context, in, &of);
 
-    if (code == OK) { /* the size is that of all together */
+    if (code == OK) { /* check_size limits the total size instead */
         code = iam_check_document(context, POLICY_OF_IDENTITY, in->document, SIZE_MAX, "");
     }
     if (code == OK) {
@@ -124,7 +124,6 @@ static enum errc get(struct op_context *context, const void *in_any, void *out_a
     return op_done(context);
 }
 
-/* Their names. */
 static enum errc list(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct iam_resource of;

@@ -1,13 +1,11 @@
-/* Instance profiles: what a virtual machine of AWS gets a role by. There are no such machines here;
- * clients that make a role make a profile for it, too, and find it again. */
+/* Instance profiles, through which an EC2 instance gets a role. Redoubt only stores them, because
+ * many clients create a profile together with each role. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
 
 #include <string.h>
 #include <strings.h>
-
-/* --- showing them --- */
 
 /* With its role. `entry` is borrowed. */
 static enum errc show(struct op_context *context, const Redoubt__DirectoryEntry *entry,
@@ -105,7 +103,7 @@ static enum errc list(struct op_context *context, const void *in_any, void *out_
     return code == OK ? page.code : code;
 }
 
-/* Most roles are in none, and then nothing is looked through. */
+/* Most roles are in no profile, so the scan is usually skipped. */
 static enum errc list_of_role(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct iam_resource role;
@@ -130,8 +128,6 @@ const struct op op_iam_list_instance_profiles_for_role =
     IAM_READ("ListInstanceProfilesForRole", "Instance profiles that a role is in", list_of_role,
              IAM_IN(IAM_ROLE, IAM_PAGE), IAM_OUT_LIST("InstanceProfiles", &iam_profile_shape),
              ERR_NO_SUCH_ENTITY);
-
-/* --- coming and going --- */
 
 static enum errc create(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
@@ -168,7 +164,7 @@ static enum errc delete_profile(struct op_context *context, const void *in,
 }
 
 const struct op op_iam_create_instance_profile =
-    IAM_OP("CreateInstanceProfile", "Create an instance profile, which is only kept and shown",
+    IAM_OP("CreateInstanceProfile", "Create an instance profile; it is stored but has no effect",
            .class = OP_WRITE,
            .iam_besides = BESIDES({.action = "iam:TagInstanceProfile", .member = "Tags"}),
            .target = iam_target_new,
@@ -180,9 +176,7 @@ const struct op op_iam_delete_instance_profile = IAM_WRITE(
     "DeleteInstanceProfile", "Delete an instance profile that has no role", delete_profile,
     IAM_IN(IAM_PROFILE), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT, ERR_IAM_LIMIT_EXCEEDED);
 
-/* --- its role --- */
-
-/* A role counts the profiles that it is in, so that it does not go before. */
+/* A role counts its instance profiles, so that it cannot be deleted while it is in one. */
 static enum errc save(struct op_context *context, const struct iam_resource *profile,
                       const struct iam_resource *role, int by, struct op_command *ret) {
     role->entry->role->has_instance_profiles = true;
@@ -236,8 +230,8 @@ static enum errc remove_role(struct op_context *context, const void *in_any,
 }
 
 const struct op op_iam_add_role_to_instance_profile = IAM_WRITE(
-    "AddRoleToInstanceProfile", "Give an instance profile its role", add_role,
+    "AddRoleToInstanceProfile", "Add a role to an instance profile", add_role,
     IAM_IN(IAM_PROFILE, IAM_ROLE), ERR_NO_SUCH_ENTITY, ERR_ENTITY_EXISTS, ERR_IAM_LIMIT_EXCEEDED);
 const struct op op_iam_remove_role_from_instance_profile = IAM_WRITE(
-    "RemoveRoleFromInstanceProfile", "Take the role out of an instance profile", remove_role,
+    "RemoveRoleFromInstanceProfile", "Remove the role from an instance profile", remove_role,
     IAM_IN(IAM_PROFILE, IAM_ROLE), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED);

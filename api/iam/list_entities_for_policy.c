@@ -1,6 +1,6 @@
-/* ListEntitiesForPolicy: who has a managed policy: groups, users and roles, each in order of name.
- * All of them are looked at, a page at a time; a Marker is the kind and the name of the last one,
- * or no name where none of the kind was looked at yet. */
+/* ListEntitiesForPolicy: lists the groups, users and roles that use a managed policy, each in name
+ * order. It scans all of them, a page at a time. A Marker is the kind followed by the last name
+ * that was scanned. The name is empty if the scan of that kind has not started. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 #include "model/partition.h"
@@ -47,12 +47,12 @@ static bool show(struct op_context *context, void *arg, const Redoubt__Directory
     return true;
 }
 
-/* In the order in which they are looked at. */
+/* The kinds, in the order in which they are scanned. */
 static const struct kind {
     enum directory_kind kind;
     const char *filter;
-    const char *marker; /* what one begins with */
-    size_t list;        /* of the reply */
+    const char *marker; /* the prefix of a Marker */
+    size_t list;        /* the list's offset in struct iam_reply */
 } kinds[] = {
     {DIRECTORY_GROUP, "Group", "group/", offsetof(struct iam_reply, groups)},
     {DIRECTORY_USER, "User", "user/", offsetof(struct iam_reply, list)},
@@ -63,14 +63,14 @@ static bool begins(const struct iam_request *in, const struct kind *kind) {
     return in->marker != NULL && strncmp(in->marker, kind->marker, strlen(kind->marker)) == 0;
 }
 
-/* The name in the Marker; NULL: the kind is looked at from its start. */
+/* Returns the name in the Marker, or NULL if the scan of this kind starts at the beginning. */
 static const char *seen_last(const struct iam_request *in, const struct kind *kind) {
     const char *name = begins(in, kind) ? in->marker + strlen(kind->marker) : "";
 
     return name[0] != '\0' ? name : NULL;
 }
 
-/* Those of one kind, up to `max` of them. */
+/* Lists up to `max` entities of one kind. */
 static enum errc show_kind(struct op_context *context, const struct iam_request *in,
                            const struct kind *kind, size_t max, struct shape_list *ret,
                            const char **ret_marker) {
@@ -86,7 +86,7 @@ static enum errc show_kind(struct op_context *context, const struct iam_request 
     return code;
 }
 
-/* Where the page begins: with the kind that the last one ended in. */
+/* Returns the index of the kind in which the previous page ended. */
 static size_t first_kind(const struct iam_request *in) {
     size_t i = 0;
 

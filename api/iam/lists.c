@@ -1,9 +1,7 @@
-/* Users, groups, roles and managed policies of an account, in order of name, without what lists of
- * the service leave out.
+/* Lists an account's users, groups, roles or managed policies in name order.
  *
- * The account's policies are followed by those that AWS would bring along: there a Marker is "aws/"
- * and how many of them were seen, elsewhere the name of the last one. Nobody counts where they are
- * attached, so they are not among those of which that is asked. */
+ * The AWS managed policies follow the account's own. Among them, a Marker is "aws/" and an index;
+ * elsewhere it is the last name. Their attachments are not counted, so filters by use omit them. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -23,7 +21,8 @@ struct page {
 
 static bool is_wanted(const struct iam_request *in, const Redoubt__DirectoryEntry *entry) {
     const char *path = iam_resource_of(entry).path;
-    const Redoubt__ManagedPolicy *policy = entry->policy; /* if they are asked for */
+    /* only ListPolicies has the filters that use it */
+    const Redoubt__ManagedPolicy *policy = entry->policy;
 
     if (in->path_prefix != NULL && strncmp(path, in->path_prefix, strlen(in->path_prefix)) != 0) {
         return false;
@@ -129,8 +128,7 @@ const struct op op_iam_list_roles =
            .in = IAM_IN(IAM_PATH_PREFIX(&iam_path_prefix_rule), IAM_PAGE),
            .out = IAM_OUT_LIST("Roles", &iam_role_shape), .errors = ERRS_NONE, .read = list_roles);
 const struct op op_iam_list_policies = IAM_OP(
-    "ListPolicies", "Managed policies of the account, and those that every account has",
-    .class = OP_READ,
+    "ListPolicies", "Managed policies of the account, and AWS managed policies", .class = OP_READ,
     .in = IAM_IN(IAM_WORD(scope, "Scope", &scope_rule), IAM_FLAG(only_attached, "OnlyAttached"),
                  IAM_PATH_PREFIX(&iam_policy_path_rule), IAM_USAGE, IAM_PAGE),
     .out = IAM_OUT_LIST("Policies", &iam_policy_shape), .errors = ERRS_NONE, .read = list_policies);

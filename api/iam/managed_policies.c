@@ -1,11 +1,11 @@
-/* Managed policies: they have a name of their own, and versions, one of which is in force. */
+/* Managed policies and their versions. Only the default version is in effect. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
 
 #include <string.h>
 
-/* A new one becomes the last; numbers are not used again. */
+/* Appends a version. Version numbers are never reused. */
 static enum errc add_version(struct op_context *context, Redoubt__ManagedPolicy *policy,
                              const char *document, bool is_default) {
     Redoubt__PolicyVersion **versions;
@@ -71,7 +71,6 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     return code == OK ? iam_save(context, &made, ret) : code;
 }
 
-/* Only one that nobody has, and that has one version left. */
 static enum errc delete_policy(struct op_context *context, const void *in, struct op_command *ret) {
     struct iam_resource policy;
     enum errc code = iam_edit(context, in, &policy);
@@ -105,10 +104,8 @@ const struct op op_iam_get_policy =
     IAM_READ("GetPolicy", "A managed policy, without its documents", iam_get, IAM_IN(IAM_ARN),
              IAM_OUT_ONE("Policy", &iam_policy_shape), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
 const struct op op_iam_delete_policy =
-    IAM_WRITE("DeletePolicy", "Delete a managed policy that is attached to nobody", delete_policy,
+    IAM_WRITE("DeletePolicy", "Delete a managed policy that is not in use", delete_policy,
               IAM_IN(IAM_ARN), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT, ERR_DELETE_CONFLICT);
-
-/* --- versions --- */
 
 static enum errc find_version(struct op_context *context, const Redoubt__ManagedPolicy *policy,
                               const char *version, size_t *ret_index) {
@@ -124,7 +121,6 @@ static enum errc find_version(struct op_context *context, const Redoubt__Managed
                    version);
 }
 
-/* Without its document. */
 static struct iam_entity version_out(struct op_context *context,
                                      const Redoubt__ManagedPolicy *policy, size_t index) {
     const Redoubt__PolicyVersion *version = policy->versions[index];
@@ -179,7 +175,7 @@ static enum errc get_version(struct op_context *context, const void *in_any, voi
     return op_done(context);
 }
 
-/* The newest first. */
+/* Lists the newest version first. */
 static enum errc list_versions(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct iam_resource policy;
@@ -227,7 +223,6 @@ static enum errc set_default(struct op_context *context, const void *in, struct 
     return iam_save(context, &of, ret);
 }
 
-/* Any but the one in force. */
 static enum errc delete_version(struct op_context *context, const void *in,
                                 struct op_command *ret) {
     Redoubt__ManagedPolicy *policy;
@@ -265,9 +260,9 @@ const struct op op_iam_list_policy_versions = IAM_READ(
     "ListPolicyVersions", "Versions of a managed policy", list_versions, IAM_IN(IAM_ARN, IAM_PAGE),
     IAM_OUT_LIST("Versions", &iam_version_shape), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
 const struct op op_iam_set_default_policy_version =
-    IAM_WRITE("SetDefaultPolicyVersion", "Put another version of a managed policy in force",
-              set_default, IAM_IN(IAM_ARN, IAM_VERSION_ID), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
+    IAM_WRITE("SetDefaultPolicyVersion", "Set the default version of a managed policy", set_default,
+              IAM_IN(IAM_ARN, IAM_VERSION_ID), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
 const struct op op_iam_delete_policy_version =
-    IAM_WRITE("DeletePolicyVersion", "Delete a version of a managed policy that is not in force",
+    IAM_WRITE("DeletePolicyVersion", "Delete a version of a managed policy other than the default",
               delete_version, IAM_IN(IAM_ARN, IAM_VERSION_ID), ERR_NO_SUCH_ENTITY,
               ERR_INVALID_INPUT, ERR_DELETE_CONFLICT);

@@ -1,5 +1,5 @@
-/* OpenID Connect providers of the account: whose tokens open its roles
- * (api/access/web_identity.h). */
+/* The OpenID Connect providers whose tokens can assume an account's roles (access/web_identity.h).
+ */
 #include "api/access/open_id_provider.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -10,8 +10,6 @@
 #define HTTPS "https://"
 
 enum { PROVIDERS_MAX = 100, CLIENTS_MAX = 100, THUMBPRINTS_MAX = 5 };
-
-/* --- requests and replies --- */
 
 struct asked {
     const char *arn;
@@ -33,7 +31,7 @@ struct told {
     struct str_list thumbprints;
     struct opt_int created;
     struct shape_list tags;
-    struct shape_list providers; /* of struct told */
+    struct shape_list providers;
     struct opt_bool is_truncated;
     const char *marker;
 };
@@ -58,13 +56,11 @@ static const struct str_rule thumbprint_rule = {.min = 40, .max = 40};
 
 static const struct shape listed_shape = IAM_SHAPE(struct told, TOLD(STR, arn, "Arn", NULL));
 
-/* --- finding one --- */
-
 static const char *arn_of(struct op_context *context, const char *url) {
     return iam_arn(context, context->account, "oidc-provider/", "", url);
 }
 
-/* NULL: the ARN is of no provider of the account. */
+/* Returns the URL in the ARN, or NULL if the ARN does not name a provider in this account. */
 static const char *url_in(struct op_context *context, const char *arn) {
     const char *head = arn_of(context, "");
     const char *own = arn_behind_partition(arn);
@@ -128,8 +124,6 @@ static enum errc target(struct op_context *context, const void *in_any, struct o
     return code == ERR_NO_SUCH_ENTITY || code == ERR_INVALID_INPUT ? OK : code;
 }
 
-/* --- its parts --- */
-
 static bool has_text(char *const *texts, size_t n, const char *text, size_t *ret_at) {
     for (size_t i = 0; i < n; i++) {
         if (strcmp(texts[i], text) == 0) {
@@ -140,7 +134,6 @@ static bool has_text(char *const *texts, size_t n, const char *text, size_t *ret
     return false;
 }
 
-/* One that is there already stays as it is. */
 static enum errc add_client(struct op_context *context, Redoubt__OpenIdProvider *provider,
                             const char *client) {
     char **grown;
@@ -172,7 +165,8 @@ static enum errc set_thumbprints(struct op_context *context, Redoubt__OpenIdProv
     for (size_t i = 0; i < from->n; i++) {
         if (!thumbprint_matches(from->items[i])) {
             return err_set(context->err, ERR_INVALID_INPUT,
-                           "A thumbprint is a SHA-1 in hexadecimal digits: %s", from->items[i]);
+                           "A thumbprint must be a SHA-1 hash in hexadecimal digits: %s",
+                           from->items[i]);
         }
     }
     provider->thumbprints = (char **)(uintptr_t)from->items;
@@ -180,7 +174,7 @@ static enum errc set_thumbprints(struct op_context *context, Redoubt__OpenIdProv
     return OK;
 }
 
-/* "https://HOST[:PORT][/PATH]": what a token's issuer says, byte by byte. */
+/* Accepts "https://HOST[:PORT][/PATH]". A token's issuer must equal this URL byte for byte. */
 static bool is_url(const char *url) {
     static const char allowed[] = LETTERS_AND_DIGITS "-._~:/%+,=@!$&'()*;";
     const char *rest = url + strlen(HTTPS);
@@ -193,8 +187,6 @@ static bool is_url(const char *url) {
     return host > 0 && strspn(rest, LETTERS_AND_DIGITS "-.:") == host &&
            rest[strspn(rest, allowed)] == '\0';
 }
-
-/* --- the operations --- */
 
 struct count {
     size_t n;
@@ -341,7 +333,7 @@ static enum errc add_client_id(struct op_context *context, const void *in_any,
     return code == OK ? iam_save(context, &provider, ret) : code;
 }
 
-/* One that is not there is no failure. */
+/* Removing an unknown client id succeeds. */
 static enum errc remove_client_id(struct op_context *context, const void *in_any,
                                   struct op_command *ret) {
     const struct asked *in = in_any;
@@ -414,8 +406,6 @@ static enum errc list_tags(struct op_context *context, const void *in_any, void 
     return code == OK ? op_done(context) : code;
 }
 
-/* --- the table --- */
-
 #define PROVIDER_OP(called, does, class_, ...)                                                     \
     IAM_OP(called, does, .class = (class_), .target = target, __VA_ARGS__)
 #define CHANGES(called, does, function, request, ...)                                              \
@@ -423,12 +413,12 @@ static enum errc list_tags(struct op_context *context, const void *in_any, void 
                 .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT, __VA_ARGS__))
 
 const struct op op_iam_create_open_id_connect_provider = PROVIDER_OP(
-    "CreateOpenIDConnectProvider", "Believe the tokens of an OpenID Connect provider", OP_WRITE,
+    "CreateOpenIDConnectProvider", "Trust the tokens of an OpenID Connect provider", OP_WRITE,
     .iam_besides = BESIDES({.action = "iam:TagOpenIDConnectProvider", .member = "Tags"}),
     .in = IN(ASKED(STR, url, "Url", F_REQ, 1, 255, NULL),
              ASKED(STRS, clients, "ClientIDList", F_NONE, 0, SHAPE_NO_MAX, &client_rule),
              THUMBPRINTS(F_NONE), TAGS(F_NONE),
-             SHAPE_REFUSED(ASKED, refused, "ContextProvider"), /* of Identity Center */
+             SHAPE_REFUSED(ASKED, refused, "ContextProvider"), /* IAM Identity Center only */
              SHAPE_REFUSED(ASKED, refused, "IdentityCenterInstanceArn")),
     .out = OUT(TOLD(STR, arn, "OpenIDConnectProviderArn", NULL),
                TOLD(LIST, tags, "Tags", &iam_tag_shape)),
@@ -446,17 +436,17 @@ const struct op op_iam_list_open_id_connect_providers =
            .out = OUT(TOLD(LIST, providers, "OpenIDConnectProviderList", &listed_shape)),
            .errors = ERRS_NONE, .read = list);
 const struct op op_iam_delete_open_id_connect_provider =
-    CHANGES("DeleteOpenIDConnectProvider", "Believe a provider's tokens no longer", delete_provider,
-            IN(ARN), OK);
+    CHANGES("DeleteOpenIDConnectProvider", "Stop trusting an OpenID Connect provider",
+            delete_provider, IN(ARN), OK);
 const struct op op_iam_add_client_id_to_open_id_connect_provider =
-    CHANGES("AddClientIDToOpenIDConnectProvider", "Believe a provider's tokens for one more client",
+    CHANGES("AddClientIDToOpenIDConnectProvider", "Add a client ID to an OpenID Connect provider",
             add_client_id, IN(ARN, CLIENT), ERR_IAM_LIMIT_EXCEEDED);
 const struct op op_iam_remove_client_id_from_open_id_connect_provider = CHANGES(
-    "RemoveClientIDFromOpenIDConnectProvider", "Believe a provider's tokens for a client no longer",
+    "RemoveClientIDFromOpenIDConnectProvider", "Remove a client ID from an OpenID Connect provider",
     remove_client_id, IN(ARN, CLIENT), OK);
 const struct op op_iam_update_open_id_connect_provider_thumbprint =
     CHANGES("UpdateOpenIDConnectProviderThumbprint",
-            "Replace the certificates that may vouch for a provider's server", update_thumbprints,
+            "Replace the certificate thumbprints of an OpenID Connect provider", update_thumbprints,
             IN(ARN, THUMBPRINTS(F_REQ)), OK);
 const struct op op_iam_tag_open_id_connect_provider = CHANGES(
     "TagOpenIDConnectProvider", "Add tags to an OpenID Connect provider, or change their values",

@@ -1,8 +1,8 @@
-/* What policies would decide, for who asks before they attach or change one.
+/* SimulatePrincipalPolicy and SimulateCustomPolicy, which test policies before they are used.
  *
- * The decisions are those of real requests (api/access/simulation.h). Of the simulated caller is
- * known what its entry says, and of the moment what is so now; all else that conditions ask for
- * comes with the request, or is told to be missing. */
+ * The evaluation is the one that real requests get (api/access/simulation.h). Condition keys come
+ * from the simulated caller's directory entry, the current time, and the request's ContextEntries.
+ * Any other key that a condition needs is reported as missing. */
 #include "api/iam/iam_directory.h"
 #include "api/iam/simulation_run.h"
 #include "model/partition.h"
@@ -10,8 +10,6 @@
 
 #include <string.h>
 #include <strings.h>
-
-/* --- requests and replies --- */
 
 static bool document_matches(const char *text) {
     return iam_document_rule.matches(text);
@@ -49,7 +47,7 @@ static const struct shape entry_shape =
         ASKED(STR, owner, "ResourceOwner", F_NONE, 1, 2048, NULL),                                 \
         ASKED(STR, caller, "CallerArn", F_NONE, 1, 2048, NULL),                                    \
         ASKED(LIST, entries, "ContextEntries", F_NONE, 0, SHAPE_NO_MAX, &entry_shape),             \
-        SHAPE_REFUSED(ASKED, refused, "ResourceHandlingOption"), /* of EC2 */                      \
+        SHAPE_REFUSED(ASKED, refused, "ResourceHandlingOption"), /* EC2 only */                    \
         ASKED(INT, max_items, "MaxItems", F_NONE, 1, 1000, NULL),                                  \
         ASKED(STR, marker, "Marker", F_NONE, 1, 320, &iam_marker_rule)
 
@@ -79,8 +77,6 @@ static const struct shape evaluation_shape =
               SHOWN(STR, decision, "EvalDecision", NULL), ALWAYS_SHOWN,
               SHOWN(LIST, specific, "ResourceSpecificResults", &specific_shape));
 
-/* --- what is simulated --- */
-
 static enum errc invalid(struct simulation_run *run, const char *what, const char *text) {
     return err_set(run->context.err, ERR_INVALID_INPUT, "%s: %.*s", what, LIMIT_ECHO, text);
 }
@@ -105,7 +101,7 @@ static enum errc add_given(struct simulation_run *run, const struct str_list *do
     return code;
 }
 
-/* The name in the ARN of a group of the account; NULL: it is none. */
+/* Returns the group's name, or NULL if `arn` does not name a group in this account. */
 static const char *group_in(const struct op_context *context, const char *arn) {
     static const char service[] = "iam::";
     static const char word[] = ":group/";
@@ -122,7 +118,7 @@ static const char *group_in(const struct op_context *context, const char *arn) {
                : NULL;
 }
 
-/* Its policies, for somebody of whom nothing else is known. */
+/* Adds the group's policies. The simulated caller stays anonymous. */
 static enum errc take_group(struct simulation_run *run, const char *name) {
     Redoubt__DirectoryEntry *entry = NULL;
     enum errc code = iam_read(&run->context, NULL, DIRECTORY_GROUP, name, &entry);
@@ -134,7 +130,7 @@ static enum errc take_group(struct simulation_run *run, const char *name) {
     return code == OK ? simulation_add_entry(&run->simulation, entry) : code;
 }
 
-/* What it says of itself, as for a request that it signs. */
+/* Loads the identity in PolicySourceArn and its policies, as if it had signed a request. */
 static enum errc take_source(struct simulation_run *run) {
     const Redoubt__DirectoryEntry *entry = NULL;
     struct policy_principal principal;
@@ -165,7 +161,7 @@ static enum errc take_source(struct simulation_run *run) {
     return simulation_add_entry(&run->simulation, entry);
 }
 
-/* Of another caller nothing is known but the name. */
+/* A CallerArn that differs from PolicySourceArn contributes only its name and account. */
 static enum errc take_caller(struct simulation_run *run) {
     const char *arn = run->in->caller;
     struct policy_principal principal;
@@ -190,7 +186,7 @@ static enum errc take_caller(struct simulation_run *run) {
     return op_done(&run->context);
 }
 
-/* An account's id, or the ARN of its root. */
+/* ResourceOwner is an account id or the ARN of an account's root user. */
 static enum errc take_owner(struct simulation_run *run) {
     struct policy_principal principal;
 
@@ -221,8 +217,6 @@ static enum errc take_context(struct simulation_run *run) {
     return op_done(&run->context);
 }
 
-/* --- bounds --- */
-
 static size_t bytes_of(const struct str_list *texts) {
     size_t sum = 0;
 
@@ -240,14 +234,14 @@ static enum errc check(struct simulation_run *run) {
     for (size_t i = 0; i < in->actions.n; i++) {
         const char *action = in->actions.items[i];
         if (strchr(action, ':') == NULL || strpbrk(action, "*? ") != NULL) {
-            return invalid(run, "An action is the name of its service, a colon and its own name",
+            return invalid(run, "An action must have the form service:Action, without wildcards",
                            action);
         }
     }
     for (size_t i = 0; i < in->resources.n; i++) {
         if (strcmp(in->resources.items[i], "*") != 0 &&
             strncmp(in->resources.items[i], "arn:", 4) != 0) {
-            return invalid(run, "A resource is an ARN or *", in->resources.items[i]);
+            return invalid(run, "A resource must be an ARN or *", in->resources.items[i]);
         }
     }
     for (size_t i = 0; i < in->entries.n; i++) {
@@ -255,15 +249,15 @@ static enum errc check(struct simulation_run *run) {
     }
     if (in->boundaries.n > 1) {
         return err_set(run->context.err, ERR_INVALID_INPUT,
-                       "PermissionsBoundaryPolicyInputList can have one policy.");
+                       "PermissionsBoundaryPolicyInputList can have only one policy.");
     }
     if (values > LIMIT_SIMULATED_VALUES ||
         bytes_of(&in->policies) + bytes_of(&in->boundaries) +
                 (in->resource_policy != NULL ? strlen(in->resource_policy) : 0) >
             LIMIT_SIMULATED_POLICIES) {
         return err_set(run->context.err, ERR_INVALID_INPUT,
-                       "Policies of more than %d bytes, or values of ContextEntries of more than "
-                       "%d, cannot be simulated together.",
+                       "The simulation is too large: the policies may total %d bytes, and the "
+                       "values of ContextEntries %d bytes.",
                        LIMIT_SIMULATED_POLICIES, LIMIT_SIMULATED_VALUES);
     }
     return OK;
@@ -295,9 +289,7 @@ static enum errc prepare(struct simulation_run *run) {
     return code;
 }
 
-/* --- the operations --- */
-
-/* A page ends early where it has taken long: its actions are looked at with each resource. */
+/* Each action is evaluated for every resource, so a page ends early if it takes too long. */
 static enum errc answer(struct simulation_run *run, struct iam_reply *out) {
     const struct iam_request page = {.marker = run->in->marker, .max_items = run->in->max_items};
     const struct world *world = run->context.world;
@@ -336,8 +328,8 @@ static enum errc simulate(struct op_context *context, const void *in, void *out)
         return op_no_memory(context);
     }
     *run = (struct simulation_run){.in = in, .context = *context, .arena = context->arena};
-    run->context.origin = NULL; /* how this request came says nothing of another */
-    /* Until somebody is named: no one of whom conditions could know anything. */
+    run->context.origin = NULL; /* the real request's address and TLS must not count */
+    /* The simulated caller is anonymous unless the request names one. */
     run->caller = (struct caller){
         .kind = CALLER_NOBODY,
         .account = context->account,
@@ -348,7 +340,7 @@ static enum errc simulate(struct op_context *context, const void *in, void *out)
     return code == OK ? answer(run, out) : code;
 }
 
-/* The user or role whose policies are asked about. */
+/* Authorizes the request against the user, group or role in PolicySourceArn. */
 static enum errc source_target(struct op_context *context, const void *in_any,
                                struct op_target *ret) {
     const struct simulation_asked *in = in_any;
@@ -372,16 +364,15 @@ static enum errc source_target(struct op_context *context, const void *in_any,
 
 const struct op op_iam_simulate_principal_policy = IAM_OP(
     "SimulatePrincipalPolicy",
-    "What the policies of a user, group or role decide, and by which statement", .class = OP_READ,
-    .target = source_target,
+    "Simulate the policies of a user, group or role, and show the deciding statements",
+    .class = OP_READ, .target = source_target,
     .in = (&(const struct shape)IAM_SHAPE(
         struct simulation_asked, ASKED(STR, source, "PolicySourceArn", F_REQ, 20, 2048, NULL),
         DOCUMENTS(F_NONE), SHAPE_REFUSED(ASKED, refused, "PolicyExclusionList"), ALWAYS_ASKED)),
     .out = REPLY, .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT), .read = simulate);
-const struct op op_iam_simulate_custom_policy =
-    IAM_OP("SimulateCustomPolicy", "What policies would decide, which the request brings along",
-           .class = OP_READ,
-           .in = (&(const struct shape)IAM_SHAPE(
-               struct simulation_asked, DOCUMENTS(F_REQ),
-               SHAPE_REFUSED(ASKED, refused, "OrderedOrganizationPolicyInputList"), ALWAYS_ASKED)),
-           .out = REPLY, .errors = ERRS(ERR_INVALID_INPUT), .read = simulate);
+const struct op op_iam_simulate_custom_policy = IAM_OP(
+    "SimulateCustomPolicy", "Simulate policies that are given in the request", .class = OP_READ,
+    .in = (&(const struct shape)IAM_SHAPE(
+        struct simulation_asked, DOCUMENTS(F_REQ),
+        SHAPE_REFUSED(ASKED, refused, "OrderedOrganizationPolicyInputList"), ALWAYS_ASKED)),
+    .out = REPLY, .errors = ERRS(ERR_INVALID_INPUT), .read = simulate);

@@ -22,17 +22,15 @@ enum errc simulation_read_policy(struct simulation_run *run, enum policy_use use
         return op_no_memory(&run->context);
     }
     if (fault != POLICY_SOUND) {
-        return err_set(run->context.err, ERR_INVALID_INPUT, "%s has no valid policy: %s", member,
+        return err_set(run->context.err, ERR_INVALID_INPUT, "%s is not a valid policy: %s", member,
                        policy_fault_sentence(fault));
     }
     *ret = policy;
     return arena_at_end(run->arena, free_hook, policy) ? OK : op_no_memory(&run->context);
 }
 
-/* --- an answer --- */
-
 static const char *const words[] = {"allowed", "implicitDeny",
-                                    "explicitDeny"}; /* worse and worse */
+                                    "explicitDeny"}; /* in order of severity */
 enum { ALLOWED, IMPLICIT_DENY, EXPLICIT_DENY };
 
 static int word_of(const struct access_decision *decision) {
@@ -59,7 +57,8 @@ static struct position *new_position(struct simulation_run *run,
     return position;
 }
 
-/* As the service names them: an own one after whose it is, a managed one without its path. */
+/* Names a policy as AWS does: KIND_OWNER_NAME if inline, and the name without its path if managed.
+ */
 static const char *policy_id(struct simulation_run *run, const struct simulated_policy *policy) {
     const char *slash = strrchr(policy->name, '/');
 
@@ -85,7 +84,8 @@ static void put_matched(struct simulation_run *run, const struct simulated_polic
     }
 }
 
-/* Statements that make the decision: what a boundary allows makes none. `out` NULL: only counts. */
+/* Returns the number of statements that caused the decision, and writes them to `out` unless it is
+ * NULL. An Allow in a boundary does not count. */
 static size_t match(struct simulation_run *run, const struct simulated *made, struct matched *out) {
     const int word = word_of(&made->decision);
     const enum policy_effect effect = word == ALLOWED ? POLICY_ALLOW : POLICY_DENY;
@@ -114,10 +114,10 @@ static size_t match(struct simulation_run *run, const struct simulated *made, st
 struct missing {
     struct simulation_run *run;
     const char *document;
-    struct str_list *names; /* room for MISSING_NAMED */
+    struct str_list *names; /* has room for MISSING_NAMED names */
 };
 
-/* Policies keep their keys in small letters; the document has them as somebody wrote them. */
+/* Compiled keys are lowercase. Returns the key as the policy document spells it. */
 static const char *spelled(const struct missing *missing, const char *name, size_t len) {
     for (const char *at = strchr(missing->document, ':'); at != NULL; at = strchr(at + 1, ':')) {
         const size_t before = strcspn(name, ":");
@@ -178,7 +178,8 @@ static void tell_boundary(struct simulation_run *run, const struct simulated *ma
     out->boundary = detail;
 }
 
-/* What each side says, where the resource is another account's; else there is nothing to say. */
+/* For a cross-account request, reports the identity and the resource policy's verdict separately.
+ */
 static void tell_details(struct simulation_run *run, const struct simulated *made,
                          const char *account, struct evaluation *out) {
     const struct access_policies *sums = &run->simulation.sums;
@@ -205,8 +206,6 @@ static void tell_details(struct simulation_run *run, const struct simulated *mad
     }
 }
 
-/* --- one action --- */
-
 static enum policy_use use_for(const char *action) {
     static const struct {
         const char *service;
@@ -222,7 +221,8 @@ static enum policy_use use_for(const char *action) {
     return POLICY_OF_OTHER;
 }
 
-/* The policy of the resource counts as one of the action's service. */
+/* Parses the resource policy by the rules of the action's service, and adds it to the simulation.
+ */
 static enum errc take_resource_policy(struct simulation_run *run, const char *action) {
     const enum policy_use use = use_for(action);
     struct simulated_policy policy = {.document = run->in->resource_policy,
@@ -242,7 +242,7 @@ static enum errc take_resource_policy(struct simulation_run *run, const char *ac
     return code == OK ? simulation_add(&run->simulation, &policy) : code;
 }
 
-/* "arn:aws:kms:us-east-1:ACCOUNT:key/ID"; the owner, where it names none. */
+/* Returns the account in the ARN, or ResourceOwner if the ARN has none. */
 static const char *account_in(struct simulation_run *run, const char *arn) {
     const char *at = arn;
 
@@ -285,8 +285,8 @@ static enum errc evaluate(struct simulation_run *run, const char *action, const 
     return op_done(&run->context);
 }
 
-/* Without resources "*" is meant. Of several the worst decision is the action's, and only each
- * resource's own answer says what makes it. */
+/* The default resource is "*". With several resources, the action gets the most severe decision,
+ * and the matched statements appear only in the per-resource results. */
 enum errc simulation_evaluate(struct simulation_run *run, const char *action,
                               struct evaluation *out) {
     const struct str_list *resources = &run->in->resources;
@@ -312,7 +312,7 @@ enum errc simulation_evaluate(struct simulation_run *run, const char *action,
     out->action = action;
     out->decision = words[worst];
     out->matched.present = true;
-    out->missing = (struct str_list){.present = true}; /* each resource has its own */
+    out->missing = (struct str_list){.present = true}; /* reported per resource */
     out->specific = (struct shape_list){.present = true, .items = each, .n = resources->n};
     return code;
 }

@@ -1,5 +1,5 @@
-/* A request to simulate policies while it is answered: what it asks, and what its answer is made
- * of. Everything lies in the request's arena. Worker threads; see iam_directory.h. */
+/* The request, the reply and the working state of a policy simulation. Everything lives in the
+ * request's arena. Worker threads; see iam_directory.h. */
 #ifndef API_IAM_SIMULATION_RUN_H
 #define API_IAM_SIMULATION_RUN_H
 
@@ -12,7 +12,7 @@ struct context_entry {
 };
 
 struct simulation_asked {
-    const char *source; /* ARN of a user or role */
+    const char *source; /* the ARN of a user, group or role */
     struct str_list policies;
     struct str_list boundaries;
     struct str_list actions;
@@ -42,7 +42,7 @@ struct boundary_detail {
     struct opt_bool allows;
 };
 
-/* Of an action, or of an action and one resource. */
+/* The result for one action, or for one action and one resource. */
 struct evaluation {
     const char *action;
     const char *resource;
@@ -54,26 +54,25 @@ struct evaluation {
     struct shape_list specific;
 };
 
-/* --- the run --- */
-
 struct simulation_run {
     const struct simulation_asked *in;
-    struct op_context context; /* as if the simulated caller had asked */
+    struct op_context context; /* a copy with the simulated caller */
     struct caller caller;
     struct simulation simulation;
-    const char *owner; /* account of resources that name none */
+    const char *owner; /* the account of resources whose ARN has none */
     struct policy_key *keys;
     const struct policy
-        *resource_policies[POLICY_OF_IDENTITY]; /* NULL: not read as such a one yet */
-    size_t n_policies;                          /* of the simulation, before that of the resource */
+        *resource_policies[POLICY_OF_IDENTITY]; /* by policy_use; parsed on demand */
+    /* the number of policies, without the resource policy */
+    size_t n_policies;
     struct arena *arena;
 };
 
-/* A document of the request, parsed. `member`: whose it is. ERR_INVALID_INPUT. */
+/* Parses a policy from the request. `member` names it in the error, ERR_INVALID_INPUT. */
 MUSTCHECK enum errc simulation_read_policy(struct simulation_run *run, enum policy_use use,
                                            const char *member, const char *document,
                                            const struct policy **ret);
-/* The answer about one action, with all resources. */
+/* Evaluates one action for all resources. */
 MUSTCHECK enum errc simulation_evaluate(struct simulation_run *run, const char *action,
                                         struct evaluation *out);
 

@@ -2,7 +2,6 @@
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
 
-/* They are added, or get another value. */
 static enum errc tag(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     struct iam_resource resource;

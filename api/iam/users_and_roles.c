@@ -1,5 +1,5 @@
-/* Users, who sign with keys of their own, and roles, which others may become for a time if the
- * trust policy lets them. */
+/* Users, which sign with their own access keys, and roles, which other principals can assume for a
+ * limited time if the trust policy allows it. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -9,8 +9,6 @@
 #include <strings.h>
 
 enum { SESSION_SECONDS = 3600 };
-
-/* --- a new one --- */
 
 static enum errc create(struct op_context *context, const struct iam_request *in,
                         const Redoubt__DirectoryEntry *entry, struct op_command *ret) {
@@ -91,10 +89,8 @@ const struct op op_iam_create_role = IAM_OP(
                    ERR_IAM_MALFORMED_POLICY, ERR_NO_SUCH_ENTITY),
     .prepare = create_role, .reply = iam_reply_entry);
 
-/* --- showing one --- */
-
-/* Of an account that nobody made, as those of the credentials file: since when there is the region,
- * or its root key where the region does not know. */
+/* An account from the credentials file has no creation date. Uses the region's creation date
+ * instead, or the root key's if the region has none. */
 static enum errc read_beginning(struct op_context *context, struct opt_int *ret) {
     Redoubt__Region *region = NULL;
     Redoubt__Root *root = NULL;
@@ -113,7 +109,7 @@ static enum errc read_beginning(struct op_context *context, struct opt_int *ret)
     return code == OK ? OK : err_default(context->err, code);
 }
 
-/* The root is no user, but it is shown as one; its name is the account's affair. */
+/* Like AWS, GetUser describes the root user as a user without a name. */
 static enum errc get_root(struct op_context *context, struct iam_reply *out) {
     struct iam_entity *user = arena_alloc(context->arena, sizeof(*user));
     Redoubt__DirectoryEntry *entry = NULL;
@@ -156,10 +152,9 @@ const struct op op_iam_get_role =
     IAM_READ("GetRole", "A role with its trust policy", iam_get, IAM_IN(IAM_ROLE),
              IAM_OUT_ONE("Role", &iam_role_shape), ERR_NO_SUCH_ENTITY);
 
-/* --- changing one --- */
-
-/* A key's ciphertext may be bound to its user, so the secret is encrypted again. This happens at
- * every level: a new ciphertext also voids an OWN_SEAL that was prepared for the former name. */
+/* An access key's ciphertext may be bound to its user's name, so the secret is encrypted again.
+ * This happens at every region level: a new ciphertext also voids an OWN_SEAL command that was
+ * prepared for the former name. */
 static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry *key, char *user) {
     ProtobufCBinaryData *stored = &key->access_key->secret;
     struct secret value = {NULL, 0};
@@ -186,7 +181,7 @@ static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry 
     return code == OK ? OK : err_default(context->err, code);
 }
 
-/* Access keys say whose they are. */
+/* Each access key stores the name of its user. */
 static enum errc rename_keys(struct op_context *context, struct iam_change *change,
                              const Redoubt__User *user) {
     enum errc code = OK;
@@ -214,7 +209,7 @@ static enum errc rename_user(struct op_context *context, const struct iam_resour
     return code == OK ? rename_keys(context, user->change, user->entry->user) : code;
 }
 
-/* Keys, policies and groups stay with the user. */
+/* A renamed user keeps its keys, policies and groups. */
 static enum errc update_user(struct op_context *context, const void *in_any,
                              struct op_command *ret) {
     const struct iam_request *in = in_any;
@@ -233,7 +228,6 @@ static enum errc update_user(struct op_context *context, const void *in_any,
     return code == OK ? iam_save(context, &user, ret) : code;
 }
 
-/* What is not given stays. */
 static enum errc update_role(struct op_context *context, const void *in_any,
                              struct op_command *ret) {
     const struct iam_request *in = in_any;
@@ -271,7 +265,7 @@ static enum errc update_trust(struct op_context *context, const void *in_any,
 }
 
 const struct op op_iam_update_user =
-    IAM_WRITE("UpdateUser", "Give a user another name or path", update_user,
+    IAM_WRITE("UpdateUser", "Change the name or path of a user", update_user,
               IAM_IN(IAM_USER(F_REQ, 128), IAM_PATH("NewPath", &iam_path_rule),
                      IAM_TEXT(new_name, "NewUserName", F_NONE, 1, 64, &iam_name_rule)),
               ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED, ERR_ENTITY_EXISTS);
@@ -281,7 +275,7 @@ const struct op op_iam_update_role =
            .in = IAM_IN(IAM_ROLE, IAM_DESCRIPTION(F_NONE, &iam_description_rule), IAM_MAX_SESSION,
                         IAM_REFUSED("MaxSigninSessionDuration"),
                         IAM_REFUSED("ResetMaxSigninSessionDuration")),
-           .out = &op_nothing_shape, /* clients want an empty result, not none */
+           .out = &op_nothing_shape, /* SDKs require an empty result element */
            .errors = ERRS(ERR_NO_SUCH_ENTITY), .prepare = update_role);
 const struct op op_iam_update_role_description = IAM_OP(
     "UpdateRoleDescription", "Change the description of a role", .class = OP_WRITE,
@@ -293,9 +287,6 @@ const struct op op_iam_update_assume_role_policy =
               IAM_IN(IAM_ROLE, IAM_DOCUMENT("PolicyDocument")), ERR_NO_SUCH_ENTITY,
               ERR_IAM_MALFORMED_POLICY, ERR_IAM_LIMIT_EXCEEDED);
 
-/* --- deleting one --- */
-
-/* Only once nothing is left that belongs to it. */
 static enum errc delete_entity(struct op_context *context, const void *in, struct op_command *ret) {
     const char *to_do = NULL;
     struct iam_resource resource;
@@ -324,7 +315,7 @@ static enum errc delete_entity(struct op_context *context, const void *in, struc
 }
 
 const struct op op_iam_delete_user =
-    IAM_WRITE("DeleteUser", "Delete a user that has neither access keys nor policies nor groups",
+    IAM_WRITE("DeleteUser", "Delete a user that has no access keys, policies or groups",
               delete_entity, IAM_IN(IAM_USER(F_REQ, 128)), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT);
 const struct op op_iam_delete_role =
     IAM_WRITE("DeleteRole", "Delete a role that has no policies and is in no instance profile",

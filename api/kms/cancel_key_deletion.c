@@ -1,4 +1,4 @@
-/* CancelKeyDeletion: the key stays, disabled. */
+/* CancelKeyDeletion: keeps the key, in the state Disabled. */
 #include "api/kms/op_kms.h"
 
 #define OUT(X) OP_PLAIN(X, STR, key_id, "KeyId")
@@ -10,7 +10,7 @@ static op_reply_fn reply;
 
 const struct op op_kms_cancel_key_deletion = {
     WRITES(kms, "CancelKeyDeletion", in),
-    .summary = "Keep a key whose deletion is pending",
+    .summary = "Cancel the scheduled deletion of a key",
     .resource = RESOURCE_KEY,
     .out = &out_shape,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE),
@@ -30,7 +30,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (key->state != REDOUBT__KEY_STATE__KEY_PENDING_DELETION) {
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is not pending deletion.");
     }
-    if (key->deletion_ms <= context->now_ms) { /* some of its grants may be gone already */
+    if (key->deletion_ms <= context->now_ms) { /* the deletion of its grants may have started */
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is being deleted.");
     }
     key->state = REDOUBT__KEY_STATE__KEY_DISABLED;

@@ -13,7 +13,7 @@ OP_WRITES(in)
 
 const struct op op_kms_create_alias = {
     WRITES(kms, "CreateAlias", in),
-    .summary = "Another name for a key",
+    .summary = "Create an alias for a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_ALREADY_EXISTS, ERR_KMS_NOT_FOUND, ERR_KMS_LIMIT_EXCEEDED,
                    ERR_KMS_INVALID_STATE),

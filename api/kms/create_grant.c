@@ -1,4 +1,4 @@
-/* CreateGrant: somebody may do some things with a key from now on, besides what policies say. */
+/* CreateGrant: allows a principal some operations on a key, in addition to what policies allow. */
 #include "api/kms/op_kms_grants.h"
 #include "base/bytes.h"
 #include "model/json_text.h"
@@ -26,7 +26,7 @@
     X(STR, token, "GrantToken", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                                   \
     OP_PLAIN(X, STR, id, "GrantId")
 
-/* Symmetric keys have the first ones. */
+/* Symmetric keys support the first OF_SYMMETRIC operations. */
 enum { OF_SYMMETRIC = 11 };
 static const char *const operations[] = {"Decrypt",
                                          "Encrypt",
@@ -56,7 +56,7 @@ static op_reply_fn reply;
 
 const struct op op_kms_create_grant = {
     WRITES(kms, "CreateGrant", in),
-    .summary = "Let somebody use a key, besides what policies say",
+    .summary = "Allow a principal to use a key, in addition to policies",
     .resource = RESOURCE_KEY,
     .out = &out_shape,
     .errors =
@@ -65,7 +65,7 @@ const struct op op_kms_create_grant = {
     .reply = reply,
 };
 
-/* Each once, in an order of its own: the same wish is the same grant. */
+/* Removes duplicates and uses a fixed order, so that equal requests produce equal grants. */
 static enum errc set_operations(struct op_context *context, const struct in *in,
                                 Redoubt__Grant *grant) {
     grant->operations = arena_alloc(context->arena, sizeof(operations));
@@ -85,7 +85,7 @@ static enum errc set_operations(struct op_context *context, const struct in *in,
     }
     return grant->n_operations > 0 ? OK
                                    : err_set(context->err, ERR_VALIDATION,
-                                             "Operations must name one operation at least.");
+                                             "Operations must name at least one operation.");
 }
 
 static enum errc check_pairs(struct op_context *context, const struct text_map *pairs) {

@@ -41,7 +41,7 @@ static op_reply_fn reply;
 const struct op op_kms_create_key = {
     WRITES(kms, "CreateKey", in),
     .iam_besides = BESIDES({.action = "kms:TagResource", .member = "Tags"}),
-    .summary = "A new key",
+    .summary = "Create a key",
     .resource = RESOURCE_ANY,
     .out = &kms_key_metadata_out_shape,
     .errors =

@@ -21,7 +21,7 @@ OP_READS(in, out)
 
 const struct op op_kms_decrypt = {
     READS(kms, "Decrypt", in, out),
-    .summary = "Open what was sealed under a key",
+    .summary = "Decrypt a ciphertext",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_KEY_USAGE,
                    ERR_KMS_INVALID_GRANT_TOKEN, ERR_KMS_INVALID_STATE, ERR_KMS_DRY_RUN,

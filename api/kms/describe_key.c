@@ -10,7 +10,7 @@ OP_READS(in, kms_key_metadata_out)
 
 const struct op op_kms_describe_key = {
     READS(kms, "DescribeKey", in, kms_key_metadata_out),
-    .summary = "What a key is and in which state",
+    .summary = "The metadata and state of a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN),
 };

@@ -1,4 +1,4 @@
-/* DisableKey: a key cannot be used until it is enabled again; secrets under it do not open. */
+/* DisableKey: blocks all use of a key, including reads of the secrets that it encrypts. */
 #include "api/kms/op_kms.h"
 
 OP_IN(KMS_KEY_ITSELF)
@@ -6,7 +6,7 @@ OP_WRITES(in)
 
 const struct op op_kms_disable_key = {
     WRITES(kms, "DisableKey", in),
-    .summary = "Keep a key from being used",
+    .summary = "Disable a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE),
 };

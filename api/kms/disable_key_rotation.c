@@ -1,4 +1,4 @@
-/* DisableKeyRotation: the key keeps its material until it is rotated on demand. */
+/* DisableKeyRotation: turns off automatic rotation. Rotation on demand still works. */
 #include "api/kms/op_kms.h"
 
 OP_IN(KMS_KEY_ITSELF)
@@ -6,7 +6,7 @@ OP_WRITES(in)
 
 const struct op op_kms_disable_key_rotation = {
     WRITES(kms, "DisableKeyRotation", in),
-    .summary = "Stop rotating a key",
+    .summary = "Turn off automatic rotation of a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE),
 };

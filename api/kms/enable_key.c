@@ -6,7 +6,7 @@ OP_WRITES(in)
 
 const struct op op_kms_enable_key = {
     WRITES(kms, "EnableKey", in),
-    .summary = "Let a key be used again",
+    .summary = "Enable a key",
     .resource = RESOURCE_KEY,
     .errors =
         ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN, ERR_KMS_LIMIT_EXCEEDED, ERR_KMS_INVALID_STATE),

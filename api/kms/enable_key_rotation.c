@@ -12,7 +12,7 @@ OP_WRITES(in)
 
 const struct op op_kms_enable_key_rotation = {
     WRITES(kms, "EnableKeyRotation", in),
-    .summary = "Rotate a key again and again",
+    .summary = "Turn on automatic rotation of a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE),
 };

@@ -21,7 +21,7 @@ OP_READS(in, out)
 
 const struct op op_kms_encrypt = {
     READS(kms, "Encrypt", in, out),
-    .summary = "Seal up to 4096 bytes under a key",
+    .summary = "Encrypt up to 4096 bytes under a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_KEY_USAGE,
                    ERR_KMS_INVALID_GRANT_TOKEN, ERR_KMS_INVALID_STATE, ERR_KMS_DRY_RUN),

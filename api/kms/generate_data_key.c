@@ -1,5 +1,5 @@
-/* GenerateDataKey: a random key, plain and sealed. Its owner uses the one at once and keeps the
- * other, for Decrypt. GenerateDataKeyWithoutPlaintext gives out the sealed one alone. */
+/* GenerateDataKey: returns a random key, both as plaintext and encrypted under a KMS key.
+ * GenerateDataKeyWithoutPlaintext returns only the encrypted form. */
 #include "api/kms/op_kms.h"
 
 #include <string.h>
@@ -34,13 +34,13 @@ OP_READS(in, out)
 
 const struct op op_kms_generate_data_key = {
     READS(kms, "GenerateDataKey", in, out),
-    .summary = "A random key, plain and sealed",
+    .summary = "A random data key, as plaintext and encrypted",
     .resource = RESOURCE_KEY,
     .errors = ERRORS,
 };
 const struct op op_kms_generate_data_key_without_plaintext = {
     READS(kms, "GenerateDataKeyWithoutPlaintext", sealed_in, sealed_out),
-    .summary = "A random key, sealed",
+    .summary = "A random data key, only encrypted",
     .resource = RESOURCE_KEY,
     .errors = ERRORS,
 };

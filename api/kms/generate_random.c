@@ -1,4 +1,4 @@
-/* GenerateRandom: bytes that nobody can predict. */
+/* GenerateRandom: returns cryptographically secure random bytes. */
 #include "api/kms/op_kms.h"
 
 #define IN(X)                                                                                      \

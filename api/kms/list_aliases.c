@@ -33,7 +33,7 @@ const struct op op_kms_list_aliases = {
 
 struct walk {
     struct kms_page page;
-    const char *key_id; /* NULL: of all keys */
+    const char *key_id; /* NULL lists the aliases of all keys */
 };
 
 static bool add_alias(void *arg, const char *alias, const char *key_id) {

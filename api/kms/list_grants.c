@@ -1,4 +1,4 @@
-/* ListGrants: who may use a key besides those whom policies let. */
+/* ListGrants: lists the grants of a key, optionally filtered by grant id or grantee. */
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
 
@@ -46,7 +46,7 @@ static bool add_grant(void *arg, const Redoubt__Grant *grant) {
     return walk->code == OK;
 }
 
-/* What the ids of all that is asked for begin with. */
+/* Computes the prefix that the ids of all matching grants share, which narrows the scan. */
 static enum errc find_begin(struct op_context *context, const struct in *in,
                             char ret[GRANT_ID + 1]) {
     struct policy_principal principal;

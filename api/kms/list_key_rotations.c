@@ -1,4 +1,4 @@
-/* ListKeyRotations: when a key got new material, the oldest first. */
+/* ListKeyRotations: lists the completed rotations of a key, oldest first. */
 #include "api/kms/op_kms.h"
 
 enum { LIMIT_USUAL = 100 };

@@ -1,5 +1,5 @@
-/* ListRetirableGrants: the grants that somebody of the caller's account may retire, whoever has the
- * keys. */
+/* ListRetirableGrants: lists the grants that a principal of the caller's account may retire, for
+ * keys in any account. */
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
 
@@ -22,19 +22,20 @@ const struct op op_kms_list_retirable_grants = {
     .errors = ERRS(ERR_KMS_INVALID_MARKER, ERR_KMS_INVALID_ARN),
 };
 
-/* Policies see the principal, in whose name is asked. */
+/* Policies see the retiring principal as the resource. */
 static enum errc target(struct op_context *context, const void *in, struct op_target *ret) {
     *ret = (struct op_target){.arn = ((const struct in *)in)->retiring};
     return OK;
 }
 
-/* Where somebody had the name before, all that he was to retire may lie between two entries. */
+/* Bounds the scan for one page. A deleted principal with the same name may have left many grants.
+ */
 enum { LOOKS = 1000 };
 
 struct walk {
     struct kms_page page;
     const struct in *in;
-    const char *id; /* of the principal */
+    const char *id; /* the principal's unique id */
     unsigned looks;
     enum errc code;
 };
@@ -45,7 +46,7 @@ static bool is_meant(const struct walk *walk, const Redoubt__Grant *grant) {
             strcmp(grant->retiring_id, walk->id) == 0);
 }
 
-/* False: the page is full, or something failed. */
+/* Returns false if the page is full or an error occurred. */
 static bool show(struct walk *walk, const struct grant_place *place, const Redoubt__Grant *grant) {
     struct op_context there = *walk->page.context;
     struct kms_grant *entry = kms_page_add(&walk->page);
@@ -89,7 +90,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct kms
 
     if (code == OK && strcmp(principal.account, context->caller->account) != 0) {
         code = err_set(context->err, ERR_KMS_INVALID_ARN,
-                       "RetiringPrincipal must be of your own account: %s", in->retiring);
+                       "RetiringPrincipal must belong to your own account: %s", in->retiring);
     }
     if (code == OK) {
         code = kms_open_grants(context, in->retiring, in->limit, in->marker, &walk.page);

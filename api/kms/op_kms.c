@@ -31,7 +31,7 @@ enum errc kms_check_alias(struct op_context *context, const void *in, const char
     if (strncmp(alias, "alias/aws/", 10) == 0) {
         return err_set(context->err, ERR_ACCESS_DENIED,
                        "User: %s is not authorized to perform: %s on resource: "
-                       "arn:%s:kms:%s:%s:%s: aliases that begin with alias/aws/ are the service's",
+                       "arn:%s:kms:%s:%s:%s: aliases that begin with alias/aws/ are reserved",
                        context->caller->arn, context->op->iam_action,
                        partition_of_region(context->region), context->region, context->account,
                        alias);

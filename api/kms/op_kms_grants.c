@@ -25,8 +25,6 @@ static bool principal_matches(const char *text) {
 const struct str_rule kms_principal_rule = {.matches = principal_matches,
                                             .pattern = "^[\\w+=,.@:/-]+$"};
 
-/* --- Principals ----------------------------------------------------------------------------- */
-
 static bool is_callers(const struct op_context *context, const struct policy_principal *principal) {
     return strcmp(principal->account, context->caller->account) == 0;
 }
@@ -41,7 +39,7 @@ enum errc kms_find_principal(struct op_context *context, const char *arn,
     if (strncmp(arn, "arn:", 4) == 0 && policy_principal_read(arn, ret) && grant_who(ret, &who)) {
         code = principals_find(context, ret, &is_there, ret_id);
         context->lacks_principal = code == OK && !is_there && is_callers(context, ret);
-        /* Which identities other accounts have is not for the caller to learn. */
+        /* The caller must not learn which identities exist in other accounts. */
         is_there = is_there || !is_callers(context, ret);
     }
     if (code != OK || is_there) {
@@ -51,7 +49,8 @@ enum errc kms_find_principal(struct op_context *context, const char *arn,
                    arn);
 }
 
-/* The ARN, or the bare id of one who is gone, whoever may have the name now. */
+/* Shows the ARN, or the unique id if the principal was deleted, even if its name is in use again.
+ */
 static enum errc show_principal(struct op_context *context, const char *arn, const char *id,
                                 const char **ret) {
     struct policy_principal principal;
@@ -66,8 +65,6 @@ static enum errc show_principal(struct op_context *context, const char *arn, con
     *ret = arena_strdup(context->arena, is_there ? arn : id);
     return code;
 }
-
-/* --- Places --------------------------------------------------------------------------------- */
 
 enum { PLACE_GRANT = LIMIT_ACCOUNT + 1, PLACE_KEY = PLACE_GRANT + GRANT_ID + 1 };
 
@@ -88,9 +85,7 @@ bool kms_read_place(const char *text, struct grant_place *ret) {
     return true;
 }
 
-/* --- Tokens --------------------------------------------------------------------------------- */
-
-/* Whoever is granted something may use the token, whatever his account. */
+/* A grant token is not bound to an account, because the grantee may be in any account. */
 static struct next_token_scope token_scope(const struct op_context *context) {
     return (struct next_token_scope){
         .operation = "kms:CreateGrant", .account = "", .region = context->region, .query = ""};
@@ -107,7 +102,7 @@ enum errc kms_grant_token(struct op_context *context, const struct grant_place *
     if (name == NULL) {
         return op_no_memory(context);
     }
-    world_random(context->world, &position.seq, sizeof(position.seq)); /* no two are alike */
+    world_random(context->world, &position.seq, sizeof(position.seq)); /* makes each token unique */
     (void)snprintf(position.name, sizeof(position.name), "%s", name);
     code = next_token_seal(context->keyring, &scope, &position, text, context->err);
     if (code == OK) {
@@ -128,7 +123,7 @@ enum errc kms_read_grant_token(struct op_context *context, const char *token,
                    ? err_default(context->err, ERR_KMS_INVALID_GRANT_TOKEN)
                    : code;
     }
-    CHECK(kms_read_place(position.name, ret)); /* it was made here */
+    CHECK(kms_read_place(position.name, ret)); /* the token is authenticated */
     return OK;
 }
 
@@ -142,17 +137,13 @@ enum errc kms_check_grant_tokens(struct op_context *context, const struct str_li
     return code;
 }
 
-/* --- Lists ---------------------------------------------------------------------------------- */
-
 enum errc kms_open_grants(struct op_context *context, const char *about, struct opt_int limit,
                           const char *marker, struct kms_page *ret) {
-    enum { USUAL = 50, MOST = 100 }; /* of each the present state of its principals is looked up */
+    enum { USUAL = 50, MOST = 100 }; /* each grant costs directory lookups */
 
     limit.value = limit.value < MOST ? limit.value : MOST;
     return kms_page_open(context, about, limit, USUAL, marker, sizeof(struct kms_grant), ret);
 }
-
-/* --- Grants --------------------------------------------------------------------------------- */
 
 enum errc kms_find_grant(struct op_context *context, const char *key_id, const char *grant_id,
                          Redoubt__Grant **ret) {

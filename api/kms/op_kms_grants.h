@@ -1,15 +1,14 @@
-/* What the operations about grants share: their principals, their tokens, and how they are shown.
+/* Helpers for the grant operations: principals, grant tokens and replies.
  *
- * A token says which grant it is of. Grants count from the moment at which they are made, on every
- * node, so no permission ever rests on one. Everything returned lives in the request's arena.
- * Worker threads. */
+ * A token only identifies its grant. A grant takes effect on every node as soon as it is created,
+ * so no permission depends on a token. All results live in the request's arena. Worker threads. */
 #ifndef API_KMS_OP_KMS_GRANTS_H
 #define API_KMS_OP_KMS_GRANTS_H
 
 #include "api/kms/op_kms.h"
 #include "storage/grants.h"
 
-/* The key by its id or ARN, whoever's it is. */
+/* A key id or key ARN. The key may belong to another account. */
 #define KMS_KEY_OF_GRANT(X, required)                                                              \
     X(STR, key_id, "KeyId", (required) | F_KEY | F_NO_ALIAS | F_ACROSS, 1, LIMIT_KMS_KEY_ID, NULL)
 #define KMS_GRANT_ID(X, required) X(STR, grant_id, "GrantId", required, 1, LIMIT_GRANT_ID, NULL)
@@ -42,36 +41,37 @@ extern const struct shape kms_grant_shape;
 extern const struct shape kms_grants_out_shape;
 extern const struct str_rule kms_principal_rule;
 
-/* A principal that a grant can name, and its id in the directory (NULL: not known). Of the caller's
- * own account it has to be there. ERR_KMS_INVALID_ARN. */
+/* Parses a grant's principal and finds its unique id; *ret_id is NULL if the id is unknown. A
+ * principal in the caller's account must exist. Error: ERR_KMS_INVALID_ARN. */
 MUSTCHECK enum errc kms_find_principal(struct op_context *context, const char *arn,
                                        struct policy_principal *ret, const char **ret_id);
 
-/* A new token of the grant. */
+/* Creates a token for the grant. */
 MUSTCHECK enum errc kms_grant_token(struct op_context *context, const struct grant_place *place,
                                     const char **ret);
-/* ERR_KMS_INVALID_GRANT_TOKEN: no token of this region. The grant may be gone. */
+/* Fails with ERR_KMS_INVALID_GRANT_TOKEN unless this region issued the token. The grant may no
+ * longer exist. */
 MUSTCHECK enum errc kms_read_grant_token(struct op_context *context, const char *token,
                                          struct grant_place *ret);
 MUSTCHECK enum errc kms_check_grant_tokens(struct op_context *context,
                                            const struct str_list *tokens);
 
-/* Where a grant is, as one text; in the arena. */
+/* Formats a grant's location as "ACCOUNT/GRANT/KEY", in the arena. */
 const char *kms_write_place(struct op_context *context, const struct grant_place *place);
-/* False: the text is none of those. */
+/* Parses the result of kms_write_place. Returns false for other text. */
 MUSTCHECK bool kms_read_place(const char *text, struct grant_place *ret);
 
-/* kms_page_open for a list of grants. */
+/* Calls kms_page_open with the page limits for grants. */
 MUSTCHECK enum errc kms_open_grants(struct op_context *context, const char *about,
                                     struct opt_int limit, const char *marker, struct kms_page *ret);
 
-/* The grant of the key, of context->account. ERR_KMS_NOT_FOUND. */
+/* Finds a grant of a key in context->account. Error: ERR_KMS_NOT_FOUND. */
 MUSTCHECK enum errc kms_find_grant(struct op_context *context, const char *key_id,
                                    const char *grant_id, Redoubt__Grant **ret);
-/* The command that ends it. */
+/* Builds the command that deletes the grant. */
 MUSTCHECK enum errc kms_end_grant(struct op_context *context, const char *key_id,
                                   const char *grant_id, struct op_command *ret);
-/* As lists show it; borrows nothing. `there`: the account of the key. */
+/* Converts a grant to a list entry, copying all strings. there->account must own the key. */
 MUSTCHECK enum errc kms_show_grant(struct op_context *there, const char *key_id,
                                    const Redoubt__Grant *grant, struct kms_grant *ret);
 

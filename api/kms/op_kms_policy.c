@@ -9,7 +9,7 @@
 static const char *fault_sentence(enum policy_fault fault) {
     return fault == POLICY_PRINCIPAL || fault == POLICY_SERVICE
                ? "Policy contains a statement with one or more invalid principals."
-               : "The policy is no JSON, or breaks the grammar of key policies.";
+               : "The policy is not valid JSON, or does not follow the grammar of key policies.";
 }
 
 /* An Allow for the account is enough: it may let the caller in by policies of its own. */

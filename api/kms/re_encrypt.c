@@ -31,7 +31,7 @@ const struct op op_kms_re_encrypt = {
     .in = &in_shape,
     .out = &out_shape,
     .read = run_any,
-    .summary = "Seal a ciphertext anew, under another key or context",
+    .summary = "Re-encrypt a ciphertext under another key or encryption context",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_KEY_USAGE,
                    ERR_KMS_INVALID_GRANT_TOKEN, ERR_KMS_INVALID_STATE, ERR_KMS_DRY_RUN,

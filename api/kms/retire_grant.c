@@ -1,5 +1,5 @@
-/* RetireGrant: a grant ends by those whom it names, or by the account that made it or has the key.
- */
+/* RetireGrant: deletes a grant on behalf of its retiring principal, its grantee, the account that
+ * created it, or the account that owns the key. */
 #include "api/access/key_grants.h"
 #include "api/kms/op_kms_grants.h"
 #include "model/partition.h"
@@ -18,7 +18,7 @@ static op_target_fn target;
 
 const struct op op_kms_retire_grant = {
     WRITES(kms, "RetireGrant", in),
-    .summary = "End a grant of a key, by those whom it names",
+    .summary = "Delete a grant as its retiring principal or grantee",
     .resource = RESOURCE_KEY,
     .target = target,
     .errors =
@@ -26,7 +26,7 @@ const struct op op_kms_retire_grant = {
 };
 
 struct found {
-    struct op_context there; /* the account of the key */
+    struct op_context there; /* a copy of the context for the key's account */
     Redoubt__Key *key;
     Redoubt__Grant *grant;
 };
@@ -66,9 +66,7 @@ static enum errc find(struct op_context *context, const struct in *in, struct fo
     return code == OK ? kms_find_grant(&ret->there, ret->key->id, in->grant_id, &ret->grant) : code;
 }
 
-/* --- Who may -------------------------------------------------------------------------------- */
-
-/* The principal by whom the caller may do it; NULL: none. */
+/* Returns the principal that entitles the caller to retire the grant, or NULL. */
 static const char *principal_of(const struct found *found) {
     const struct caller *caller = found->there.caller;
     const Redoubt__Grant *grant = found->grant;
@@ -88,9 +86,9 @@ static const char *principal_of(const struct found *found) {
     return NULL;
 }
 
-/* As if the grant were a thing of the caller's own account: whom it names needs no policy there,
- * and where it names the account, or that has a say anyway, the account's policies decide. The
- * key's own have none. */
+/* Treats the grant as a resource of the caller's account, with a policy that allows principal_of().
+ * A user or role that the grant names then needs no identity policy. If the principal is the whole
+ * account, the account's IAM policies decide. The key policy is ignored. */
 static enum errc target(struct op_context *context, const void *in_any, struct op_target *ret) {
     const struct in *in = in_any;
     struct found found = {.key = NULL};
@@ -100,7 +98,7 @@ static enum errc target(struct op_context *context, const void *in_any, struct o
     if (code != OK && errc_http_status(code) >= 500) {
         return code;
     }
-    context->err->code = OK; /* the operation itself says what is not there */
+    context->err->code = OK; /* prepare() reports a missing key or grant */
     *ret = (struct op_target){.arn = in->key_id, .use = POLICY_OF_KEY};
     if (principal == NULL) {
         ret->account = found.there.account;

@@ -1,4 +1,4 @@
-/* RevokeGrant: what it allowed is over with the next request. Who may is for policies to say. */
+/* RevokeGrant: deletes a grant, effective from the next request. Policies decide who may revoke. */
 #include "api/kms/op_kms_grants.h"
 
 #define IN(X)                                                                                      \
@@ -11,7 +11,7 @@ OP_WRITES(in)
 
 const struct op op_kms_revoke_grant = {
     WRITES(kms, "RevokeGrant", in),
-    .summary = "End a grant of a key",
+    .summary = "Delete a grant of a key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN, ERR_KMS_DRY_RUN),
 };

@@ -11,7 +11,7 @@ OP_WRITES(in)
 
 const struct op op_kms_update_alias = {
     WRITES(kms, "UpdateAlias", in),
-    .summary = "An alias names another key",
+    .summary = "Point an alias to another key",
     .resource = RESOURCE_KEY,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_LIMIT_EXCEEDED, ERR_KMS_INVALID_STATE),
 };

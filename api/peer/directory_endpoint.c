@@ -1,13 +1,12 @@
-/* A read, then one page. Whoever asks has shown that it is a peer, and gets the secrets of access
- * keys with it, since it must know its users: so only where the settings name a home that regions
- * share. */
+/* Serves one page of the identity directory to a peer region, after a read barrier. The page
+ * includes the secrets of access keys, so it is served only if [identity] home is set. */
 #include "api/peer/directory_endpoint.h"
 
 #include "api/response.h"
 #include "api/waiter.h"
 #include "replication/directory_page.h"
 
-/* Soft: a page, the largest entry behind it, and its own fields. */
+/* The page limit is soft: add room for the entry that crosses it and for the page's own fields. */
 enum { ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + 4 * LIMIT_DIRECTORY_ENTRY };
 
 static enum errc write_page(const struct waiter *waiter, struct buf *page) {
@@ -45,7 +44,8 @@ void directory_handle(struct exchange *exchange, const struct service *service) 
     struct waiter *waiter;
 
     if (service->identity_home == NULL) {
-        response_send_text(exchange, 403, "the identities of this region are not shared");
+        response_send_text(exchange, 403,
+                           "this region does not share its identities: [identity] home is not set");
         return;
     }
     waiter = waiter_new(sizeof(*waiter), &kind, exchange, service);

@@ -1,4 +1,4 @@
-/* Reads all secrets in turns, so that the worker's other exchanges are served meanwhile. */
+/* Scans all secrets in short turns, so that the worker can serve other requests in between. */
 #include "api/peer/primaries_endpoint.h"
 
 #include "api/waiter.h"
@@ -32,7 +32,7 @@ int primary_fingerprint_order(const void *a, const void *b) {
 
 struct lookup {
     struct waiter waiter;    /* must be the first member */
-    const struct view *view; /* of the current turn */
+    const struct view *view; /* valid during the current turn */
     struct name_place last;
     size_t n_in_turn;
     uint64_t duplicates, kept;
@@ -40,9 +40,9 @@ struct lookup {
     enum errc code;
 };
 
-/* A primary with a link to the asking region has not heard of the promotion, and a primary with a
- * successor waits for a decision. A secret that was promoted from a third region is no former
- * primary of the asking region's secret, so nobody has decided about the two. */
+/* Returns whether an administrator has decided to keep both primaries. That is not so if this
+ * primary still has a link to the asking region (it has not heard of the promotion), has a
+ * successor (it awaits a decision), or was promoted from a third region. */
 static bool is_kept(struct lookup *lookup, const char *account, const Redoubt__Secret *secret) {
     const char *asker = exchange_peer_region(lookup->waiter.exchange);
     Redoubt__Link *link = NULL;

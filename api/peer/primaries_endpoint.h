@@ -7,7 +7,7 @@
  * A match is a kept secret if it is the former primary and an administrator has decided that both
  * stay. Every other match is a duplicate.
  *
- * A fingerprint is a hash of a secret's account, name and suffix. So the question reveals no name
+ * A fingerprint is a hash of a secret's account, name and suffix. So the request reveals no name
  * to a region that never had the secret, and the answer names only secrets that both regions have.
  * Any node answers, once it knows that its state is current. */
 #ifndef API_PEER_PRIMARIES_ENDPOINT_H
@@ -19,20 +19,20 @@
 #define PRIMARIES_PATH "/v1/primaries"
 
 enum {
-    PRIMARIES_MAX = 128 * 1024, /* fingerprints in a question: half of LIMIT_HTTP_BODY */
+    PRIMARIES_MAX = 128 * 1024, /* fingerprints in a query: half of LIMIT_HTTP_BODY */
     PRIMARIES_COUNTS = 16,      /* bytes before the names in an answer */
     PRIMARIES_NAMES = 1024,     /* bytes of names in an answer */
     PRIMARIES_TURN = 1024,      /* secrets that are read from one view */
 };
 
-/* Clients can write to the secret: it is no replica, and is not scheduled for deletion. Pure. */
+/* Returns whether clients can write: the secret is not a replica and not scheduled for deletion. */
 bool primary_is_writable(const Redoubt__Secret *secret);
 /* The fingerprint of a writable secret. It is equal in all regions that have the secret. Pure. */
 uint64_t primary_fingerprint(const struct name_place *place, const Redoubt__Secret *secret);
-/* Orders two fingerprints in the format of a question, for qsort and bsearch. Pure. */
+/* Compares two little-endian fingerprints, for qsort and bsearch. Pure. */
 int primary_fingerprint_order(const void *a, const void *b);
 
-/* The handler for the peer listener. Worker's thread. */
+/* The handler for the peer listener. Runs on a worker thread. */
 void primaries_handle(struct exchange *exchange, const struct service *service);
 
 #endif

@@ -14,13 +14,14 @@
 
 #define FOR_PATH "/v1/replicate/for?region="
 
-/* A batch between its arrival and its answer. */
+/* The state of one replication batch, from its arrival to the response. */
 struct delivery {
-    struct waiter waiter; /* the first member */
+    struct waiter waiter; /* must be the first member */
     void (*then)(struct delivery *delivery);
-    char path[sizeof(FOR_PATH) + LIMIT_REGION_NAME]; /* of the call to the leader */
-    const char *region;                              /* whose batch it is: the end of `path` */
-    bool is_handed_on;                               /* by a node of this region */
+    char path[sizeof(FOR_PATH) + LIMIT_REGION_NAME]; /* the path for forwarding to the leader */
+    const char *region;                              /* the sending region; points into `path` */
+    /* another node of this region forwarded the batch */
+    bool is_handed_on;
     struct proposal *proposal;
     bool is_prerequisite;
     unsigned prerequisites;
@@ -40,8 +41,8 @@ static void delivery_resume(struct waiter *waiter) {
     delivery->then(delivery);
 }
 
-/* A node of this region looks for the leader again; another region's shipper would take any 4xx for
- * a refusal. */
+/* Only a forwarding node gets PEER_MISDIRECTED, which makes it look for the leader again. Another
+ * region's shipper would treat any 4xx status as a refusal. */
 static void delivery_fail(struct delivery *delivery, enum errc code) {
     const bool is_misdirected = code == ERR_NOT_LEADER && delivery->is_handed_on;
 
@@ -55,8 +56,6 @@ static void delivery_overdue(struct waiter *waiter) {
     delivery_fail(CONTAINER_OF(waiter, struct delivery, waiter), ERR_OUTCOME_UNKNOWN);
 }
 
-/* --- at the leader --- */
-
 static struct inbound_context context_of(const struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
 
@@ -68,8 +67,8 @@ static struct inbound_context context_of(const struct delivery *delivery) {
                                     .world = service->world};
 }
 
-/* Of secrets that were here before. The answer does not wait for the record: nobody here has asked
- * for anything. */
+/* Audits the rotations that the batch has ended. The response does not wait for these records,
+ * because no client of this region made the request. */
 static void delivery_tell(const struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
     const Redoubt__Result *result = delivery->proposal->result;
@@ -116,7 +115,7 @@ static void delivery_committed(struct delivery *delivery) {
         delivery_fail(delivery, proposal->code);
     } else if (proposal->result->code != OK &&
                !(delivery->is_prerequisite && proposal->result->code == ERR_OUTDATED)) {
-        /* Verdicts are per item; a batch itself is not refused. */
+        /* The state machine refuses single items, but never a whole batch. */
         delivery_fail(delivery, ERR_INTERNAL_SERVICE);
     } else if (delivery->is_prerequisite) {
         delivery_propose(delivery);
@@ -135,15 +134,15 @@ static enum errc delivery_prepare(struct delivery *delivery) {
     delivery->proposal = NULL;
     code = inbound_prepare(&context, delivery->region, body->data, body->len, &delivery->proposal,
                            &delivery->is_prerequisite, &err);
-    /* Each account in a batch may lack its key. */
+    /* Each account in the batch may need a prerequisite command that creates its key. */
     if (code == OK && delivery->is_prerequisite && ++delivery->prerequisites > LIMIT_BATCH_ITEMS) {
         return ERR_INTERNAL_SERVICE;
     }
     return code;
 }
 
-/* What a batch is prepared from becomes its verdicts, which are answers: it must not be older than
- * what was acknowledged. So this comes after a read. */
+/* Must run after a read barrier. The verdicts are computed from the local state, which must include
+ * every acknowledged write. */
 static void delivery_propose(struct delivery *delivery) {
     enum errc code = delivery->waiter.ticket.code;
 
@@ -158,12 +157,11 @@ static void delivery_propose(struct delivery *delivery) {
     waiter_propose(&delivery->waiter, &delivery->proposal, 1);
 }
 
-/* --- on the way to the leader --- */
-
-/* The shipper comes back soon with what failed: nothing is tried again here. */
+/* Relays the leader's response. A failure is not retried, because the shipper sends the batch
+ * again. */
 static void delivery_handed_on(struct delivery *delivery) {
     const struct peer_call *call = delivery->call;
-    /* The leader refuses a sealed node. A 403 would tell the shipper that its region is no peer. */
+    /* The leader refuses a sealed node with 403. The shipper would read that as "not a peer". */
     const bool is_refused =
         call->status == 403 && keyring_is_sealed(delivery->waiter.service->keyring);
 
@@ -198,8 +196,6 @@ static void delivery_hand_on(struct delivery *delivery) {
     delivery->then = delivery_handed_on;
     waiter_call(&delivery->waiter, call);
 }
-
-/* --- its way --- */
 
 static void delivery_lead(struct delivery *delivery) {
     delivery->then = delivery_propose;
@@ -262,7 +258,8 @@ void replicate_for_handle(struct exchange *exchange, const struct service *servi
         region[request->target_len - before] = '\0';
     }
     if (!peer_regions_know(service->regions, region)) {
-        response_send_text(exchange, 403, "for a region that is no peer here");
+        response_send_text(exchange, 403,
+                           "the batch comes from a region that is not a peer of this region");
     } else if (node_trust_admit(exchange, service)) {
         delivery_start(exchange, service, region, true);
     }

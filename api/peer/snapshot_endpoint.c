@@ -25,7 +25,7 @@ void snapshot_handle(struct exchange *exchange, const struct service *service) {
         return;
     }
     if (checkpoint_request_decode(body->data, body->len, &request) != OK) {
-        response_send_text(exchange, 400, "not a request for a piece of a checkpoint");
+        response_send_text(exchange, 400, "the request for a checkpoint file is malformed");
         return;
     }
     buf_init(&piece, LIMIT_SNAPSHOT_CHUNK);

@@ -1,8 +1,8 @@
-/* AssociateCrossAccountReplica: the secret has this copy in another account from now on; where it
- * has it already, what failed is tried again.
+/* AssociateCrossAccountReplica: links a secret to its copy in another account. If the link exists,
+ * a failed replication is retried.
  *
- * The caller needs rights on both sides: on the copy by its owner's word, which the copy's policies
- * give, and on both KMS keys. Everybody who has an account here is of one organization. */
+ * The copy's policies must allow the caller, and the caller needs permission for both KMS keys. All
+ * accounts of a deployment count as one organization. */
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
@@ -50,15 +50,13 @@ static const char *event(const void *in) {
     return "ReplicationStarted";
 }
 
-/* --- what the copy's owner says --- */
-
-/* Both of the copy's policies in one document. */
+/* Merges the copy's own resource policy with its cross-account replication policy. */
 static enum errc join_policies(struct op_context *context, const Redoubt__Secret *copy,
                                const char **ret) {
     const char *own = copy->policy;
     const char *other = copy_policy(context, copy);
 
-    *ret = other != NULL ? other : own; /* it may be no copy: that is said when it is applied */
+    *ret = other != NULL ? other : own; /* if it is not a copy, the command is refused later */
     if (own == NULL || other == NULL) {
         return op_done(context);
     }
@@ -66,7 +64,8 @@ static enum errc join_policies(struct op_context *context, const Redoubt__Secret
     return *ret != NULL ? OK : op_no_memory(context);
 }
 
-/* Asked as of any caller from another account: nobody learns by it what is there. */
+/* Authorizes the caller like any cross-account caller, so a denial does not reveal if the copy
+ * exists. */
 static enum errc ask_copy(struct op_context *context, const Redoubt__Secret *secret,
                           const char *copy_arn, const Redoubt__Secret **ret) {
     static const char *const by = COPY_SERVICE, *const yes = "true";
@@ -90,8 +89,6 @@ static enum errc ask_copy(struct op_context *context, const Redoubt__Secret *sec
     }
     return code == OK ? authorize(context, &question) : code;
 }
-
-/* --- the command --- */
 
 static enum errc check_role(struct op_context *context, const char *role) {
     const char *account = role != NULL ? strstr(role, ":iam::") : NULL;
@@ -133,7 +130,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (code == OK) {
         code = ask_copy(context, secret, in->copy_arn, &copy);
     }
-    if (code == OK) { /* the other account has let the caller in, and so tells it */
+    if (code == OK) { /* the copy's policy allowed the caller, so the copy exists */
         CHECK(copy != NULL);
         code = check_keys(context, secret, id.account, copy);
     }

@@ -1,5 +1,5 @@
-/* CancelRotateSecret: no rotation any more, until the next RotateSecret. What was configured stays,
- * and so does the label AWSPENDING of a rotation that had begun; the reply names its version. */
+/* CancelRotateSecret: turns rotation off until the next RotateSecret. The rotation settings stay.
+ * So does the AWSPENDING label of an unfinished rotation, whose version the reply names. */
 #include "api/secretsmanager/op_support.h"
 
 #define OUT(X)                                                                                     \

@@ -1,7 +1,7 @@
-/* CreateSecret: a new secret and, where they are given, its first version and its replicas.
+/* CreateSecret: creates a secret, optionally with its first version and replicas.
  *
- * Prepare resolves the suffix, the key and the ciphertext; whether the name is free, and whether
- * this is the repetition of an earlier call, is decided when the command is applied. */
+ * prepare() chooses the suffix and the key, and encrypts the value. The state machine decides
+ * whether the name is free, and whether the call repeats an earlier one. */
 #include "api/secretsmanager/cross_account.h"
 
 #define IN(X)                                                                                      \
@@ -43,8 +43,8 @@ const struct op op_secretsmanager_create_secret = {
     .reply = reply,
 };
 
-/* A record of this name that cannot be read: the state machine would stop over it, and again
- * whenever it replays the command. So none is made. ERR_CORRUPT. */
+/* Fails with ERR_CORRUPT if a record with this name exists but cannot be read. Such a record would
+ * stop the state machine, and again at every replay, so the command must not be proposed. */
 static enum errc check_readable(struct op_context *context, const char *name) {
     Redoubt__Secret *secret = NULL;
     enum errc rc = view_secret(context->view, context->account, name, &secret);
@@ -53,7 +53,7 @@ static enum errc check_readable(struct op_context *context, const char *name) {
     return rc == OK ? OK : err_default(context->err, rc);
 }
 
-/* Everything but the value. */
+/* Fills in everything except the value. */
 static enum errc fill(struct op_context *context, const struct in *in,
                       Redoubt__SecretCreate *create) {
     enum errc rc = op_tags_in(context, &in->tags, &create->tags, &create->n_tags);
@@ -68,7 +68,8 @@ static enum errc fill(struct op_context *context, const struct in *in,
                     : rc;
 }
 
-/* Of the members that a copy takes from its primary, one that was sent. */
+/* Returns the name of a member that was sent although a copy inherits it from its primary, or NULL.
+ */
 static const char *excess_of(const struct in *in) {
     return in->string != NULL        ? "SecretString"
            : in->binary != NULL      ? "SecretBinary"
@@ -97,7 +98,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         const struct copy_wish wish = {in->primary_arn, create->kms_key_id, excess_of(in)};
         return copy_prepare(context, &wish, ret);
     }
-    /* A key that was named is looked at in any case; the default one is only needed for a value. */
+    /* An explicit key is always checked. The default key is needed only to encrypt a value. */
     if (rc != OK || (value.bytes == NULL && create->kms_key_id == NULL)) {
         return rc;
     }

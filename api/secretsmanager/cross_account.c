@@ -63,9 +63,7 @@ enum errc copy_find_primary(struct op_context *context, const char *text,
     return code == OK ? op_check_writable(context, *ret) : code;
 }
 
-/* --- making one --- */
-
-/* Only who has a key of his own can let another account use it. */
+/* A copy needs a customer managed key, because another account cannot use the default key. */
 static enum errc check_key(struct op_context *context, const char *kms_key_id,
                            struct op_command *ret) {
     char account[LIMIT_ACCOUNT + 1];
@@ -121,8 +119,6 @@ enum errc copy_prepare(struct op_context *context, const struct copy_wish *wish,
     ret->message = &copy->base;
     return op_done(context);
 }
-
-/* --- how it stands --- */
 
 static const char *message_of(struct op_context *context, enum account_status status,
                               const char *failure) {

@@ -1,36 +1,36 @@
-/* A secret's copy in another account of the region, as the operations on both sides see it
+/* Helpers for the operations on a secret's copy in another account of the same region
  * (docs/reference/aws.md 4.7). Worker threads; see op_support.h. */
 #ifndef API_SECRETSMANAGER_CROSS_ACCOUNT_H
 #define API_SECRETSMANAGER_CROSS_ACCOUNT_H
 
 #include "api/secretsmanager/op_support.h"
 
-/* The policy that a copy has besides its own one: it lets the primary's account associate it. Can
- * be read, and goes with the copy's promotion. */
+/* The name of a copy's second, read-only policy, which lets the primary's account associate the
+ * copy. Promoting the copy removes this policy. */
 #define COPY_POLICY "cross-account-replication"
-/* NULL: the secret is no copy; or no memory. */
+/* Returns that policy's text. Returns NULL if the secret is not a copy, or without memory. */
 const char *copy_policy(struct op_context *context, const Redoubt__Secret *secret);
 
-/* An ARN of a secret of another account in this region. ERR_INVALID_PARAMETER: "Invalid ARN for
- * cross account WHAT secret". */
+/* Parses the ARN of another account's secret in this region. `what` is "primary" or "replica", for
+ * the message of ERR_INVALID_PARAMETER. */
 MUSTCHECK enum errc copy_read_arn(struct op_context *context, const char *text, const char *what,
                                   struct secret_id *ret);
 
-/* The secret that `text` names, of the caller's own account, and one that may be changed. */
+/* Finds the secret that `text` names. It must be writable and belong to the caller's account. */
 MUSTCHECK enum errc copy_find_primary(struct op_context *context, const char *text,
                                       const Redoubt__Secret **ret);
 
-/* What an owner asks for who makes a copy. Borrowed from the request. */
+/* The members of a CreateSecret request that creates a copy. Borrowed from the request. */
 struct copy_wish {
-    const char *primary;    /* ARN */
-    const char *kms_key_id; /* as op_kms_key_id() has it */
-    const char *excess;     /* a member that a copy cannot have; NULL: none was sent */
+    const char *primary;    /* the primary's ARN */
+    const char *kms_key_id; /* the result of op_kms_key_id() */
+    const char *excess;     /* a member that was sent but is not allowed for a copy, or NULL */
 };
-/* The command that makes a secret becomes one that makes a copy. */
+/* Turns the SECRET_CREATE command in *ret into a COPY_CREATE command. */
 MUSTCHECK enum errc copy_prepare(struct op_context *context, const struct copy_wish *wish,
                                  struct op_command *ret);
 
-/* The members of DescribeSecret. */
+/* Fills in the cross-account members of DescribeSecret. */
 MUSTCHECK enum errc copy_describe(struct op_context *context, const Redoubt__Secret *secret,
                                   struct op_summary *out);
 

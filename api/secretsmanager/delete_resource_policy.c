@@ -1,4 +1,4 @@
-/* DeleteResourcePolicy: detach a secret's resource policy. Where there is none, nothing happens. */
+/* DeleteResourcePolicy: detaches a secret's resource policy. Succeeds if the secret has none. */
 #include "api/secretsmanager/op_policy.h"
 
 #define IN(X)                                                                                      \

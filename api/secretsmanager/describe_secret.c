@@ -8,7 +8,7 @@ OP_READS(in, op_summary)
 
 const struct op op_secretsmanager_describe_secret = {
     READS(secretsmanager, "DescribeSecret", in, op_summary),
-    .summary = "Everything about a secret but its values",
+    .summary = "The metadata of a secret, without its values",
     .resource = RESOURCE_SECRET,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INTERNAL_SERVICE, ERR_INVALID_PARAMETER),
 };

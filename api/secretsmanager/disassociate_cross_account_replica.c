@@ -1,5 +1,5 @@
-/* DisassociateCrossAccountReplica: the secret has its copy in another account no longer. The copy
- * stays what it is, read-only, until its owner promotes it. */
+/* DisassociateCrossAccountReplica: stops replication to a secret's copy in another account. The
+ * copy keeps its content, and stays read-only until its owner promotes it. */
 #include "api/secretsmanager/cross_account.h"
 
 #define IN(X)                                                                                      \

@@ -1,6 +1,6 @@
-/* GetRandomPassword: characters that nobody can predict. Needs no secret and leaves none behind.
+/* GetRandomPassword: generates a password, without reading or storing any secret.
  *
- * The password lives in the request's arena only and is wiped with it. */
+ * The password lives only in the request's arena and is wiped with it. */
 #include "api/secretsmanager/op_support.h"
 #include "model/password.h"
 

@@ -1,6 +1,5 @@
-/* GetResourcePolicy: a secret's resource policy, as it was put.
- *
- * Works on a replica, too (C-22 of docs/reference/aws.md). */
+/* GetResourcePolicy: returns a secret's resource policy exactly as it was submitted. It also works
+ * on a replica (C-22 of docs/reference/aws.md). */
 #include "api/secretsmanager/cross_account.h"
 #include "api/secretsmanager/op_policy.h"
 

@@ -4,13 +4,10 @@
 
 #include <string.h>
 
-/* --- The shape ------------------------------------------------------------------------------ */
-
-/* In the order of enum filter_key. */
+/* The order must match enum filter_key. */
 static const char *const key_names[] = {
     "all", "name", "tag-key", "description", "tag-value", "primary-region", "owning-service", NULL};
 
-/* ^\!?[a-zA-Z0-9 :_@\/\+\=\.\-\!]*$ */
 static bool value_is_valid(const char *text) {
     return text[strspn(text, WORD_CHARACTERS " :@/+=.-!")] == '\0';
 }
@@ -25,8 +22,6 @@ const struct str_rule list_filter_value_rule = {
 #define SHAPE_SELF struct list_filter
 DEFINE_SHAPE(list_filter, LIST_FILTER)
 #undef SHAPE_SELF
-
-/* --- Into model/filter.h -------------------------------------------------------------------- */
 
 static enum errc check(struct op_context *context, const struct list_filter *filter) {
     if (filter->key == NULL) {
@@ -45,12 +40,11 @@ static enum filter_key key_of(const char *name) {
     while (key_names[i] != NULL && strcmp(key_names[i], name) != 0) {
         i++;
     }
-    CHECK(key_names[i] != NULL); /* the shape let no other through */
+    CHECK(key_names[i] != NULL); /* the shape has validated the name */
     return (enum filter_key)i;
 }
 
-/* As the caller wrote them, key(value,value)key(value): none of these marks can stand in a value.
- */
+/* Serializes the filters as key(value,value)key(value). Values cannot contain "(", "," or ")". */
 static const char *text_of(struct op_context *context, const struct list_filter *in, size_t n) {
     const char *text;
     struct buf buf;

@@ -1,5 +1,5 @@
-/* The member Filters of ListSecrets and BatchGetSecretValue: its shape, its errors, and what comes
- * of it: filters of model/filter.h, and a text that binds a NextToken to them.
+/* Validates the Filters member of ListSecrets and BatchGetSecretValue. Converts it to the filters
+ * of model/filter.h, and to a string that binds a NextToken to these filters.
  *
  * Everything lives in the request's arena. Worker threads. */
 #ifndef API_SECRETSMANAGER_LIST_FILTERS_H
@@ -26,7 +26,7 @@ struct list_filters {
     const char *text;
 };
 
-/* `filters`: a list of struct list_filter. ERR_INVALID_PARAMETER: one without key or values. */
+/* `filters` holds struct list_filter. A missing key or value list is ERR_INVALID_PARAMETER. */
 MUSTCHECK enum errc list_filters_in(struct op_context *context, const struct shape_list *filters,
                                     struct list_filters *ret);
 

@@ -12,9 +12,9 @@ struct walk {
     struct next_token_scope scope;
     struct list_cursor cursor;
     size_t shown;
-    size_t arena_end; /* the page is large enough when the arena has given this much */
+    size_t arena_end; /* the page is full when the arena's use reaches this */
     bool is_full;
-    bool is_counted; /* in n_long_walks */
+    bool is_counted; /* this page is counted in n_long_walks */
     uint64_t began_ms;
     enum errc code;
 };
@@ -33,15 +33,15 @@ static void uncount(void *arg) {
 }
 
 static uint64_t effort_of_turn(const struct walk *walk) {
-    enum { SHARES_MAX = 32 }; /* a smaller turn would mostly be spent on finding its place */
+    enum { SHARES_MAX = 32 }; /* a shorter turn would spend most of its time seeking */
     const unsigned shares =
         walk->is_counted ? atomic_load_explicit(&n_long_walks, memory_order_relaxed) : 1;
 
     return LIMIT_LIST_TURN_EFFORT / (shares < SHARES_MAX ? shares : SHARES_MAX);
 }
 
-/* Stops in front of the first that does not belong to this page, so that a NextToken always has
- * something to go on to. */
+/* Stops only when it sees a secret beyond the page, so a full page's NextToken has more to return.
+ */
 static bool walk_secret(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
 

@@ -1,21 +1,20 @@
-/* One page of a list of secrets: the walk, what ends it, and the NextToken that goes on behind it.
+/* Produces one page of a list of secrets, and the NextToken for the next page.
  *
- * Many clients read only the first page, so a page searches on until it is full (`max`), has grown
- * large (LIMIT_LIST_BYTES of the arena), or the list ends. It does so in short turns, between which
- * the worker serves other requests (op_context.next_turn). A page that has a secret also ends after
- * LIMIT_LIST_FILL_MS. A page is empty and has a NextToken only if the request has run out of time.
+ * Many clients read only the first page, so the scan continues until the page is full (`max`), has
+ * grown large (LIMIT_LIST_BYTES of the arena), or the list ends. It runs in short turns, between
+ * which the worker serves other requests (op_context.next_turn). A page with at least one secret
+ * also ends after LIMIT_LIST_FILL_MS. An empty page has a NextToken only if the request timed out.
  *
- * A NextToken is a position in the order, not a count, and each turn continues from such a position
- * in a new view. Writes in between neither double nor hide a secret that stays as it is. Worker
- * threads. */
+ * A NextToken is a position in the sort order, and each turn continues from such a position in a
+ * new view. Concurrent writes neither repeat nor hide an unchanged secret. Worker threads. */
 #ifndef API_SECRETSMANAGER_LIST_PAGE_H
 #define API_SECRETSMANAGER_LIST_PAGE_H
 
 #include "api/operations/op.h"
 #include "api/secretsmanager/list_filters.h"
 
-/* A secret of the page, in order; borrowed. `primary_region`: of a replica its primary's, of a
- * secret that has replicas this one; NULL of any other. An error ends the walk. */
+/* Called for each secret of the page, in order. Borrows `secret`. `primary_region` is NULL unless
+ * the secret is a replica or has replicas. An error ends the scan. */
 typedef enum errc list_page_fn(void *arg, const Redoubt__Secret *secret,
                                const char *primary_region);
 /* Completes the reply. `next_token` is in the arena, or NULL on the last page. */
@@ -27,16 +26,16 @@ struct list_page {
     struct list_filters filters;
     enum list_order order;
     bool descending;
-    bool planned_deletion; /* those too that are scheduled for deletion */
+    bool planned_deletion; /* include secrets that are scheduled for deletion */
 
     size_t max;
     list_page_fn *show;
     list_page_done_fn *done;
-    void *arg; /* of both functions; it must be in the arena, because they may run in later turns */
+    void *arg; /* passed to both callbacks; must be in the arena, as they may run in later turns */
 };
 
-/* Walks from behind `next_token` (NULL: from the start). This must be the last thing that the
- * operation does. Errors: ERR_INVALID_NEXT_TOKEN, and those of the page's functions. */
+/* Scans from `next_token`, or from the start if that is NULL. This must be the operation's last
+ * step. Errors: ERR_INVALID_NEXT_TOKEN, and those of the callbacks. */
 MUSTCHECK enum errc list_page_walk(struct op_context *context, const struct list_page *page,
                                    const char *next_token);
 

@@ -1,5 +1,5 @@
-/* ListResourcePolicies: the names of a secret's resource policies, at most two: its own one, and
- * that which lets a primary's account associate a copy. */
+/* ListResourcePolicies: lists the names of a secret's resource policies. There are at most two: the
+ * default policy, and the cross-account replication policy of a copy. */
 #include "api/operations/next_token.h"
 #include "api/secretsmanager/cross_account.h"
 
@@ -29,7 +29,7 @@ const struct op op_secretsmanager_list_resource_policies = {
                    ERR_INVALID_REQUEST, ERR_RESOURCE_NOT_FOUND),
 };
 
-/* In the order in which they are shown, from the place `first` on. */
+/* Returns the names of the secret's policies, starting at index `first`. */
 static struct shape_list names_of(struct op_context *context, const Redoubt__Secret *secret,
                                   int64_t first) {
     const char *const names[POLICIES_MAX] = {
@@ -73,7 +73,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return code;
     }
     out->policies = names_of(context, secret, at.is_set ? at.when : 0);
-    if (out->policies.n > max) { /* one of two */
+    if (out->policies.n > max) {
         char token[NEXT_TOKEN_TEXT];
 
         out->policies.n = max;

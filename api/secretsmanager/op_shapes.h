@@ -1,7 +1,5 @@
-/* Structures that several operations share: replica regions as they come in and go out, and what is
- * shown of a secret.
- *
- * Constant tables and pure predicates; any thread. */
+/* Shapes that several Secrets Manager operations share, such as replica regions and a secret's
+ * metadata. Constant tables and pure predicates; any thread. */
 #ifndef API_SECRETSMANAGER_OP_SHAPES_H
 #define API_SECRETSMANAGER_OP_SHAPES_H
 
@@ -31,7 +29,7 @@
 
 #define OP_POLICY_DEFAULT     "default"
 
-/* A copy in another account. */
+/* The ARN of a copy in another account. */
 #define OP_COPY_ARN(X)        X(STR, copy_arn, "CrossAccountReplicaARN", F_REQ, 20, LIMIT_SECRET_ID, NULL)
 #define OP_COPY_ARN_OUT(X)    OP_PLAIN(X, STR, copy_arn, "CrossAccountReplicaARN")
 #define OP_ACCOUNT_PRIMARY(X)                                                                      \
@@ -44,8 +42,8 @@
     OP_PLAIN(X, STR, status, "ReplicationStatus")                                                  \
     OP_PLAIN(X, STR, message, "StatusMessage")
 
-/* What is told of a secret that was changed: op_changed_reply(). OP_CHANGED(LIST) makes the
- * operation's `out_shape` of the members that its reply has. */
+/* The reply of an operation that changes a secret; op_changed_reply() fills it. OP_CHANGED(LIST)
+ * defines the operation's `out_shape` with the members in LIST. */
 struct op_changed {
     const char *arn;
     const char *name;
@@ -53,7 +51,7 @@ struct op_changed {
     struct str_list stages;
     struct opt_int deletion;
     struct shape_list replication;
-    const char *policy_name; /* op_context.made */
+    const char *policy_name; /* taken from op_context.made */
 };
 #define OP_FIELD_CHANGED(...) OP_FIELD(struct op_changed, __VA_ARGS__)
 #define OP_CHANGED(LIST)      OP_SHAPE(out, struct op_changed, OP_FIELD_CHANGED, LIST)
@@ -109,7 +107,7 @@ DECLARE_SHAPE_STRUCT(op_replication_status, OP_REPLICATION_STATUS)
 
 extern const struct shape op_rotation_rules_shape;
 extern const struct shape op_external_metadata_shape;
-/* Both over struct op_summary: all of it, and as an entry of a list. */
+/* Two shapes of struct op_summary: for DescribeSecret, and for an entry of ListSecrets. */
 extern const struct shape op_summary_shape;
 extern const struct shape op_summary_listed_shape;
 extern const struct shape op_replica_region_shape;
@@ -117,17 +115,14 @@ extern const struct shape op_replication_status_shape;
 extern const struct shape op_account_primary_shape;
 extern const struct shape op_account_replica_shape;
 
-/* A region's name, as a member and as an element of a list. */
 extern const struct str_rule op_region_rule;
 extern const struct str_rule op_duration_rule;
 extern const struct str_rule op_expression_rule;
 extern const struct str_rule op_policy_name_rule;
-/* Elements of a list of staging labels. */
 extern const struct str_rule op_stage_rule;
-/* Elements of a list of tag keys. */
 extern const struct str_rule op_tag_key_rule;
 
-/* The members that name a secret in a request; all operations on an existing secret begin so. */
+/* The member that names an existing secret in a request. */
 #define OP_SECRET_ID(X) X(STR, secret_id, "SecretId", F_REQ | F_SECRET_ID, 1, LIMIT_SECRET_ID, NULL)
 
 /* The text of a resource policy. */

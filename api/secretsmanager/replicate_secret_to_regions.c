@@ -1,4 +1,4 @@
-/* ReplicateSecretToRegions: add regions to a primary secret, or try again where one has failed. */
+/* ReplicateSecretToRegions: adds replica regions to a primary secret, or retries failed regions. */
 #include "api/secretsmanager/op_support.h"
 
 #define IN(X)                                                                                      \

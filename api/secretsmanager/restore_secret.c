@@ -1,5 +1,4 @@
-/* RestoreSecret: take back a scheduled deletion. A secret that is not scheduled stays as it is, and
- * the call succeeds. */
+/* RestoreSecret: cancels a scheduled deletion. Succeeds if no deletion is scheduled. */
 #include "api/secretsmanager/op_support.h"
 
 #define OUT(X)                                                                                     \
@@ -13,7 +12,7 @@ static op_event_fn event;
 
 const struct op op_secretsmanager_restore_secret = {
     WRITES(secretsmanager, "RestoreSecret", in),
-    .summary = "Take back a scheduled deletion",
+    .summary = "Cancel a scheduled deletion",
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_PARAMETER, ERR_INVALID_REQUEST,

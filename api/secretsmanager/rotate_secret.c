@@ -36,7 +36,7 @@ const struct op op_secretsmanager_rotate_secret = {
     .iam_besides = BESIDES(
         {.action = "lambda:InvokeFunction", .member = "RotationLambdaARN", .is_resource = true},
         {.action = "iam:PassRole", .member = "ExternalSecretRotationRoleArn", .is_resource = true}),
-    .summary = "Configure rotation and begin one",
+    .summary = "Configure rotation and start a rotation",
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_PARAMETER, ERR_INTERNAL_SERVICE,

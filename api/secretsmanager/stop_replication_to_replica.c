@@ -1,7 +1,7 @@
-/* StopReplicationToReplica: make the replica of this region, or a copy of another account's secret,
- * a standalone secret.
+/* StopReplicationToReplica: turns this region's replica, or a copy of another account's secret,
+ * into a standalone secret.
  *
- * Works while the primary's region is away. The secret may be named by the primary's ARN, too: name
+ * It works while the primary region is down. SecretId may be the primary's ARN, because the name
  * and suffix are the same (C-28 of docs/reference/aws.md). */
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
@@ -21,7 +21,8 @@ const struct op op_secretsmanager_stop_replication_to_replica = {
     .reply = op_changed_reply,
 };
 
-/* A copy of another account's secret loses the policy that let that account in. */
+/* Promoting a copy removes its replication policy, so the caller also needs DeleteResourcePolicy.
+ */
 static enum errc check_policy(struct op_context *context, const struct in *in) {
     static const char *const name = COPY_POLICY;
     const struct policy_key key = {.name = "secretsmanager:PolicyName", .values = &name, .n = 1};

@@ -1,6 +1,5 @@
-/* TagResource: tags are added to a secret, or get another value where the key is there.
- *
- * How many there may be together is decided when the command is applied. */
+/* TagResource: adds tags to a secret or replaces their values. The state machine checks the limit
+ * on the total number of tags. */
 #include "api/secretsmanager/op_support.h"
 
 #define IN(X)                                                                                      \

@@ -30,7 +30,7 @@ OP_WRITES(in)
 
 const struct op op_secretsmanager_update_secret = {
     WRITES(secretsmanager, "UpdateSecret", in),
-    .summary = "Description, key or type of a secret, or a new version",
+    .summary = "Change the description, key or type of a secret, or add a version",
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors =

@@ -1,6 +1,6 @@
-/* AssumeRoleWithWebIdentity: temporary credentials of a role for somebody who has no access key,
- * but a token of an identity provider that the role's account believes (api/access/web_identity.h).
- * The request is not signed: the token says who asks. */
+/* AssumeRoleWithWebIdentity: issues temporary credentials of a role in exchange for a token of an
+ * identity provider that the role's account trusts (api/access/web_identity.h). The request is not
+ * signed: the token authenticates the caller. */
 #include "api/access/condition_keys.h"
 #include "api/access/web_identity.h"
 #include "api/sts/sts_session.h"
@@ -13,7 +13,7 @@
     OP_OF(X, LIST, policy_arns, "PolicyArns", sts_policy_arn_shape)                                \
     X(STR, policy, "Policy", F_NONE, 1, 2048, &sts_policy_rule)                                    \
     X(INT, seconds, "DurationSeconds", F_NONE, 900, 43200, NULL)                                   \
-    SHAPE_REFUSED(X, provider, "ProviderId") /* of OAuth 2.0, before OpenID Connect */             \
+    SHAPE_REFUSED(X, provider, "ProviderId") /* OAuth 2.0 providers only */                        \
     STS_TOKEN_SIZE(X)
 
 #define OUT(X)                                                                                     \
@@ -31,7 +31,7 @@ OP_READS(in, out)
 
 const struct op op_sts_assume_role_with_web_identity = {
     READS(sts, "AssumeRoleWithWebIdentity", in, out),
-    .is_free = true, /* by nobody but the role's trust policy */
+    .is_free = true, /* only the role's trust policy decides */
     .summary = "Temporary credentials of a role for a token of an identity provider",
     .gives_credentials = true,
     .is_unsigned = true,
@@ -40,12 +40,10 @@ const struct op op_sts_assume_role_with_web_identity = {
                    ERR_EXPIRED_WEB_IDENTITY, ERR_REJECTED_CLAIM, ERR_IDP_COMMUNICATION),
 };
 
-/* The same for a role that is not there. */
+/* A missing role gets this error too, so that callers cannot probe for roles. */
 static enum errc refuse(struct op_context *context, const char *action) {
     return err_set(context->err, ERR_ACCESS_DENIED, "Not authorized to perform %s", action);
 }
-
-/* --- what the token says, beside what is known of every request --- */
 
 static void put(struct condition_keys *keys, const char *name, const char *const *values,
                 size_t n) {
@@ -54,7 +52,8 @@ static void put(struct condition_keys *keys, const char *name, const char *const
     }
 }
 
-/* Without memory the arena has failed. */
+/* Returns the condition keys that come from the token. The caller must check the arena for failure.
+ */
 static struct condition_keys keys_of(struct op_context *context,
                                      const struct web_identity *identity) {
     static const char *const answers[] = {"false", "true"};
@@ -86,7 +85,7 @@ static struct condition_keys keys_of(struct op_context *context,
     return keys;
 }
 
-/* Tags and a source identity are permissions of their own. */
+/* Session tags and a source identity each need their own action in the trust policy. */
 static enum errc check_trust(struct op_context *context, const struct in *in,
                              const Redoubt__Role *role, const struct web_identity *identity) {
     const struct web_claims *claims = &identity->claims;
@@ -127,9 +126,7 @@ static enum errc check_trust(struct op_context *context, const struct in *in,
     return OK;
 }
 
-/* --- the operation --- */
-
-/* Whom the token vouches for, if it is good for this role at all. */
+/* Verifies the token, and checks that its roles claim, if any, lists the requested role. */
 static enum errc identify(struct op_context *context, const struct in *in,
                           struct web_identity *ret) {
     struct policy_principal asked;

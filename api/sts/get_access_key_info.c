@@ -44,8 +44,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return err_default(context->err, code);
     }
     if (!is_own) {
-        return err_set(context->err, ERR_VALIDATION, "The access key %s is none of this account.",
-                       in->access_key_id);
+        return err_set(context->err, ERR_VALIDATION,
+                       "The access key %s does not belong to this account.", in->access_key_id);
     }
     out->account = caller->account;
     return OK;

@@ -1,5 +1,5 @@
-/* GetCallerIdentity of STS: whose key signed this. Clients ask it to find out their account, or
- * whether a key works at all, and need no permission for it. */
+/* GetCallerIdentity: returns the identity that signed the request. Clients use it to find their
+ * account or to test a key. It needs no permission. */
 #include "api/operations/op.h"
 
 #define OUT(X)                                                                                     \
@@ -13,7 +13,7 @@ OP_READS(op_nothing, out)
 const struct op op_sts_get_caller_identity = {
     READS(sts, "GetCallerIdentity", op_nothing, out),
     .is_free = true,
-    .summary = "Whose access key signed the request",
+    .summary = "The identity that signed the request",
     .stateless = true,
     .resource = RESOURCE_ANY,
     .errors = ERRS_NONE,

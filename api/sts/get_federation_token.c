@@ -1,5 +1,5 @@
-/* GetFederationToken: temporary credentials for somebody for whom a user or a root vouches, with no
- * more permissions than both the voucher and the session's policies give. */
+/* GetFederationToken: a user or root user issues temporary credentials for a federated user. The
+ * session gets the intersection of the issuer's permissions and the session policies. */
 #include "api/access/managed_policy.h"
 #include "api/access/session_tags.h"
 #include "api/operations/op.h"
@@ -31,7 +31,7 @@ static op_target_fn target;
 const struct op op_sts_get_federation_token = {
     READS(sts, "GetFederationToken", in, out),
     .iam_besides = BESIDES({.action = "sts:TagSession", .member = "Tags"}),
-    .summary = "Temporary credentials for somebody for whom a user or a root vouches",
+    .summary = "Temporary credentials for a federated user",
     .gives_credentials = true,
     .resource = RESOURCE_ANY,
     .target = target,
@@ -88,7 +88,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     session.entry_id = op_lend(caller->user_id);
     session.name = op_lend(in->name);
     if (session.policy == NULL && session.n_policy_arns == 0) {
-        session.policy = op_lend(MANAGED_POLICY_GONE); /* nothing is given to it */
+        session.policy = op_lend(MANAGED_POLICY_GONE); /* without a policy, it has no permissions */
     }
     code = sts_issue(context, &session, sts_own_seconds(context, in->seconds), &issued);
     return code == OK ? fill_reply(context, in->name, issued, out) : code;

@@ -1,4 +1,4 @@
-/* GetSessionToken: temporary credentials of the caller itself, which end by themselves. */
+/* GetSessionToken: issues temporary credentials for the caller itself. */
 #include "api/sts/sts_session.h"
 
 #define IN(X)                                                                                      \

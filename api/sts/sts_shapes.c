@@ -6,7 +6,7 @@
     "[\\u0009\\u000A\\u000D\\u0020-\\u007E\\u0085\\u00A0-\\uD7FF\\uE000-\\uFFFD\\u10000-"          \
     "\\u10FFFF]+"
 
-/* No control characters but tabs and ends of lines. */
+/* Rejects control characters other than tab, CR and LF. */
 static bool is_text(const char *text) {
     for (const char *c = text; *c != '\0'; c++) {
         if ((*c > 0 && *c < ' ' && strchr("\t\n\r", *c) == NULL) || *c == 0x7f) {
@@ -16,7 +16,7 @@ static bool is_text(const char *text) {
     return text[0] != '\0';
 }
 
-/* Of characters up to U+00FF, which UTF-8 begins with a byte of at most C3. */
+/* Accepts characters up to U+00FF. Their UTF-8 encoding has no byte above 0xC3. */
 static bool is_latin_text(const char *text) {
     for (const char *c = text; *c != '\0'; c++) {
         if ((uint8_t)*c > 0xC3) {

@@ -10,7 +10,7 @@
 struct listener {
     const char *setting, *address;
     unsigned long port;
-    struct resolved found; /* none: the listener is off, or its address is bad */
+    struct resolved found; /* empty if the listener is off or its address is invalid */
 };
 
 static bool is_wildcard(const union resolved_address *address) {
@@ -29,7 +29,7 @@ static bool is_same(const union resolved_address *a, const struct sockaddr *othe
                                        : IN6_ARE_ADDR_EQUAL(&a->v6.sin6_addr, &b.v6.sin6_addr);
 }
 
-/* Whether this machine has one of the addresses. True if that cannot be found out. */
+/* Returns whether this machine has any of the addresses. Returns true if getifaddrs fails. */
 static bool is_local(const struct resolved *found) {
     struct ifaddrs *interfaces = NULL;
     bool has_one = getifaddrs(&interfaces) != 0;
@@ -60,7 +60,7 @@ static bool collide(const struct listener *a, const struct listener *b) {
     return false;
 }
 
-/* A name server that is silent, or an address that is not up yet, may be back by the start. */
+/* A DNS timeout or a missing local address is only a warning: both may be temporary. */
 static void resolve(struct listener *listener, struct findings *findings) {
     const char *address = listener->address, *colon = strrchr(address, ':');
     char host[CONFIG_TEXT];
@@ -70,7 +70,7 @@ static void resolve(struct listener *listener, struct findings *findings) {
 
     (void)snprintf(host, sizeof(host), "%.*s", (int)(colon - address), address);
     if (host[0] != '[' && strchr(host, ':') != NULL) {
-        findings_error(findings, "%s: %s: an IPv6 address is written [address]:port",
+        findings_error(findings, "%s: %s: write an IPv6 address as [address]:port",
                        listener->setting, address);
         return;
     }
@@ -101,14 +101,14 @@ static void check_listeners(const struct config *config, struct findings *findin
         }
         for (size_t j = 0; j < i; j++) {
             if (collide(&listeners[i], &listeners[j])) {
-                findings_error(findings, "%s: port %u is also that of %s", listeners[i].setting,
+                findings_error(findings, "%s: port %u is also used by %s", listeners[i].setting,
                                (unsigned)listeners[i].port, listeners[j].setting);
             }
         }
     }
 }
 
-/* A start accepts this, and the other nodes then call themselves. */
+/* The server starts with a wildcard address, but other nodes that dial it reach themselves. */
 static void check_advertised(const char *section, const char *address, const char *listen,
                              struct findings *findings) {
     const char *advertised = address[0] != '\0' ? address : listen;
@@ -123,7 +123,7 @@ static void check_advertised(const char *section, const char *address, const cha
 }
 
 void address_check(const struct config *config, struct findings *findings) {
-    static struct member_list members; /* large */
+    static struct member_list members; /* too large for the stack */
     char own[LIMIT_ADDRESS + 1];
     struct err err;
 

@@ -5,7 +5,7 @@
 #include "server/config/config.h"
 #include "server/config/findings.h"
 
-/* The four listeners, the advertised addresses, and [raft] members. */
+/* Checks the four listeners, the advertised addresses, and [raft] members. */
 void address_check(const struct config *config, struct findings *findings);
 
 #endif

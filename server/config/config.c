@@ -23,7 +23,7 @@ static enum errc refuse(struct err *err, const char *section, const char *key, c
     return err_set(err, ERR_INVALID_PARAMETER, "[%s] %s: %s", section, key, why);
 }
 
-/* "host:port", or several of them between commas. */
+/* Accepts a comma-separated list of "host:port". */
 static bool addresses_are_valid(const char *value) {
     char one[LIMIT_ADDRESS + 1];
     size_t len;
@@ -58,7 +58,8 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
             return refuse(err, "peers", region, why.message);
         }
     } else if (!addresses_are_valid(address)) {
-        return refuse(err, "peers", region, "must be host:port, or several between commas");
+        return refuse(err, "peers", region,
+                      "must be host:port, or a comma-separated list of such addresses");
     }
     for (size_t i = 0; i < config->n_peers; i++) {
         if (strcmp(config->peers[i].region, region) == 0) {
@@ -90,7 +91,8 @@ static enum errc refuse_unknown(const char *section, const char *key, struct err
     char why[128] = "no such setting";
 
     if (section[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: no [section] stands before it", key);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s: this setting must follow a [section] header", key);
     }
     if (meant != NULL) {
         (void)snprintf(why, sizeof(why), "no such setting; did you mean [%s] %s?", meant->section,
@@ -119,8 +121,8 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     if (loading->seen[setting - settings_table]) {
         return refuse(err, section, key, "is given twice");
     }
-    /* An empty value is as good as none where one is needed: that is said of all of them at once.
-     * Else it is mostly a mistake: an empty tls_client_ca must not let everybody in. */
+    /* name_missing reports all empty required settings together. Most other empty values are
+     * refused as mistakes: an empty tls_client_ca must not admit every client. */
     if (given->value[0] == '\0' && setting->type->needs_text) {
         return setting_is_required(setting) || strcmp(setting->initial, "~") == 0
                    ? OK
@@ -131,7 +133,7 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     return why == NULL ? OK : refuse(err, section, key, why);
 }
 
-/* The first message that a new user meets: all that the example leaves open. */
+/* Lists all required settings that are missing, so that a new user can fix them in one edit. */
 static enum errc name_missing(const struct loading *loading, struct err *err) {
     char names[1024] = "", first[256] = "";
     size_t len = 0;
@@ -146,7 +148,7 @@ static enum errc name_missing(const struct loading *loading, struct err *err) {
                            setting->key, setting->sentence);
         } else if (len < sizeof(names)) {
             len += (size_t)snprintf(names + len, sizeof(names) - len, "%s[%s] %s",
-                                    len == 0 ? " Not set either: " : ", ", setting->section,
+                                    len == 0 ? " Also missing: " : ", ", setting->section,
                                     setting->key);
         }
     }
@@ -164,7 +166,7 @@ bool host_is_loopback(const char *host) {
     return inet_pton(AF_INET, host, &v4) == 1 && ntohl(v4.s_addr) >> 24 == 127;
 }
 
-/* "host:port". A name that only looks like a loopback address may stand for any other. */
+/* Takes "host:port". Host names other than localhost do not count: they may resolve to anything. */
 static bool address_is_loopback(const char *address) {
     const char *colon = strrchr(address, ':');
     char host[sizeof("255.255.255.255")];
@@ -176,35 +178,35 @@ static bool address_is_loopback(const char *address) {
     return host_is_loopback(host);
 }
 
-/* The API carries secrets in clear without TLS: that leaves the machine only when somebody said so.
- */
+/* Without TLS the API sends secrets in plaintext, so other addresses need an explicit opt-in. */
 static enum errc check_api_listener(const struct config *config, struct err *err) {
     bool is_loopback = address_is_loopback(config->api_listen);
 
     if ((config->api_cert[0] == '\0') != (config->api_key[0] == '\0')) {
-        return err_set(err, ERR_INVALID_PARAMETER, "[api] tls_cert and tls_key go together");
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "[api] tls_cert and tls_key must be set together");
     }
     if (config->api_client_ca[0] != '\0' && config->api_cert[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "[api] tls_client_ca: clients show certificates over TLS only; give "
-                       "tls_cert and tls_key");
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "[api] tls_client_ca: client certificates require TLS; set tls_cert and tls_key");
     }
     if (config->api_cert[0] == '\0' && !is_loopback && !config->allow_plain) {
         return err_set(
             err, ERR_INVALID_PARAMETER,
-            "[api] listen: %s is not loopback; give tls_cert and tls_key, or allow_plain = true",
+            "[api] listen: %s is not loopback; set tls_cert and tls_key, or allow_plain = true",
             config->api_listen);
     }
     return OK;
 }
 
-/* What the listener tells is about the installation, not for everybody. */
+/* Metrics reveal details of the installation, and are served without authentication. */
 static enum errc check_metrics_listener(const struct config *config, struct err *err) {
     if (config->metrics_listen[0] != '\0' && !address_is_loopback(config->metrics_listen) &&
         !config->metrics_allow_plain) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "[metrics] listen: %s is not loopback; metrics are served without TLS: give "
-                       "allow_plain = true to allow that",
+                       "[metrics] listen: %s is not loopback, and metrics are served without TLS; "
+                       "set allow_plain = true to accept that",
                        config->metrics_listen);
     }
     return OK;
@@ -214,13 +216,13 @@ static enum errc check_audit(const struct config *config, struct err *err) {
     if (config->audit && !config->audit_to_file && config->audit_syslog[0] == '\0' &&
         config->audit_http[0] == '\0') {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "[audit] to_file = false leaves the trail nowhere to go; give syslog or "
-                       "http, or enabled = false");
+                       "[audit] to_file = false leaves the audit trail without a destination; set "
+                       "syslog or http, or enabled = false");
     }
     return OK;
 }
 
-/* One list of peers may serve every region's file: the own region is no peer. */
+/* Ignores this node's own region in [peers], so that all regions can share one list. */
 static void drop_own_region(struct config *config) {
     for (size_t i = 0; i < config->n_peers; i++) {
         if (strcmp(config->peers[i].region, config->region) != 0) {
@@ -355,8 +357,7 @@ void config_print_example(FILE *out) {
         print_setting(out, &settings_table[i]);
     }
     (void)fprintf(out,
-                  "\n[peers]\n; Other regions that are known without redoubt region add, one a "
-                  "line: region = host:port\n"
-                  "; of their peer listener; several nodes of a region between commas.\n"
-                  "; us-west-2 = 192.0.2.7:7500,192.0.2.8:7500\n");
+                  "\n[peers]\n; Other regions to use without redoubt region add, one per line: "
+                  "region = host:port\n; Give the address of the peer listener. Separate several "
+                  "nodes with commas.\n; us-west-2 = 192.0.2.7:7500,192.0.2.8:7500\n");
 }

@@ -1,5 +1,5 @@
-/* The configuration file of `redoubt server`: conf.def, the rates of throttle.def and the quotas of
- * quotas.def as a struct, and the table of peers.
+/* Parses the configuration file of `redoubt server` into a struct: the settings of conf.def, the
+ * rates of throttle.def, the quotas of quotas.def, and the peers.
  *
  * Unknown sections and keys, repeated keys, and values out of range are errors that name the line.
  * Relative paths are relative to the file's folder. */
@@ -18,7 +18,7 @@
 
 enum { CONFIG_TEXT = 1024 };
 
-/* A text that was left out is empty. */
+/* A text setting that the file omits and that has no default is "". */
 struct config {
 #define T(section, key, member, ...) char member[CONFIG_TEXT];
 #define B(section, key, member, ...) bool member;
@@ -27,10 +27,10 @@ struct config {
 #undef T
 #undef B
 #undef N
-    char path[PATH_MAX]; /* of the file */
+    char path[PATH_MAX]; /* the configuration file */
     struct throttle_rates rates;
     struct quotas quotas;
-    struct peer peers[LIMIT_PEERS]; /* region = host:port,...; without the own region */
+    struct peer peers[LIMIT_PEERS]; /* the [peers] section, without this node's region */
     size_t n_peers;
 };
 
@@ -38,21 +38,19 @@ struct config {
 MUSTCHECK enum errc config_load(const char *path, struct config **ret, struct err *err);
 
 typedef void config_problem_cb(void *arg, const struct err *problem);
-/* Reads as much of the file as it can, and reports every problem. A setting that was refused keeps
- * its default. Returns owned; NULL: the file cannot be read. Only a file without problems may run a
- * server. */
+/* Reads as much of the file as possible and reports every problem. An invalid setting keeps its
+ * default, but a server must not run with it. Returns owned, or NULL if the file is unreadable. */
 struct config *config_read(const char *path, config_problem_cb *problem_cb, void *arg);
-/* A config_problem_cb that keeps the first problem in `first`, a struct err whose code is OK. */
+/* A config_problem_cb that stores the first problem in `first`, a struct err that starts as OK. */
 void config_keep_first(void *first, const struct err *problem);
-/* Whether both name the same regions with the same addresses, in any order. */
+/* Returns whether both list the same regions with the same addresses, in any order. */
 bool config_peers_equal(const struct config *a, const struct config *b);
 void config_free(struct config *config);
-/* Whether the setting names a file or a folder; [backup] target may also be a URL. */
+/* Returns whether the setting names a file or a folder. [backup] target may also be a URL. */
 bool config_is_path(const char *section, const char *key);
-/* The settings with their defaults and sentences, as an example file. */
+/* Prints an example file with every setting, its default and its description. */
 void config_print_example(FILE *out);
-/* "localhost", "[::1]", or an address in 127/8: what listens there is not reached from elsewhere.
- * Without a port. */
+/* Accepts "localhost", "[::1]" and addresses in 127.0.0.0/8. `host` has no port. */
 bool host_is_loopback(const char *host);
 
 #endif

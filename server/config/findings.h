@@ -1,7 +1,7 @@
 /* Counts and shows the problems of a configuration, for `redoubt config check` and for a reload.
  *
- * An error keeps a node from starting, from serving or from backing up; a warning does not. At most
- * FINDINGS_SHOWN are shown, and all are counted. One thread. */
+ * An error prevents a node from starting, serving or backing up; a warning does not. At most
+ * FINDINGS_SHOWN problems are shown, but all are counted. Not thread-safe. */
 #ifndef SERVER_CONFIG_FINDINGS_H
 #define SERVER_CONFIG_FINDINGS_H
 
@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-enum { FINDINGS_SHOWN = 50 }; /* a file with more problems is no configuration */
+enum { FINDINGS_SHOWN = 50 }; /* more problems suggest that it is the wrong file */
 
 struct findings {
     void (*show_cb)(bool is_error, const char *text);
@@ -18,7 +18,7 @@ struct findings {
 
 void findings_error(struct findings *findings, const char *fmt, ...) PRINTF_LIKE(2, 3);
 void findings_warning(struct findings *findings, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* An error about `setting`, such as "[api] tls_key", unless `code` is OK. Returns whether it is. */
+/* Returns true if `code` is OK. Otherwise reports `err` under `setting`, e.g. "[api] tls_key". */
 bool findings_pass(struct findings *findings, const char *setting, enum errc code,
                    const struct err *err);
 /* A config_problem_cb; `findings` is a struct findings. */

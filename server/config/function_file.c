@@ -119,7 +119,9 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     bool is_path;
 
     if (given->section[0] == '\0' || strlen(given->section) > LIMIT_FUNCTION_ARN) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: is in no function's section", given->key);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s: this setting must follow the [section] header of a function",
+                       given->key);
     }
     while (key < KEYS && strcmp(names[key], given->key) != 0) {
         key++;
@@ -146,8 +148,9 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     }
     return set(listing->path, setting, key, value)
                ? OK
-               : err_set(err, ERR_INVALID_PARAMETER, "[%s] %s: is none, or out of bounds",
-                         given->section, given->key);
+               : err_set(err, ERR_INVALID_PARAMETER,
+                         "[%s] %s: the value is invalid or out of range", given->section,
+                         given->key);
 }
 
 /* NULL, or what is wrong with a section as a whole. */
@@ -155,15 +158,16 @@ static const char *complain(unsigned seen) {
     const int ways = has(seen, KEY_LAMBDA) + has(seen, KEY_WEBHOOK) + has(seen, KEY_PROGRAM);
 
     if (ways != 1) {
-        return "must have one of lambda, webhook and program";
+        return "must have exactly one of lambda, webhook and program";
     }
     if (has(seen, KEY_CREDENTIALS) && !has(seen, KEY_LAMBDA)) {
-        return "credentials are for lambda alone";
+        return "credentials can be set only together with lambda";
     }
     if (has(seen, KEY_KEY) != has(seen, KEY_WEBHOOK)) {
-        return "webhook and key go together";
+        return "webhook and key must be set together";
     }
-    return has(seen, KEY_USER) != has(seen, KEY_PROGRAM) ? "program and user go together" : NULL;
+    return has(seen, KEY_USER) != has(seen, KEY_PROGRAM) ? "program and user must be set together"
+                                                         : NULL;
 }
 
 static enum errc check(const struct listing *listing, struct err *err) {

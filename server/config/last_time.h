@@ -1,17 +1,17 @@
-/* The region's time as this node last knew it, in a file of its data folder.
+/* Stores the last region time that this node knew in a file of the data folder.
  *
- * A server believes its clock when it starts. If all clocks of a region are days ahead then, by
- * mistake or because the region was off, what is due by them is removed for good. The jobs compare
- * with this file first, warn, and wait. Any thread, one at a time. */
+ * A server trusts its clock at startup. If all clocks of a region are wrongly days ahead, the
+ * background jobs would permanently delete secrets too early. The jobs therefore compare the clock
+ * with this file, and warn and wait after a large jump. Any thread, one at a time. */
 #ifndef SERVER_CONFIG_LAST_TIME_H
 #define SERVER_CONFIG_LAST_TIME_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Milliseconds since 1970. 0: not known. */
+/* Returns milliseconds since 1970, or 0 if the time is unknown. */
 int64_t last_time_read(const char *data);
-/* False: the file is as it was. */
+/* Returns false on failure, and the file is then unchanged. */
 bool last_time_write(const char *data, int64_t time_ms);
 
 #endif

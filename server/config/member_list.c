@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* "ID=RAFT,PEER". */
+/* Parses "ID=HOST:RAFTPORT,HOST:PEERPORT". */
 static bool member_read(const char *text, size_t len, struct member_list *ret) {
     char *address = ret->addresses[ret->n];
     struct core_server *server = &ret->servers[ret->n];
@@ -57,8 +57,8 @@ enum errc member_list_own_address(const struct config *config, char ret[LIMIT_AD
     }
     if (member_address_format(&address, ret) != OK) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "the addresses of [raft] and [peer] are too long, or none that other nodes "
-                       "could reach");
+                       "the [raft] or [peer] address is too long, or is not an address that other "
+                       "nodes can reach");
     }
     return OK;
 }

@@ -24,7 +24,7 @@ static enum errc identity_read(int fd, const char *path, uint64_t *ret, struct e
     return OK;
 }
 
-/* There before anybody is told of the id. */
+/* The id must be on disk before any other node learns it. */
 static enum errc identity_write(const char *path, uint64_t id, struct err *err) {
     uint8_t raw[IDENTITY_BYTES];
     char text[IDENTITY_TEXT + 1];
@@ -38,7 +38,7 @@ static enum errc identity_make(const char *path, uint64_t *ret, struct err *err)
     uint8_t raw[IDENTITY_BYTES];
 
     world_random(world_system(), raw, sizeof(raw));
-    raw[IDENTITY_BYTES - 1] |= 1; /* never 0 */
+    raw[IDENTITY_BYTES - 1] |= 1; /* 0 is not a valid id */
     *ret = get_le64(raw);
     return identity_write(path, *ret, err);
 }

@@ -17,21 +17,18 @@ const struct reference_chapter reference_chapters[] = {
      "prints a file with every setting, its default and its meaning:\n\n"
      "    redoubt config example\n"},
     {"Checking a file",
-     "    redoubt config check --config redoubt.conf\n\n"
-     "The check reads the file and the files that it names, as a start does. It reports each "
-     "problem "
-     "with its setting and cause. The exit status is 1 if there is an error. Warnings, such as a "
-     "certificate that expires within 30 days, leave the status at 0.\n\n"
-     "The check writes no file and listens nowhere, so you can run it beside a running server. If "
-     "root runs it, the check becomes the owner of the data folder and finds the files that this "
-     "user cannot read. It runs a root key program, but does not log in to a PKCS#11 token.\n\n"
-     "The backup target must be usable. A folder must be mounted and writable. In a bucket, the "
-     "check writes, reads and removes a small object. It runs outside systemd's sandbox, so it "
-     "does not "
-     "notice a missing `ReadWritePaths=`. A server starts even if its target is unusable; "
-     "`--offline` leaves this part out.\n\n"
-     "The check does not open the store and calls no other node or webhook. It cannot tell "
-     "whether a port is free or whether the root key is this region's.\n"},
+     "    redoubt config check --config redoubt.conf\n\nThe check reads the file and the files "
+     "that it names, as the server does at startup. It reports each problem with its setting and "
+     "cause. The exit status is 1 if there is an error. Warnings, such as a certificate that "
+     "expires within 30 days, leave the status at 0.\n\nThe check writes no file and listens "
+     "nowhere, so you can run it beside a running server. If root runs it, the check switches to "
+     "the user who owns the data folder and finds the files that this user cannot read. It runs a "
+     "root key program, but does not log in to a PKCS#11 token.\n\nThe backup target must be "
+     "usable. A folder must be mounted and writable. In a bucket, the check writes, reads and "
+     "removes a small object. It runs outside systemd's sandbox, so it does not notice a missing "
+     "`ReadWritePaths=`. A server starts even if its target is unusable; `--offline` leaves this "
+     "part out.\n\nThe check does not open the store and calls no other node or webhook. It cannot "
+     "tell whether a port is free or whether the root key is this region's.\n"},
     {"Reloading",
      "On SIGHUP, which `systemctl reload redoubt` sends, the server reads its configuration file, "
      "its credentials file and its certificates again. It also reopens the audit file. Connections "
@@ -89,7 +86,7 @@ void reference_describe(const struct setting *setting, struct reference_row *ret
     (void)snprintf(ret->values, sizeof(ret->values), "%s", setting->type->values);
 }
 
-/* "docs/NAME.md" becomes a link; `escaped` are the characters that are to lose their meaning. */
+/* Turns "docs/NAME.md" into a link, and escapes the characters in `escaped` with a backslash. */
 static void put_markdown(FILE *out, const char *text, const char *escaped) {
     static const char folder[] = "docs/";
 

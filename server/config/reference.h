@@ -1,4 +1,4 @@
-/* The reference of the settings, which docs/configuration.md and redoubt.conf(5) are made of. */
+/* The settings reference, from which docs/configuration.md and redoubt.conf(5) are generated. */
 #ifndef SERVER_CONFIG_REFERENCE_H
 #define SERVER_CONFIG_REFERENCE_H
 
@@ -6,21 +6,21 @@
 
 #include <stdio.h>
 
-/* Text is a small part of Markdown: paragraphs of one line each, `code`, and examples whose lines
- * are indented by four blanks. */
+/* `text` uses a subset of Markdown: one-line paragraphs, `code`, and examples that are indented by
+ * four spaces. */
 struct reference_chapter {
     const char *title, *text;
 };
 
-/* What stands before the settings, up to one whose title is NULL. */
+/* The chapters that precede the settings. A NULL title ends the array. */
 extern const struct reference_chapter reference_chapters[];
-/* The text about [peers], whose keys are no settings. */
+/* Describes the [peers] section, which has no rows in the settings table. */
 extern const char reference_peers[];
 
-/* A setting in words. */
+/* The columns of one setting in the reference. */
 struct reference_row {
-    char initial[32];   /* the default; "": there is none */
-    char values[96];    /* a number's range and unit, or a type's words */
+    char initial[32];   /* the default, or "" if there is none */
+    char values[96];    /* a number's range and unit, or the type's description */
     const char *reload; /* "yes", "no" or "path only" */
 };
 void reference_describe(const struct setting *setting, struct reference_row *ret);

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The note is one line: the account, or "-" for keys of several accounts, a blank, and the path. */
+/* This file has one line: "ACCOUNT PATH". ACCOUNT is "-" if the keys are for several accounts. */
 #define NOTE "root-account"
 
 enum { NOTE_MAX = LIMIT_ACCOUNT + PATH_MAX + CONFIG_TEXT + 4 };
@@ -39,7 +39,7 @@ static bool read_note(const char *data, struct note *ret) {
     return blank != NULL;
 }
 
-/* The same text however the configuration was named, and whether the file exists or not. */
+/* Resolves only the folder, so that the result is the same after the file has been deleted. */
 static void absolute_path(const char *path, struct note *out) {
     const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
     char folder[CONFIG_TEXT + 1], resolved[PATH_MAX];

@@ -52,10 +52,11 @@ enum errc service_user_become(const char *data, char out[SERVICE_USER_NAME], str
     if ((entry != NULL ? initgroups(out, group) : setgroups(0, NULL)) != 0 ||
         prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) != 0 || setresgid(group, group, group) != 0 ||
         setresuid(st.st_uid, st.st_uid, st.st_uid) != 0) {
-        return err_set(err, ERR_ACCESS_DENIED, "cannot check as its owner %s: %s", out,
+        return err_set(err, ERR_ACCESS_DENIED,
+                       "cannot switch to the user %s, who owns the data folder: %s", out,
                        strerror(errno));
     }
     keep_capabilities_for_programs();
-    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* a change of user resets it */
+    (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* changing the user resets this flag */
     return OK;
 }

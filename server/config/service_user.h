@@ -1,4 +1,4 @@
-/* Lets root see the files as the server will: as the user who owns the data folder. */
+/* Lets root check files with the server's permissions, as the user who owns the data folder. */
 #ifndef SERVER_CONFIG_SERVICE_USER_H
 #define SERVER_CONFIG_SERVICE_USER_H
 
@@ -6,10 +6,9 @@
 
 enum { SERVICE_USER_NAME = 64 };
 
-/* The process becomes the owner of `data`, or of the folder above it if `data` is missing, with
- * that user's groups. `out` is the user's name. It is "" and nothing changes if the process is not
- * root's or the folder is root's. Before any thread starts. ERR_ACCESS_DENIED: the process stays
- * root's. */
+/* Switches to the user and groups of the owner of `data`, or of its parent if `data` is missing.
+ * `out` receives the user's name. If the process does not run as root, or root owns the folder,
+ * nothing changes and `out` is "". Call before any thread starts. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc service_user_become(const char *data, char out[SERVICE_USER_NAME],
                                         struct err *err);
 

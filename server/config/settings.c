@@ -12,8 +12,6 @@
 #include <string.h>
 #include <strings.h>
 
-/* ---- Readers of values ---- */
-
 bool setting_address_is_valid(const char *value) {
     const char *colon = strrchr(value, ':');
     char *end;
@@ -37,7 +35,7 @@ void setting_drop_blanks(char *text) {
     text[len] = '\0';
 }
 
-/* "ID=HOST:...", up to the next ";". */
+/* Returns whether `text` starts with "ID=", as an entry of [raft] members does. */
 static bool is_member(const char *text) {
     text += strspn(text, " \t");
     return *text != '=' && text[strspn(text, "0123456789abcdefABCDEF")] == '=';
@@ -52,8 +50,8 @@ static const char *read_text(struct reading *reading, const struct setting *sett
     return copy(out, given->value);
 }
 
-/* Entries stand between ";", which looks like a comment behind a blank: before an entry it is none.
- */
+/* Entries are separated by ";". The INI parser takes " ;" for a comment, so those entries are
+ * restored from the whole line. */
 static const char *read_members(struct reading *reading, const struct setting *setting,
                                 const struct ini_setting *given, void *out) {
     char *text = out;
@@ -70,7 +68,7 @@ static const char *read_members(struct reading *reading, const struct setting *s
     return len < CONFIG_TEXT ? NULL : "too long";
 }
 
-/* Behind the name of a kind; 0: there is none. */
+/* Returns the length of a prefix such as "program:", or 0 if `value` has none. */
 static size_t root_prefix(const char *value) {
     static const char *const kinds[] = {"passphrase:", "program:", "file:"};
 
@@ -82,7 +80,7 @@ static size_t root_prefix(const char *value) {
     return 0;
 }
 
-/* From the character `from` on. */
+/* Reads a value whose path starts at offset `from`. The prefix before the path is kept. */
 static const char *read_path_from(const struct reading *reading, const struct ini_setting *given,
                                   size_t from, char *out) {
     const char *value = ini_file_path(reading->path, given, from);
@@ -101,14 +99,14 @@ static const char *read_path(struct reading *reading, const struct setting *sett
     return read_path_from(reading, given, 0, out);
 }
 
-/* A folder, or a URL. */
+/* Reads a folder or a URL. */
 static const char *read_target(struct reading *reading, const struct setting *setting,
                                const struct ini_setting *given, void *out) {
     return strstr(given->value, "://") != NULL ? copy(out, given->value)
                                                : read_path_from(reading, given, 0, out);
 }
 
-/* A path, maybe behind the name of a kind; or a token or a credential of systemd. */
+/* Reads a path with an optional prefix, a PKCS#11 URI, or the name of a systemd credential. */
 static const char *read_root(struct reading *reading, const struct setting *setting,
                              const struct ini_setting *given, void *out) {
     const char *value = given->value;
@@ -147,7 +145,7 @@ static const char *read_networks(struct reading *reading, const struct setting *
                                  const struct ini_setting *given, void *out) {
     return outbound_check(given->value, NULL) == OK
                ? copy(out, given->value)
-               : "must be networks such as 10.0.0.0/8, between commas";
+               : "must be a comma-separated list of networks such as 10.0.0.0/8";
 }
 
 static const char *read_proxy(struct reading *reading, const struct setting *setting,
@@ -159,7 +157,7 @@ static const char *read_proxy(struct reading *reading, const struct setting *set
 
 static const char *read_accounts(struct reading *reading, const struct setting *setting,
                                  const struct ini_setting *given, void *out) {
-    static const char why[] = "must be accounts of twelve digits, between commas, or -";
+    static const char why[] = "must be a comma-separated list of 12-digit accounts, or -";
     const char *at = given->value;
 
     while (strcmp(given->value, "-") != 0) {
@@ -183,7 +181,7 @@ static const char *read_level(struct reading *reading, const struct setting *set
                                                       : "must be debug, info, warn or error";
 }
 
-/* Digits alone: strtoll would also take blanks and signs. */
+/* The first character must be a digit, because strtoll would also accept spaces and signs. */
 static const char *read_number(struct reading *reading, const struct setting *setting,
                                const struct ini_setting *given, void *out) {
     const char *value = given->value;
@@ -206,15 +204,13 @@ static const char *read_word(struct reading *reading, const struct setting *sett
     const struct setting_type *type = setting->type;
     bool *is = out;
 
-    *is = strcasecmp(given->value, type->yes) == 0; /* also TRUE and True */
+    *is = strcasecmp(given->value, type->yes) == 0;
     if (*is || strcasecmp(given->value, type->no) == 0) {
         return NULL;
     }
     (void)snprintf(reading->why, sizeof(reading->why), "must be %s", type->values);
     return reading->why;
 }
-
-/* ---- The table ---- */
 
 static const struct setting_type type_text = {.read = read_text, .values = "text"};
 static const struct setting_type type_url = {.read = read_text, .values = "URL"};
@@ -271,7 +267,7 @@ const struct setting settings_table[] = {
 #include "server/config/conf.def"
 #undef T
 #undef B
-/* What a rate is for, by service. */
+/* The description of a rate in the reference, by service. */
 #define RATE_OF_SECRETSMANAGER(...) #__VA_ARGS__ "."
 #define RATE_OF_STS(all)            "All operations of STS."
 #define RATE_OF_IAM(all)            "All operations of IAM."
@@ -313,8 +309,6 @@ bool setting_is_optional(const struct setting *setting) {
     return setting->initial != NULL &&
            (strcmp(setting->initial, "-") == 0 || strcmp(setting->initial, "~") == 0);
 }
-
-/* ---- Values in a struct config ---- */
 
 union value {
     char text[CONFIG_TEXT];
@@ -405,15 +399,13 @@ void setting_copy(const struct setting *setting, const struct config *from, stru
     store(setting, &value, to);
 }
 
-/* ---- Mistyped names ---- */
-
 enum { NAME_MOST = 31, TYPOS_MOST = 2 };
 
 static size_t smaller(size_t a, size_t b) {
     return a < b ? a : b;
 }
 
-/* Letters to add, drop, replace or swap. Case does not count, nor does - in the place of _. */
+/* Returns the Damerau-Levenshtein distance. Ignores case, and treats "-" as "_". */
 static size_t typos(const char *typed, const char *name) {
     const size_t n = strlen(typed), m = strlen(name);
     size_t cost[NAME_MOST + 1][NAME_MOST + 1];
@@ -441,7 +433,7 @@ static size_t typos(const char *typed, const char *name) {
     return cost[n][m];
 }
 
-/* "election_timeout" for "election_timeout_ms", "cert" for "tls_cert". */
+/* Matches a name without its first or last words, such as "cert" for "tls_cert". */
 static bool is_part_of(const char *typed, const char *name) {
     const size_t n = strlen(typed), m = strlen(name);
 

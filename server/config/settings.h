@@ -1,6 +1,6 @@
 /* The table of all settings: conf.def, the rates of throttle.def and the quotas of quotas.def.
  *
- * Reading a file, the example, the reference and a reload all go by this table. Any thread. */
+ * The parser, the example file, the reference and reloads all use this table. Any thread. */
 #ifndef SERVER_CONFIG_SETTINGS_H
 #define SERVER_CONFIG_SETTINGS_H
 
@@ -12,24 +12,24 @@ enum { SETTINGS_MAX = 128 };
 struct setting;
 
 struct reading {
-    const char *path; /* of the file */
-    char why[128];    /* room for a reader's answer */
+    const char *path; /* the configuration file */
+    char why[128];    /* buffer for an error message that a reader formats */
 };
 
 struct setting_type {
-    /* Reads a value into `out`. Returns NULL, or why the value does not fit. */
+    /* Parses a value into `out`. Returns NULL, or the reason why the value is invalid. */
     const char *(*read)(struct reading *reading, const struct setting *setting,
                         const struct ini_setting *given, void *out);
-    const char *values;   /* in words; NULL for a number */
-    const char *yes, *no; /* the words of a bool */
-    bool needs_text;      /* an empty value means nothing */
+    const char *values;   /* describes the valid values; NULL for a number */
+    const char *yes, *no; /* for a bool: the words that mean true and false */
+    bool needs_text;      /* an empty value counts as missing */
     bool is_path;
 };
 
-/* The member's type. A quota is an atomic number. */
+/* The C type of the member in struct config. A quota is an atomic number. */
 enum setting_kind { SETTING_TEXT, SETTING_BOOL, SETTING_NUMBER, SETTING_QUOTA };
 
-/* How a running server gets a new value: the column of conf.def. */
+/* How a running server gets a new value. conf.def explains the three ways. */
 enum setting_change { CHANGE_RESTART, CHANGE_RELOAD, CHANGE_MOVE };
 
 struct setting {
@@ -38,39 +38,39 @@ struct setting {
     enum setting_kind kind;
     enum setting_change change;
     const struct setting_type *type;
-    size_t offset;              /* in struct config */
-    const char *initial;        /* as in conf.def; NULL for a number */
-    int64_t usual, least, most; /* of a number */
-    const char *unit;           /* of a number; "": it counts things */
+    size_t offset;              /* the member's offset in struct config */
+    const char *initial;        /* the default text from conf.def; NULL for a number */
+    int64_t usual, least, most; /* a number's default, minimum and maximum */
+    const char *unit;           /* a number's unit; "" for a plain count */
 };
 
-/* Section by section. */
+/* The settings of one section are adjacent. */
 extern const struct setting settings_table[];
 extern const size_t settings_len;
 
-/* NULL: there is none. */
+/* Returns NULL if there is no such setting. */
 const struct setting *setting_find(const char *section, const char *key);
-/* The setting that a mistyped or misplaced name probably means; NULL: none is near. */
+/* Returns the setting that a mistyped or misplaced name probably means, or NULL. */
 const struct setting *setting_nearest(const char *section, const char *key);
-/* Whether `typed` is `name`, but for a typing error or two. */
+/* Returns whether `typed` differs from `name` by at most two typos. Short names allow fewer. */
 bool setting_name_is_near(const char *typed, const char *name);
 
 bool setting_is_required(const struct setting *setting);
-/* It may be left out, and has no default. */
+/* Returns whether the setting may be omitted and has no default. */
 bool setting_is_optional(const struct setting *setting);
 
-/* Returns NULL, or why the value does not fit: `config` is unchanged then. */
+/* Returns NULL, or the reason why the value is invalid. An invalid value is not stored. */
 const char *setting_read(const struct setting *setting, struct reading *reading,
                          const struct ini_setting *given, struct config *config);
 void setting_set_default(const struct setting *setting, struct config *config);
 void setting_copy(const struct setting *setting, const struct config *from, struct config *to);
 
-/* What a reload does with a setting: nothing, take the new value, or leave it for a restart. */
+/* A reload ignores an unchanged setting, applies the new value, or leaves it for a restart. */
 enum setting_verdict { SETTING_SAME, SETTING_TAKEN, SETTING_WAITS };
 enum setting_verdict setting_compare(const struct setting *setting, const struct config *running,
                                      const struct config *wanted);
 
-/* For [peers], whose keys are no settings. */
+/* These two are also used for [peers], which has no rows in the table. */
 bool setting_address_is_valid(const char *value);
 void setting_drop_blanks(char *text);
 
