@@ -53,6 +53,13 @@ enum errc copy_access_ask(struct op_context *context, const char *action, const 
     return key_access_ask(&there, action, &place, key, true);
 }
 
+enum errc copy_access_ask_both(struct op_context *context, const Redoubt__Secret *primary,
+                               const char *copy_account, const Redoubt__Secret *copy) {
+    const enum errc code = copy_access_ask(context, "kms:Decrypt", context->account, primary);
+
+    return code == OK ? copy_access_ask(context, "kms:Encrypt", copy_account, copy) : code;
+}
+
 /* Returns the address of the command's `copy_leave` field, or NULL if it has no such field. */
 static void *place_of_leave(const struct op_command *command) {
     ProtobufCMessage *message = (ProtobufCMessage *)(uintptr_t)command->message;
@@ -76,8 +83,7 @@ static enum errc ask_both(struct op_context *context, const Redoubt__Secret *sec
     if (!op_keep(context->arena, copy)) {
         return op_no_memory(context);
     }
-    code = copy_access_ask(context, "kms:Decrypt", context->account, secret);
-    return code == OK ? copy_access_ask(context, "kms:Encrypt", link->account, copy) : code;
+    return copy_access_ask_both(context, secret, link->account, copy);
 }
 
 enum errc copy_access_note(struct op_context *context, struct op_command *command) {

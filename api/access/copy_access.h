@@ -16,6 +16,10 @@ enum { COPY_REASON_MAX = 1000 }; /* AWS limits the whole message to 1,024 charac
 MUSTCHECK enum errc copy_access_ask(struct op_context *context, const char *action,
                                     const char *account, const Redoubt__Secret *secret);
 
+/* Checks kms:Decrypt for `primary`, of context->account, and kms:Encrypt for its copy. */
+MUSTCHECK enum errc copy_access_ask_both(struct op_context *context, const Redoubt__Secret *primary,
+                                         const char *copy_account, const Redoubt__Secret *copy);
+
 /* Records in `command` whether the caller may have this change of context->secret copied. Does
  * nothing if the command cannot affect the copy. A denial fails the copy, but not the change. */
 MUSTCHECK enum errc copy_access_note(struct op_context *context, struct op_command *command);

@@ -113,9 +113,7 @@ enum errc copy_right_ask(struct op_context *context, const Redoubt__Secret *prim
     if (link->role_arn != NULL) {
         code = become_role(context, primary);
         code = code == OK ? check_own_key(context, primary) : code;
-        code =
-            code == OK ? copy_access_ask(context, "kms:Decrypt", context->account, primary) : code;
-        return code == OK ? copy_access_ask(context, "kms:Encrypt", link->account, copy) : code;
+        return code == OK ? copy_access_ask_both(context, primary, link->account, copy) : code;
     }
     code = become_account(context);
     return code == OK && link->by_service

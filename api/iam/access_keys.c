@@ -79,13 +79,10 @@ static enum errc not_found(struct op_context *context, const char *id) {
 /* Finds one of the owner's keys. *ret_at is its index in the owner's list. */
 static enum errc find_key(struct op_context *context, const struct owner *owner, const char *id,
                           Redoubt__DirectoryEntry **ret, size_t *ret_at) {
-    size_t at = 0;
+    const size_t at = iam_text_index(*owner->ids, *owner->n, id);
     enum errc code = OK;
 
     *ret = NULL;
-    while (at < *owner->n && strcmp((*owner->ids)[at], id) != 0) {
-        at++;
-    }
     if (at < *owner->n) {
         code = iam_read(context, owner->change, DIRECTORY_ACCESS_KEY, id, ret);
     }
@@ -252,8 +249,7 @@ static enum errc delete_key(struct op_context *context, const void *in_any,
     if (code != OK) {
         return code;
     }
-    (*owner.n)--;
-    memmove(*owner.ids + at, *owner.ids + at + 1, (*owner.n - at) * sizeof(char *));
+    iam_drop(*owner.ids, owner.n, at);
     iam_put(owner.change, owner.entry);
     iam_delete(owner.change, key);
     return iam_propose(context, owner.change, NULL, ret);

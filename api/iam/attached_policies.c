@@ -83,9 +83,7 @@ static enum errc detach(struct op_context *context, const void *in_any, struct o
     if (at == permissions->n_attached) {
         return err_set(context->err, ERR_NO_SUCH_ENTITY, "Policy %s was not found.", in->arn);
     }
-    permissions->n_attached--;
-    memmove(&permissions->attached[at], &permissions->attached[at + 1],
-            (permissions->n_attached - at) * sizeof(*permissions->attached));
+    iam_drop(permissions->attached, &permissions->n_attached, at);
     return save(context, &from, policy, -1, ret);
 }
 

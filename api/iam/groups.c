@@ -127,13 +127,10 @@ const struct op op_iam_delete_group =
     IAM_WRITE("DeleteGroup", "Delete a group that has neither members nor policies", delete_group,
               IAM_IN(IAM_GROUP), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT, ERR_IAM_LIMIT_EXCEEDED);
 
-static size_t index_of(const Redoubt__User *user, const char *group_id) {
-    size_t i = 0;
+static bool is_member(const void *group_id, const Redoubt__DirectoryEntry *entry) {
+    const Redoubt__User *user = entry->user;
 
-    while (i < user->n_group_ids && strcmp(user->group_ids[i], group_id) != 0) {
-        i++;
-    }
-    return i;
+    return iam_text_index(user->group_ids, user->n_group_ids, group_id) < user->n_group_ids;
 }
 
 /* Normally only the user is a precondition of the change. iam_count_member updates the group. */
@@ -157,7 +154,7 @@ static enum errc join(struct op_context *context, const void *in, struct op_comm
         return code;
     }
     user = member.entry->user;
-    if (index_of(user, group.id) < user->n_group_ids) {
+    if (is_member(group.id, member.entry)) {
         return iam_propose(context, member.change, NULL, ret);
     }
     if (user->n_group_ids == LIMIT_USER_GROUPS) {
@@ -184,13 +181,11 @@ static enum errc leave(struct op_context *context, const void *in, struct op_com
         return code;
     }
     user = member.entry->user;
-    at = index_of(user, group.id);
+    at = iam_text_index(user->group_ids, user->n_group_ids, group.id);
     if (at == user->n_group_ids) {
         return iam_propose(context, member.change, NULL, ret);
     }
-    user->n_group_ids--;
-    memmove(&user->group_ids[at], &user->group_ids[at + 1],
-            (user->n_group_ids - at) * sizeof(*user->group_ids));
+    iam_drop(user->group_ids, &user->n_group_ids, at);
     code = iam_count_member(context, member.change, group.entry, -1);
     return code == OK ? iam_save(context, &member, ret) : code;
 }
@@ -202,37 +197,14 @@ const struct op op_iam_remove_user_from_group =
     IAM_WRITE("RemoveUserFromGroup", "Remove a user from a group", leave,
               IAM_IN(IAM_GROUP, IAM_USER(F_REQ, 128)), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED);
 
-struct members {
-    const char *group_id;
-    struct iam_entity *items;
-    size_t n;
-};
-
-static bool show_member(struct op_context *context, void *arg,
-                        const Redoubt__DirectoryEntry *entry) {
-    struct members *members = arg;
-    const Redoubt__DirectoryEntry *copy;
-
-    if (index_of(entry->user, members->group_id) == entry->user->n_group_ids) {
-        return false;
-    }
-    copy = iam_copy(context, entry);
-    if (copy != NULL) {
-        iam_entry_out(context, copy, true, &members->items[members->n++]);
-    }
-    return true;
-}
-
 /* Scans the account's users in name order for members. The first page stops at the last member. */
 static enum errc get(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;
-    struct members members = {.n = 0};
-    struct iam_walk walk = {.kind = DIRECTORY_USER,
-                            .after = in->marker,
-                            .max = iam_max_items(in),
-                            .show = show_member,
-                            .arg = &members};
+    struct iam_listing users = {.kind = DIRECTORY_USER,
+                                .after = in->marker,
+                                .max = iam_max_items(in),
+                                .is_wanted = is_member};
     struct iam_resource group;
     enum errc code = iam_find(context, in, &group);
     size_t most;
@@ -242,18 +214,17 @@ static enum errc get(struct op_context *context, const void *in_any, void *out_a
     }
     most = group.entry->group->members;
     out->entity = arena_alloc(context->arena, sizeof(struct iam_entity));
-    members.items = arena_alloc(context->arena, walk.max * sizeof(*members.items));
-    if (out->entity == NULL || members.items == NULL) {
+    if (out->entity == NULL) {
         return op_no_memory(context);
     }
     iam_entry_out(context, group.entry, false, out->entity);
-    members.group_id = group.id;
-    walk.max = in->marker == NULL && most < walk.max ? most : walk.max;
-    code = walk.max > 0 ? iam_walk(context, &walk, &out->marker) : OK;
-    if (in->marker == NULL && members.n == most) {
+    users.arg = group.id;
+    users.max = in->marker == NULL && most < users.max ? most : users.max;
+    code = users.max > 0 ? iam_list(context, &users, out) : OK;
+    if (in->marker == NULL && out->list.n == most) {
         out->marker = NULL;
     }
-    out->list = (struct shape_list){.present = true, .items = members.items, .n = members.n};
+    out->list.present = true;
     out->is_truncated = (struct opt_bool){.present = true, .value = out->marker != NULL};
     return code == OK ? op_done(context) : code;
 }

@@ -227,6 +227,22 @@ void *iam_with_room(struct op_context *context, const void *items, size_t n) {
     return out;
 }
 
+void iam_drop(void *items, size_t *n, size_t at) {
+    char *hole = (char *)items + at * sizeof(void *);
+
+    (*n)--;
+    memmove(hole, hole + sizeof(void *), (*n - at) * sizeof(void *));
+}
+
+size_t iam_text_index(char *const *texts, size_t n, const char *text) {
+    size_t i = 0;
+
+    while (i < n && strcmp(texts[i], text) != 0) {
+        i++;
+    }
+    return i;
+}
+
 /* --- pages --- */
 
 static enum errc bad_marker(struct op_context *context, const char *marker) {

@@ -55,6 +55,10 @@ char *iam_arn_stored(struct op_context *context, const char *arn);
 const char *iam_arn_shown(struct op_context *context, const char *arn);
 /* A copy of `n` pointers with room for one more. NULL: no memory. */
 void *iam_with_room(struct op_context *context, const void *items, size_t n);
+/* Removes the element `at` from an array of `*n` pointers. */
+void iam_drop(void *items, size_t *n, size_t at);
+/* Returns the index of `text` in `texts`, or `n` if it is missing. */
+size_t iam_text_index(char *const *texts, size_t n, const char *text);
 
 /* --- pages --- */
 

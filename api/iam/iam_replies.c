@@ -95,13 +95,74 @@ void iam_entry_out(struct op_context *context, const Redoubt__DirectoryEntry *en
     }
 }
 
+/* Works like iam_entry_out, and also reads the role of an instance profile. */
+static enum errc describe(struct op_context *context, const Redoubt__DirectoryEntry *entry,
+                          bool is_listed, struct iam_entity *ret) {
+    Redoubt__DirectoryEntry *role = NULL;
+    enum errc code = OK;
+
+    iam_entry_out(context, entry, is_listed, ret);
+    ret->roles.present = entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_INSTANCE_PROFILE;
+    if (ret->roles.present && entry->instance_profile->role != NULL) {
+        code = iam_read(context, NULL, DIRECTORY_ROLE, entry->instance_profile->role, &role);
+    }
+    if (code != OK || role == NULL) { /* the role may not have replicated to this region yet */
+        return code;
+    }
+    ret->roles.items = arena_alloc(context->arena, sizeof(struct iam_entity));
+    if (ret->roles.items == NULL) {
+        return op_no_memory(context);
+    }
+    iam_entry_out(context, role, true, ret->roles.items);
+    ret->roles.n = 1;
+    return OK;
+}
+
+struct page {
+    const struct iam_listing *listing;
+    struct iam_entity *items;
+    size_t n;
+    enum errc code;
+};
+
+static bool add_entry(struct op_context *context, void *arg, const Redoubt__DirectoryEntry *entry) {
+    struct page *page = arg;
+    const Redoubt__DirectoryEntry *copy;
+
+    if (page->code != OK || !page->listing->is_wanted(page->listing->arg, entry)) {
+        return false;
+    }
+    copy = iam_copy(context, entry);
+    page->code = copy != NULL ? describe(context, copy, true, &page->items[page->n++])
+                              : op_no_memory(context);
+    return true;
+}
+
+enum errc iam_list(struct op_context *context, const struct iam_listing *listing,
+                   struct iam_reply *out) {
+    struct page page = {.listing = listing,
+                        .items = arena_alloc(context->arena, listing->max * sizeof(*page.items))};
+    const struct iam_walk walk = {.kind = listing->kind,
+                                  .after = listing->after,
+                                  .max = listing->max,
+                                  .show = add_entry,
+                                  .arg = &page};
+    const enum errc code =
+        page.items != NULL ? iam_walk(context, &walk, &out->marker) : op_no_memory(context);
+
+    out->list = (struct shape_list){.present = true, .items = page.items, .n = page.n};
+    out->is_truncated = (struct opt_bool){.present = true, .value = out->marker != NULL};
+    return code == OK ? page.code : code;
+}
+
 static enum errc show(struct op_context *context, const Redoubt__DirectoryEntry *entry,
                       struct iam_reply *out) {
-    out->entity = arena_alloc(context->arena, sizeof(struct iam_entity));
-    if (out->entity != NULL) {
-        iam_entry_out(context, entry, false, out->entity);
-    }
-    return op_done(context);
+    struct iam_entity *entity = arena_alloc(context->arena, sizeof(*entity));
+    const enum errc code =
+        entity != NULL ? describe(context, entry, false, entity) : op_no_memory(context);
+
+    out->entity = entity;
+    return code == OK ? op_done(context) : code;
 }
 
 enum errc iam_get(struct op_context *context, const void *in, void *out) {

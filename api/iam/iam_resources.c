@@ -1,6 +1,7 @@
 #include "api/iam/iam_resources.h"
 
 #include "api/access/authorize.h"
+#include "api/access/open_id_provider.h"
 #include "api/iam/iam_policies.h"
 #include "model/partition.h"
 #include "model/tags.h"
@@ -100,6 +101,45 @@ enum errc iam_find_named(struct op_context *context, struct iam_change *change,
     return code == OK ? bring(context, change, entry, ret) : code;
 }
 
+const char *iam_provider_arn(struct op_context *context, const char *url) {
+    return iam_arn(context, context->account, "oidc-provider/", "", url);
+}
+
+/* Returns the URL in the ARN, or "" if the ARN does not name a provider in this account. */
+static const char *provider_url(struct op_context *context, const char *arn) {
+    const char *head = iam_provider_arn(context, "");
+    const char *own = arn_behind_partition(arn);
+    const char *wanted = head != NULL ? arn_behind_partition(head) : NULL;
+
+    return own != NULL && wanted != NULL && strncmp(own, wanted, strlen(wanted)) == 0
+               ? own + strlen(wanted)
+               : "";
+}
+
+static enum errc find_provider(struct op_context *context, struct iam_change *change,
+                               const char *arn, struct iam_resource *ret) {
+    char id[OPEN_ID_PROVIDER_ID + 1];
+    Redoubt__DirectoryEntry *entry = NULL;
+    enum errc code;
+
+    if (strstr(arn, ":oidc-provider/") == NULL) {
+        return err_set(context->err, ERR_INVALID_INPUT, "Invalid ARN: %s", arn);
+    }
+    open_id_provider_id(provider_url(context, arn), id);
+    code = iam_read(context, change, DIRECTORY_OPEN_ID_PROVIDER, id, &entry);
+    if (code == OK && entry == NULL) {
+        return err_set(context->err, ERR_NO_SUCH_ENTITY,
+                       "OpenIDConnect Provider not found for arn %s", arn);
+    }
+    if (code == OK) {
+        *ret = (struct iam_resource){.kind = DIRECTORY_OPEN_ID_PROVIDER,
+                                     .entry = entry,
+                                     .change = change,
+                                     ITS_TAGS(entry->open_id_provider)};
+    }
+    return code;
+}
+
 static enum errc find(struct op_context *context, struct iam_change *change,
                       const struct iam_request *in, struct iam_resource *ret) {
     Redoubt__DirectoryEntry *entry = NULL;
@@ -107,6 +147,9 @@ static enum errc find(struct op_context *context, struct iam_change *change,
     const char *name = name_in(in, &kind);
     enum errc code;
 
+    if (in->provider != NULL) {
+        return find_provider(context, change, in->provider, ret);
+    }
     if (name != NULL) {
         return iam_find_named(context, change, kind, name, ret);
     }
@@ -230,8 +273,7 @@ void iam_remove_tags(const struct str_list *keys, const struct iam_resource *res
     for (size_t i = 0; i < keys->n; i++) {
         const size_t at = iam_tag_index(tags, *n, keys->items[i]);
         if (at < *n) {
-            (*n)--;
-            memmove(&tags[at], &tags[at + 1], (*n - at) * sizeof(*tags));
+            iam_drop(tags, n, at);
         }
     }
 }
@@ -302,6 +344,19 @@ static void target_of(struct op_context *context, const struct iam_resource *res
     ret->boundary = resource->permissions != NULL ? resource->permissions->boundary : NULL;
 }
 
+static enum errc provider_target(struct op_context *context, const char *arn,
+                                 struct op_target *ret) {
+    struct iam_resource provider;
+    const enum errc code = find_provider(context, NULL, arn, &provider);
+
+    ret->arn = arn;
+    if (code == OK) {
+        ret->tags = *provider.tags;
+        ret->n_tags = *provider.n_tags;
+    }
+    return code == ERR_NO_SUCH_ENTITY || code == ERR_INVALID_INPUT ? OK : code;
+}
+
 enum errc iam_target(struct op_context *context, const void *in_any, struct op_target *ret) {
     const struct iam_request *in = in_any;
     struct iam_request named = {.group = in->group,
@@ -313,6 +368,9 @@ enum errc iam_target(struct op_context *context, const void *in_any, struct op_t
     enum directory_kind kind;
     enum errc code;
 
+    if (in->provider != NULL) {
+        return provider_target(context, in->provider, ret);
+    }
     if (name_in(&named, &kind) == NULL && named.arn == NULL) {
         if (context->caller->kind != CALLER_USER) { /* the root user or a role session */
             ret->arn = context->caller->arn;

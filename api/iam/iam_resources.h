@@ -27,7 +27,8 @@ struct iam_resource {
 struct iam_resource iam_resource_of(const Redoubt__DirectoryEntry *entry);
 
 /* Finds the resource that the request names, for reading. A user, group or role always has
- * `permissions`. Errors: ERR_NO_SUCH_ENTITY, and ERR_INVALID_INPUT for a malformed ARN. */
+ * `permissions`. An OpenID Connect provider has only `kind`, `entry`, `change` and its tags.
+ * Errors: ERR_NO_SUCH_ENTITY, and ERR_INVALID_INPUT for a malformed ARN. */
 MUSTCHECK enum errc iam_find(struct op_context *context, const struct iam_request *in,
                              struct iam_resource *ret);
 /* Like iam_find, but starts a change. An AWS managed policy fails with ERR_ACCESS_DENIED. */
@@ -38,6 +39,9 @@ MUSTCHECK enum errc iam_edit(struct op_context *context, const struct iam_reques
 MUSTCHECK enum errc iam_find_named(struct op_context *context, struct iam_change *change,
                                    enum directory_kind kind, const char *name,
                                    struct iam_resource *ret);
+/* Returns the ARN of the account's OpenID Connect provider. `url` has no "https://". */
+const char *iam_provider_arn(struct op_context *context, const char *url);
+
 /* Starts a change that creates a copy of `entry`. Error: ERR_ENTITY_EXISTS. */
 MUSTCHECK enum errc iam_create(struct op_context *context, const Redoubt__DirectoryEntry *entry,
                                struct iam_resource *ret);

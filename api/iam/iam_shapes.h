@@ -18,6 +18,9 @@ struct iam_request {
     const char *user;
     const char *role;
     const char *arn;
+    const char *provider; /* the ARN of an OpenID Connect provider; never set with those above */
+    const char *url;
+    const char *client;
     const char *new_name;
     const char *path;
     const char *policy_name;
@@ -41,6 +44,8 @@ struct iam_request {
     struct opt_bool refused;      /* for SHAPE_REFUSED members; never set */
     struct shape_list tags;
     struct str_list keys;
+    struct str_list clients;
+    struct str_list thumbprints;
 };
 
 /* Works like offsetof, but does not compile if the member's C type does not match `kind`. */
@@ -60,6 +65,7 @@ struct iam_request {
 #define IAM_GROUP                    IAM_TEXT(group, "GroupName", F_REQ, 1, 128, &iam_name_rule)
 #define IAM_PROFILE                  IAM_TEXT(profile, "InstanceProfileName", F_REQ, 1, 128, &iam_name_rule)
 #define IAM_ARN                      IAM_TEXT(arn, "PolicyArn", F_REQ, 20, 2048, NULL)
+#define IAM_PROVIDER                 IAM_TEXT(provider, "OpenIDConnectProviderArn", F_REQ, 20, 2048, NULL)
 #define IAM_PATH(wire, rule)         IAM_TEXT(path, wire, F_NONE, 1, 512, rule)
 #define IAM_POLICY_NAME              IAM_TEXT(policy_name, "PolicyName", F_REQ, 1, 128, &iam_name_rule)
 #define IAM_DOCUMENT(wire)           IAM_TEXT(document, wire, F_REQ, 1, 131072, &iam_document_rule)
@@ -77,7 +83,7 @@ struct iam_request {
 #define IAM_PAGE                                                                                   \
     IAM_TEXT(marker, "Marker", F_NONE, 1, 320, &iam_marker_rule),                                  \
         IAM_MEMBER(INT, max_items, "MaxItems", F_NONE, 1, 1000, NULL)
-/* Refuses a member that only AWS's sign-in service supports. */
+/* Refuses a member that only AWS's sign-in service or IAM Identity Center supports. */
 #define IAM_REFUSED(wire) SHAPE_REFUSED(IAM_MEMBER, refused, wire)
 
 extern const struct str_rule iam_name_rule;
@@ -101,6 +107,8 @@ struct iam_reply {
     struct shape_list roles;
     struct shape_list groups;
     struct str_list names;
+    struct str_list thumbprints;
+    struct opt_int created;
     struct opt_bool is_truncated;
     const char *marker;
     const char *name;

@@ -97,9 +97,7 @@ static enum errc delete_policy(struct op_context *context, const void *in_any,
     if (!is_there) {
         return not_found(context, &of, in->policy_name);
     }
-    permissions->n_inline_policies--;
-    memmove(&permissions->inline_policies[at], &permissions->inline_policies[at + 1],
-            (permissions->n_inline_policies - at) * sizeof(*permissions->inline_policies));
+    iam_drop(permissions->inline_policies, &permissions->n_inline_policies, at);
     return iam_save(context, &of, ret);
 }
 

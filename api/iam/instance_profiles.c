@@ -7,60 +7,9 @@
 #include <string.h>
 #include <strings.h>
 
-/* With its role. `entry` is borrowed. */
-static enum errc show(struct op_context *context, const Redoubt__DirectoryEntry *entry,
-                      bool is_listed, struct iam_entity *ret) {
-    const char *name = entry->instance_profile->role;
-    Redoubt__DirectoryEntry *role = NULL;
-    enum errc code = OK;
-
-    iam_entry_out(context, entry, is_listed, ret);
-    ret->roles.present = true;
-    if (name != NULL) {
-        code = iam_read(context, NULL, DIRECTORY_ROLE, name, &role);
-    }
-    if (code != OK || role == NULL) { /* a copy of the directory may get it in a moment */
-        return code;
-    }
-    ret->roles.items = arena_alloc(context->arena, sizeof(struct iam_entity));
-    if (ret->roles.items == NULL) {
-        return op_no_memory(context);
-    }
-    iam_entry_out(context, role, true, ret->roles.items);
-    ret->roles.n = 1;
-    return OK;
-}
-
-static enum errc reply_with(struct op_context *context, const Redoubt__DirectoryEntry *entry,
-                            struct iam_reply *out) {
-    struct iam_entity *profile = arena_alloc(context->arena, sizeof(*profile));
-    enum errc code = profile != NULL ? show(context, entry, false, profile) : op_no_memory(context);
-
-    out->entity = profile;
-    return code == OK ? op_done(context) : code;
-}
-
-static enum errc get(struct op_context *context, const void *in, void *out) {
-    struct iam_resource profile;
-    enum errc code = iam_find(context, in, &profile);
-
-    return code == OK ? reply_with(context, profile.entry, out) : code;
-}
-
-/* A new one has no role. */
-static enum errc reply_new(struct op_context *context, const void *in,
-                           const Redoubt__Result *result, void *out) {
-    return reply_with(context, context->made, out);
-}
-
-struct page {
-    const struct iam_request *in;
-    struct iam_entity *items;
-    size_t n;
-    enum errc code;
-};
-
-static bool is_wanted(const struct iam_request *in, const Redoubt__InstanceProfile *profile) {
+static bool is_wanted(const void *request, const Redoubt__DirectoryEntry *entry) {
+    const struct iam_request *in = request;
+    const Redoubt__InstanceProfile *profile = entry->instance_profile;
     const char *prefix = in->path_prefix != NULL ? in->path_prefix : "";
 
     return strncmp(profile->path, prefix, strlen(prefix)) == 0 &&
@@ -68,39 +17,15 @@ static bool is_wanted(const struct iam_request *in, const Redoubt__InstanceProfi
             (profile->role != NULL && strcasecmp(profile->role, in->role) == 0));
 }
 
-static bool show_next(struct op_context *context, void *arg, const Redoubt__DirectoryEntry *entry) {
-    struct page *page = arg;
-    const Redoubt__DirectoryEntry *copy;
-
-    if (page->code != OK || !is_wanted(page->in, entry->instance_profile)) {
-        return false;
-    }
-    copy = iam_copy(context, entry);
-    page->code =
-        copy != NULL ? show(context, copy, true, &page->items[page->n]) : op_no_memory(context);
-    page->n += page->code == OK ? 1 : 0;
-    return page->code == OK;
-}
-
-static enum errc list(struct op_context *context, const void *in_any, void *out_any) {
+static enum errc list(struct op_context *context, const void *in_any, void *out) {
     const struct iam_request *in = in_any;
-    struct iam_reply *out = out_any;
-    struct page page = {.in = in};
-    const struct iam_walk walk = {.kind = DIRECTORY_INSTANCE_PROFILE,
-                                  .after = in->marker,
-                                  .max = iam_max_items(in),
-                                  .show = show_next,
-                                  .arg = &page};
-    enum errc code;
+    const struct iam_listing profiles = {.kind = DIRECTORY_INSTANCE_PROFILE,
+                                         .after = in->marker,
+                                         .max = iam_max_items(in),
+                                         .is_wanted = is_wanted,
+                                         .arg = in};
 
-    page.items = arena_alloc(context->arena, walk.max * sizeof(*page.items));
-    if (page.items == NULL) {
-        return op_no_memory(context);
-    }
-    code = iam_walk(context, &walk, &out->marker);
-    out->list = (struct shape_list){.present = true, .items = page.items, .n = page.n};
-    out->is_truncated = (struct opt_bool){.present = true, .value = out->marker != NULL};
-    return code == OK ? page.code : code;
+    return iam_list(context, &profiles, out);
 }
 
 /* Most roles are in no profile, so the scan is usually skipped. */
@@ -117,9 +42,9 @@ static enum errc list_of_role(struct op_context *context, const void *in, void *
     return OK;
 }
 
-const struct op op_iam_get_instance_profile =
-    IAM_READ("GetInstanceProfile", "An instance profile with its role", get, IAM_IN(IAM_PROFILE),
-             IAM_OUT_ONE("InstanceProfile", &iam_profile_shape), ERR_NO_SUCH_ENTITY);
+const struct op op_iam_get_instance_profile = IAM_READ(
+    "GetInstanceProfile", "An instance profile with its role", iam_get, IAM_IN(IAM_PROFILE),
+    IAM_OUT_ONE("InstanceProfile", &iam_profile_shape), ERR_NO_SUCH_ENTITY);
 const struct op op_iam_list_instance_profiles = IAM_OP(
     "ListInstanceProfiles", "Instance profiles of the account", .class = OP_READ,
     .in = IAM_IN(IAM_PATH_PREFIX(&iam_path_prefix_rule), IAM_PAGE),
@@ -171,7 +96,7 @@ const struct op op_iam_create_instance_profile =
            .in = IAM_IN(IAM_PROFILE, IAM_PATH("Path", &iam_path_rule), IAM_TAGS(F_NONE)),
            .out = IAM_OUT_ONE("InstanceProfile", &iam_profile_shape),
            .errors = ERRS(ERR_ENTITY_EXISTS, ERR_INVALID_INPUT, ERR_IAM_LIMIT_EXCEEDED),
-           .prepare = create, .reply = reply_new);
+           .prepare = create, .reply = iam_reply_entry);
 const struct op op_iam_delete_instance_profile = IAM_WRITE(
     "DeleteInstanceProfile", "Delete an instance profile that has no role", delete_profile,
     IAM_IN(IAM_PROFILE), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT, ERR_IAM_LIMIT_EXCEEDED);

@@ -12,14 +12,8 @@
 
 #define OF_AWS "aws/"
 
-struct page {
-    const struct iam_request *in;
-    struct iam_entity *items;
-    size_t n;
-    size_t max;
-};
-
-static bool is_wanted(const struct iam_request *in, const Redoubt__DirectoryEntry *entry) {
+static bool is_wanted(const void *request, const Redoubt__DirectoryEntry *entry) {
+    const struct iam_request *in = request;
     const char *path = iam_resource_of(entry).path;
     /* only ListPolicies has the filters that use it */
     const Redoubt__ManagedPolicy *policy = entry->policy;
@@ -35,35 +29,22 @@ static bool is_wanted(const struct iam_request *in, const Redoubt__DirectoryEntr
     return !in->only_attached.value || policy->attachments > 0 || policy->boundaries > 0;
 }
 
-static bool show(struct op_context *context, void *arg, const Redoubt__DirectoryEntry *entry) {
-    struct page *page = arg;
-    const Redoubt__DirectoryEntry *copy = NULL;
-
-    if (!is_wanted(page->in, entry)) {
-        return false;
-    }
-    copy = iam_copy(context, entry);
-    if (copy != NULL) {
-        iam_entry_out(context, copy, true, &page->items[page->n++]);
-    }
-    return true;
-}
-
-static enum errc show_of_aws(struct op_context *context, struct page *page, size_t from,
-                             const char **ret_marker) {
+static enum errc show_of_aws(struct op_context *context, const struct iam_request *in, size_t from,
+                             struct iam_reply *out) {
+    struct iam_entity *items = out->list.items;
     enum errc code = OK;
 
     for (size_t i = from; i < aws_policies_len && code == OK; i++) {
         Redoubt__DirectoryEntry *entry = NULL;
         const char *arn =
             arena_printf(context->arena, "%s%s", AWS_POLICY_ARN, aws_policies[i].name);
-        if (page->n == page->max) {
-            *ret_marker = arena_printf(context->arena, "%s%zu", OF_AWS, i);
+        if (out->list.n == iam_max_items(in)) {
+            out->marker = arena_printf(context->arena, "%s%zu", OF_AWS, i);
             break;
         }
         code = arn != NULL ? iam_policy_find(context, NULL, arn, &entry) : op_no_memory(context);
-        if (code == OK) {
-            (void)show(context, page, entry);
+        if (code == OK && is_wanted(in, entry)) {
+            iam_entry_out(context, entry, true, &items[out->list.n++]);
         }
     }
     return code;
@@ -71,27 +52,28 @@ static enum errc show_of_aws(struct op_context *context, struct page *page, size
 
 static enum errc list(struct op_context *context, enum directory_kind kind,
                       const struct iam_request *in, struct iam_reply *out) {
-    struct page page = {.in = in, .max = iam_max_items(in)};
-    const struct iam_walk own = {
-        .kind = kind, .after = in->marker, .max = page.max, .show = show, .arg = &page};
+    const struct iam_listing own = {.kind = kind,
+                                    .after = in->marker,
+                                    .max = iam_max_items(in),
+                                    .is_wanted = is_wanted,
+                                    .arg = in};
     const char *scope = in->scope != NULL ? in->scope : "All";
     const bool has_aws = kind == DIRECTORY_POLICY && strcmp(scope, "Local") != 0;
     const bool is_behind = kind == DIRECTORY_POLICY && in->marker != NULL &&
                            strncmp(in->marker, OF_AWS, strlen(OF_AWS)) == 0;
-    enum errc code = OK;
+    enum errc code;
 
-    page.items = arena_alloc(context->arena, page.max * sizeof(*page.items));
-    if (page.items == NULL) {
-        return op_no_memory(context);
-    }
     if (!is_behind && strcmp(scope, "AWS") != 0) {
-        code = iam_walk(context, &own, &out->marker);
+        code = iam_list(context, &own, out);
+    } else {
+        out->list.present = true;
+        out->list.items = arena_alloc(context->arena, own.max * sizeof(struct iam_entity));
+        code = op_done(context);
     }
     if (code == OK && out->marker == NULL && has_aws) {
         size_t from = is_behind ? strtoul(in->marker + strlen(OF_AWS), NULL, 10) : 0;
-        code = show_of_aws(context, &page, from, &out->marker);
+        code = show_of_aws(context, in, from, out);
     }
-    out->list = (struct shape_list){.present = true, .items = page.items, .n = page.n};
     out->is_truncated = (struct opt_bool){.present = true, .value = out->marker != NULL};
     return code == OK ? op_done(context) : code;
 }

@@ -238,9 +238,7 @@ static enum errc delete_version(struct op_context *context, const void *in,
         return err_set(context->err, ERR_DELETE_CONFLICT,
                        "Cannot delete the default version of a policy.");
     }
-    policy->n_versions--;
-    memmove(&policy->versions[at], &policy->versions[at + 1],
-            (policy->n_versions - at) * sizeof(*policy->versions));
+    iam_drop(policy->versions, &policy->n_versions, at);
     return iam_save(context, &of, ret);
 }
 

@@ -3,7 +3,7 @@
  * The evaluation is the one that real requests get (api/access/simulation.h). Condition keys come
  * from the simulated caller's directory entry, the current time, and the request's ContextEntries.
  * Any other key that a condition needs is reported as missing. */
-#include "api/iam/iam_directory.h"
+#include "api/iam/iam_resources.h"
 #include "api/iam/simulation_run.h"
 #include "model/partition.h"
 #include "model/policy_principal.h"
@@ -120,14 +120,10 @@ static const char *group_in(const struct op_context *context, const char *arn) {
 
 /* Adds the group's policies. The simulated caller stays anonymous. */
 static enum errc take_group(struct simulation_run *run, const char *name) {
-    Redoubt__DirectoryEntry *entry = NULL;
-    enum errc code = iam_read(&run->context, NULL, DIRECTORY_GROUP, name, &entry);
+    struct iam_resource group;
+    const enum errc code = iam_find_named(&run->context, NULL, DIRECTORY_GROUP, name, &group);
 
-    if (code == OK && entry == NULL) {
-        return err_set(run->context.err, ERR_NO_SUCH_ENTITY,
-                       "The group with name %s cannot be found.", name);
-    }
-    return code == OK ? simulation_add_entry(&run->simulation, entry) : code;
+    return code == OK ? simulation_add_entry(&run->simulation, group.entry) : code;
 }
 
 /* Loads the identity in PolicySourceArn and its policies, as if it had signed a request. */

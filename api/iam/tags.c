@@ -1,4 +1,4 @@
-/* Tags of users, roles, instance profiles and managed policies. */
+/* Tags of users, roles, instance profiles, managed policies and OpenID Connect providers. */
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
 
@@ -57,6 +57,11 @@ const struct op op_iam_tag_policy =
               IAM_IN(IAM_ARN, IAM_TAGS(F_REQ)), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED,
               ERR_INVALID_INPUT);
 
+const struct op op_iam_tag_open_id_connect_provider = IAM_WRITE(
+    "TagOpenIDConnectProvider", "Add tags to an OpenID Connect provider, or change their values",
+    tag, IAM_IN(IAM_PROVIDER, IAM_TAGS(F_REQ)), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT,
+    ERR_IAM_LIMIT_EXCEEDED);
+
 const struct op op_iam_untag_user =
     IAM_WRITE("UntagUser", "Remove tags from a user", untag,
               IAM_IN(IAM_USER(F_REQ, 128), IAM_TAG_KEYS), ERR_NO_SUCH_ENTITY);
@@ -69,6 +74,10 @@ const struct op op_iam_untag_policy =
     IAM_WRITE("UntagPolicy", "Remove tags from a managed policy", untag,
               IAM_IN(IAM_ARN, IAM_TAG_KEYS), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
 
+const struct op op_iam_untag_open_id_connect_provider =
+    IAM_WRITE("UntagOpenIDConnectProvider", "Remove tags from an OpenID Connect provider", untag,
+              IAM_IN(IAM_PROVIDER, IAM_TAG_KEYS), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
+
 const struct op op_iam_list_user_tags =
     IAM_READ("ListUserTags", "Tags of a user", list, IAM_IN(IAM_USER(F_REQ, 128), IAM_PAGE),
              IAM_OUT_LIST("Tags", &iam_tag_shape), ERR_NO_SUCH_ENTITY);
@@ -78,6 +87,10 @@ const struct op op_iam_list_role_tags =
 const struct op op_iam_list_instance_profile_tags = IAM_READ(
     "ListInstanceProfileTags", "Tags of an instance profile", list, IAM_IN(IAM_PROFILE, IAM_PAGE),
     IAM_OUT_LIST("Tags", &iam_tag_shape), ERR_NO_SUCH_ENTITY);
+const struct op op_iam_list_open_id_connect_provider_tags =
+    IAM_READ("ListOpenIDConnectProviderTags", "Tags of an OpenID Connect provider", list,
+             IAM_IN(IAM_PROVIDER, IAM_PAGE), IAM_OUT_LIST("Tags", &iam_tag_shape),
+             ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);
 const struct op op_iam_list_policy_tags =
     IAM_READ("ListPolicyTags", "Tags of a managed policy", list, IAM_IN(IAM_ARN, IAM_PAGE),
              IAM_OUT_LIST("Tags", &iam_tag_shape), ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT);

@@ -106,13 +106,6 @@ static enum errc check_role(struct op_context *context, const char *role) {
     return OK;
 }
 
-static enum errc check_keys(struct op_context *context, const Redoubt__Secret *secret,
-                            const char *copy_account, const Redoubt__Secret *copy) {
-    enum errc code = copy_access_ask(context, "kms:Decrypt", context->account, secret);
-
-    return code == OK ? copy_access_ask(context, "kms:Encrypt", copy_account, copy) : code;
-}
-
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     const Redoubt__Secret *secret = NULL;
     const Redoubt__Secret *copy = NULL;
@@ -132,7 +125,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     }
     if (code == OK) { /* the copy's policy allowed the caller, so the copy exists */
         CHECK(copy != NULL);
-        code = check_keys(context, secret, id.account, copy);
+        code = copy_access_ask_both(context, secret, id.account, copy);
     }
     if (code != OK) {
         return code;

@@ -1,4 +1,4 @@
-// Users, groups, roles, keys and policies of the account, and the check of a permission.
+// The Access page: the account's users, groups, roles, keys and policies, and a permission check.
 import { useState } from "preact/hooks";
 import { query } from "./aws";
 import { useConfirm } from "./confirm";
@@ -42,7 +42,7 @@ function useIam(): <T>(action: string, input?: Record<string, string>) => Promis
   return (action, input = {}) => query(session.key, session.region, "iam", action, input);
 }
 
-/** All pages of a list. */
+/** Fetches all pages of an IAM list, up to about 5,000 entries. */
 async function all<T>(iam: ReturnType<typeof useIam>, action: string, member: string, input: Record<string, string> = {}): Promise<T[]> {
   const found: T[] = [];
   let marker: string | undefined;
@@ -54,7 +54,7 @@ async function all<T>(iam: ReturnType<typeof useIam>, action: string, member: st
   return found;
 }
 
-/* --- may they, and why not? --- */
+/* --- explaining an access decision --- */
 
 interface Statement {
   policy: string;
@@ -70,21 +70,21 @@ interface Explanation {
   statements: Statement[];
 }
 
-/** What stands in the way, in a sentence. */
+/** Returns a sentence that says why the request is denied. */
 const obstacle = (name: string, lacks = ""): string => ({
-  deny: "A statement denies it. That outweighs everything that allows it.",
+  deny: "A statement denies it. An explicit Deny overrides every Allow.",
   identity: `No policy of ${name} allows it.`,
   boundary: `The permissions boundary of ${name} does not allow it.`,
-  resource: "The secret belongs to another account, and the secret's own policy does not allow it.",
+  resource: "The secret belongs to another account, and its resource policy does not allow it.",
   key: "The secret may be read, but nothing allows kms:Decrypt on the KMS key that encrypts its value.",
 })[lacks] ?? "Nothing allows it.";
 
 const source = ({ kind, policy, group }: Statement, name: string): string => ({
-  own: `${name}'s own policy ${policy}`,
+  own: `${name}'s inline policy ${policy}`,
   group: `the policy ${policy} of the group ${group ?? ""}`,
   attached: `the managed policy ${policy.replace(/^.*\//, "")}`,
   boundary: `the permissions boundary ${policy.replace(/^.*\//, "")}`,
-  resource: "the secret's own policy",
+  resource: "the secret's resource policy",
 })[kind] ?? policy;
 
 function Why({ name, arn }: { name: string; arn: string }) {
@@ -126,7 +126,7 @@ function Why({ name, arn }: { name: string; arn: string }) {
 
 /* --- one user or role --- */
 
-/** A list and a button. Choosing alone does nothing, because an arrow key changes the choice of a closed list. */
+/** A select box and a button. Selecting alone does nothing, because an arrow key changes the selection of a closed box. */
 function Picker({ label, verb, options, busy, onPick }: {
   label: string; verb: string; options: readonly { value: string; name: string }[]; busy: boolean; onPick: (value: string) => void;
 }) {
@@ -184,7 +184,6 @@ function Keys({ user }: { user: string }) {
   );
 }
 
-/** The users of a group. */
 function Members({ group, users }: { group: string; users: readonly Principal[] }) {
   const iam = useIam();
   const members = useAsked(() => all<Principal>(iam, "GetGroup", "Users", { GroupName: group }), [group]);
@@ -192,7 +191,7 @@ function Members({ group, users }: { group: string; users: readonly Principal[] 
   const left = users.filter((user) => members.value?.every((member) => member.Arn !== user.Arn) === true);
   const { confirm, dialog } = useConfirm(members.again);
   const remove = (user: string) => confirm({
-    title: `Remove ${user} from ${group}?`, label: "Remove", effect: `What the group's policies allow or deny no longer applies to ${user}.`,
+    title: `Remove ${user} from ${group}?`, label: "Remove", effect: `The group's policies no longer apply to ${user}.`,
     act: () => iam("RemoveUserFromGroup", { GroupName: group, UserName: user }),
   });
   return (
@@ -202,7 +201,7 @@ function Members({ group, users }: { group: string; users: readonly Principal[] 
       <ul class="plain">
         {members.value?.map((member) => (
           <li key={member.Arn} class="row"><code>{nameOf(member)}</code>
-            <button class="small" disabled={act.busy} aria-label={`Take ${nameOf(member)} out`} onClick={() => remove(nameOf(member))}>✕</button></li>
+            <button class="small" disabled={act.busy} aria-label={`Remove ${nameOf(member)} from the group`} onClick={() => remove(nameOf(member))}>✕</button></li>
         ))}
         {members.value?.length === 0 && <li class="quiet">None yet.</li>}
       </ul>
@@ -215,7 +214,6 @@ function Members({ group, users }: { group: string; users: readonly Principal[] 
   );
 }
 
-/** The groups of a user, whose policies count, too. */
 function Groups({ user }: { user: string }) {
   const iam = useIam();
   const groups = useAsked(() => all<Principal>(iam, "ListGroupsForUser", "Groups", { UserName: user }), [user]);
@@ -241,7 +239,7 @@ function OwnPolicy({ kind, name, policy, onClose }: { kind: Kind; name: string; 
     }
     return document;
   }, []);
-  // IAM has no conditional write, and its Put replaces a policy of the same name, so the state is read again just before.
+  // IAM has no conditional write, and Put replaces a policy of the same name. The policy is therefore read again just before saving.
   const checkUnchanged = async () => {
     if (policy === "") {
       const names = await all<string>(iam, `List${kind}Policies`, "PolicyNames", { [`${kind}Name`]: name });
@@ -252,20 +250,17 @@ function OwnPolicy({ kind, name, policy, onClose }: { kind: Kind; name: string; 
       throw new Error("Somebody else changed the policy in the meantime. Your change was not applied. Open the policy again to see the newer one.");
     }
   };
-  const { busy, error, run } = useAct();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await checkUnchanged();
-      await iam(`Put${kind}Policy`, { [`${kind}Name`]: name, PolicyName: called, PolicyDocument: text ?? "" });
-      onClose(true);
-    });
-  };
+  const { busy, error, onSubmit } = useAct();
+  const submit = onSubmit(async () => {
+    await checkUnchanged();
+    await iam(`Put${kind}Policy`, { [`${kind}Name`]: name, PolicyName: called, PolicyDocument: text ?? "" });
+    onClose(true);
+  });
   return (
     <Dialog title={`Policy of ${name}`} onClose={() => onClose(false)}>
       <form onSubmit={submit}>
         <label>Name<input required maxLength={128} readOnly={policy !== ""} value={called} onInput={(e) => setCalled(e.currentTarget.value)} /></label>
-        {text === null ? <Loading what="Looking" /> : <label>Document<textarea rows={12} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} /></label>}
+        {text === null ? <Loading what="Loading" /> : <label>Document<textarea rows={12} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} /></label>}
         <ErrorBox error={before.error ?? error} />
         <Decide label="Save" busy={busy} disabled={text === null} onClose={() => onClose(false)} />
       </form>
@@ -286,7 +281,7 @@ function Person({ kind, one, users, policies, onGone }: {
   const act = useAct(refresh);
   const { confirm, dialog } = useConfirm(refresh);
   const left = policies.filter((policy) => attached.value?.every((has) => has.PolicyArn !== policy.Arn) === true);
-  // Keys and memberships go before the policies, so that a deletion which fails half-way leaves no user without a Deny.
+  // Keys and memberships are removed before the policies, so that a deletion which fails halfway cannot lift a Deny from a working user.
   const remove = async () => {
     if (kind === "User") {
       for (const key of await all<AccessKey>(iam, "ListAccessKeys", "AccessKeyMetadata", who)) await iam("DeleteAccessKey", { ...who, AccessKeyId: key.AccessKeyId });
@@ -302,14 +297,14 @@ function Person({ kind, one, users, policies, onGone }: {
   };
   const askToDelete = () => confirm({
     title: `Delete ${name}?`, label: "Delete", act: remove,
-    effect: kind === "Group" ? "Its own policies are deleted, too. Its users stay." : "Its access keys and own policies are deleted, too.",
+    effect: kind === "Group" ? "The group's inline policies are deleted too. Its users are kept." : "Its access keys and inline policies are deleted too.",
   });
   const removePolicy = (policy: string) => confirm({
-    title: `Remove the policy ${policy}?`, label: "Remove", effect: `What the policy allows or denies no longer applies to ${name}. The policy cannot be restored.`,
+    title: `Remove the policy ${policy}?`, label: "Remove", effect: `The policy no longer applies to ${name}. The policy cannot be restored.`,
     act: () => iam(`Delete${kind}Policy`, { ...who, PolicyName: policy }),
   });
   const detach = (policy: string, arn: string) => confirm({
-    title: `Detach the policy ${policy}?`, label: "Detach", effect: `What the policy allows or denies no longer applies to ${name}.`,
+    title: `Detach the policy ${policy}?`, label: "Detach", effect: `The policy no longer applies to ${name}.`,
     act: () => iam(`Detach${kind}Policy`, { ...who, PolicyArn: arn }),
   });
   return (
@@ -326,7 +321,7 @@ function Person({ kind, one, users, policies, onGone }: {
           <li key={policy.PolicyArn} class="row"><code>{policy.PolicyName}</code><span class="quiet">attached</span>
             <button class="small" disabled={act.busy} aria-label={`Detach ${policy.PolicyName}`} onClick={() => detach(policy.PolicyName, policy.PolicyArn)}>✕</button></li>
         ))}
-        {own.value?.length === 0 && attached.value?.length === 0 && <li class="quiet">None: {name} may do nothing yet.</li>}
+        {own.value?.length === 0 && attached.value?.length === 0 && <li class="quiet">No policies are attached directly to {name}.</li>}
       </ul>
       <p class="row">
         <button class="small" onClick={() => setOpen("")}>New policy</button>
@@ -343,20 +338,16 @@ function Person({ kind, one, users, policies, onGone }: {
   );
 }
 
-/* --- new ones --- */
 
 function NewOne({ kind, account, onClose }: { kind: Kind; account: string; onClose: (changed: boolean) => void }) {
   const iam = useIam();
   const [name, setName] = useState("");
   const [trust, setTrust] = useState(JSON.stringify({ Version: "2012-10-17", Statement: [{ Effect: "Allow", Principal: { AWS: account }, Action: "sts:AssumeRole" }] }, null, 2));
-  const { busy, error, run } = useAct();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await iam(`Create${kind}`, { [`${kind}Name`]: name, ...(kind === "Role" ? { AssumeRolePolicyDocument: trust } : {}) });
-      onClose(true);
-    });
-  };
+  const { busy, error, onSubmit } = useAct();
+  const submit = onSubmit(async () => {
+    await iam(`Create${kind}`, { [`${kind}Name`]: name, ...(kind === "Role" ? { AssumeRolePolicyDocument: trust } : {}) });
+    onClose(true);
+  });
   return (
     <Dialog title={`New ${kind.toLowerCase()}`} onClose={() => onClose(false)}>
       <form onSubmit={submit}>
@@ -375,7 +366,7 @@ function Names({ title, kind, found, error, chosen, onChoose, onNew }: {
   return (
     <Card title={title} action={<button class="small" onClick={() => onNew(kind)}>New</button>}>
       <ErrorBox error={error} />
-      {found === null && error === null && <Loading what="Looking" />}
+      {found === null && error === null && <Loading what="Loading" />}
       {found?.length === 0 && <p class="quiet">None yet.</p>}
       <ul class="plain names">
         {found?.map((one) => (

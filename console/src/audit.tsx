@@ -1,4 +1,4 @@
-// The audit trail of a region: search, and one record whole.
+// The Audit page: searches a region's audit trail, and shows a single record in full.
 import { useEffect, useState } from "preact/hooks";
 import { useCall, useSession } from "./session";
 import { Badge, CopyButton, Dialog, Empty, ErrorBox, Loading, pretty, Scroll, useAct, useAsked } from "./ui";
@@ -11,13 +11,13 @@ interface Event {
 interface Page {
   events: Event[];
   next?: string;
-  missing?: { node: string; why: string }[]; // absent in the answer of a former release
+  missing?: { node: string; why: string }[]; // absent if the node runs an older release
 }
 interface Told {
   eventName: string;
   errorCode?: string;
   userIdentity?: { arn?: string; userName?: string; type?: string; principalId?: string };
-  requestParameters?: Record<string, string | undefined> | null; // what else it may hold is not looked at
+  requestParameters?: Record<string, string | undefined> | null; // only string members are used
   resources?: { ARN?: string }[];
 }
 interface Terms {
@@ -58,7 +58,7 @@ function Row({ event, onOpen }: { event: Event; onOpen: () => void }) {
 
 function Missing({ page }: { page: Page }) {
   if (page.missing === undefined) {
-    return <p role="status"><Badge tone="warn">Unchecked</Badge> The node that answered runs a former release, which does not say whether records are missing.</p>;
+    return <p role="status"><Badge tone="warn">Unchecked</Badge> The node that answered runs an older release, which does not say whether records are missing.</p>;
   }
   return <>{page.missing.map(({ node, why }) => <p key={node} role="status"><Badge tone="warn">Incomplete</Badge> Records of node <code>{node}</code> are missing: {why}</p>)}</>;
 }
@@ -68,7 +68,7 @@ export function Audit() {
   const { region } = useSession();
   const [terms, setTerms] = useState(NONE);
   const [search, setSearch] = useState(NONE);
-  const [more, setMore] = useState<Page | null>(null); // the last page, with the events of all pages after the first
+  const [more, setMore] = useState<Page | null>(null); // the latest page, holding the events of all pages except the first
   const first = useAsked((signal) => call<Page>("redoubt.LookupEvents", asked(search), { signal }), [search, region]);
   const [open, setOpen] = useState<Event | null>(null);
   const act = useAct();
@@ -96,7 +96,7 @@ export function Audit() {
         <button class="primary">Search</button>
       </form>
       <ErrorBox error={first.error ?? act.error} again={first.again} />
-      {first.value === null && first.error === null && <Loading what="Reading the trail" />}
+      {first.value === null && first.error === null && <Loading what="Reading the audit trail" />}
       {last !== null && <Missing page={last} />}
       {events.length > 0 && (
         <Scroll label="Found records">
@@ -106,7 +106,7 @@ export function Audit() {
           </table>
         </Scroll>
       )}
-      {last?.missing?.length === 0 && events.length === 0 && next === undefined && <Empty>Nothing of that kind is in the trail of {region}.</Empty>}
+      {last?.missing?.length === 0 && events.length === 0 && next === undefined && <Empty>No record in the audit trail of {region} matches.</Empty>}
       {next !== undefined && <p><button disabled={act.busy} onClick={() => void goOn()}>{act.busy ? "Reading…" : "Older records"}</button></p>}
       {open !== null && (
         <Dialog title={open.time} onClose={() => setOpen(null)}>

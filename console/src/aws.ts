@@ -1,4 +1,4 @@
-// Requests to this server as any client of AWS sends them: signed with Signature Version 4.
+// Sends requests to this server the way any AWS client does, signed with Signature Version 4.
 
 export interface Key {
   readonly id: string;
@@ -6,7 +6,7 @@ export interface Key {
   readonly token?: string;
 }
 
-/** What the server has refused, in its words. */
+/** An error response from the server. */
 export class Refusal extends Error {
   constructor(readonly code: string, message: string, readonly status: number) {
     super(message);
@@ -58,7 +58,7 @@ async function send(headers: Record<string, string>, body: string, signal?: Abor
   throw new Refusal(code, error["Message"] ?? error["message"] ?? `The server answered with the HTTP status ${String(response.status)}.`, response.status);
 }
 
-/** An operation of a service that speaks JSON: secretsmanager, kms, redoubt. */
+/** Calls an operation of a service that uses the JSON protocol: secretsmanager, kms or redoubt. */
 export async function call<T>(key: Key, region: string, target: string, input: object, signal?: AbortSignal): Promise<T> {
   const body = JSON.stringify(input);
   const service = target.startsWith("TrentService.") ? "kms" : target.slice(0, target.indexOf("."));
@@ -72,7 +72,7 @@ interface Credentials {
   SessionToken: string;
 }
 
-/** A token of an identity provider becomes the role's credentials: the token itself is the proof. */
+/** Exchanges an identity provider's token for the role's credentials. The request is not signed. */
 export async function assumeRole(role: string, token: string): Promise<Credentials> {
   const body = new URLSearchParams({ Action: "AssumeRoleWithWebIdentity", Version: VERSIONS.sts, RoleArn: role, RoleSessionName: "console", WebIdentityToken: token });
   const answer = (await send({ "content-type": "application/x-www-form-urlencoded", accept: "application/json" }, body.toString())) as {
@@ -83,7 +83,7 @@ export async function assumeRole(role: string, token: string): Promise<Credentia
 
 const VERSIONS = { iam: "2010-05-08", sts: "2011-06-15" } as const;
 
-/** An operation of a service that speaks Query: iam, sts. */
+/** Calls an operation of a service that uses the Query protocol: iam or sts. */
 export async function query<T>(key: Key, region: string, service: keyof typeof VERSIONS, action: string, input: Record<string, string> = {}): Promise<T> {
   const body = new URLSearchParams({ Action: action, Version: VERSIONS[service], ...input }).toString();
   const headers = await sign(key, region, service, { "content-type": "application/x-www-form-urlencoded" }, body);

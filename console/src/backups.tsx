@@ -1,4 +1,4 @@
-// How it stands with a region's backups.
+// The Backups page: the status of a region's backups.
 import type { ComponentChildren } from "preact";
 import { useCall, useSession } from "./session";
 import { Badge, Card, duration, Empty, ErrorBox, Loading, Moment, useAct, useAsked } from "./ui";
@@ -61,15 +61,15 @@ export function Backups() {
         <Card title={value.target} action={<button class="primary" disabled={act.busy || value.running !== undefined} onClick={() => void act.run(() => call("redoubt.CreateBackup"))}>Back up now</button>}>
           <dl>
             <Line name="Changes" fault={value.log_error}>
-              {value.log_lag_ms === undefined ? "are safe after the next backup" : value.log_lag_ms === 0 ? <Badge tone="good">all are safe</Badge> : `the last ${duration(value.log_lag_ms)} are being sent`}
+              {value.log_lag_ms === undefined ? "are not backed up until the next backup" : value.log_lag_ms === 0 ? <Badge tone="good">all backed up</Badge> : `the last ${duration(value.log_lag_ms)} are being sent`}
             </Line>
             <Line name="Backups" fault={value.error}>{value.backups}</Line>
-            <Line name="Last" fault={undefined}><Moment at={seconds(value.newest_ms)} /></Line>
-            <Line name="Every moment since" fault={undefined}>{value.complete_since_ms === undefined ? "not known" : <Moment at={seconds(value.complete_since_ms)} />}</Line>
+            <Line name="Last backup" fault={undefined}><Moment at={seconds(value.newest_ms)} /></Line>
+            <Line name="Restorable to any time since" fault={undefined}>{value.complete_since_ms === undefined ? "not known" : <Moment at={seconds(value.complete_since_ms)} />}</Line>
             <Line name="Last check" fault={value.check_error}>
               <Moment at={seconds(value.checked_ms)} />
-              {value.unread_objects !== undefined && <p>Objects that are still to be read: {value.unread_objects}</p>}
-              {value.locked_backups !== undefined && <p>Backups that need a former root key, and were not checked: {value.locked_backups}</p>}
+              {value.unread_objects !== undefined && <p>Objects not checked yet: {value.unread_objects}</p>}
+              {value.locked_backups !== undefined && <p>Backups not checked because they need an earlier root key: {value.locked_backups}</p>}
             </Line>
             {(value.damaged === true || value.faults !== undefined) && (
               <Line name="Fault found" fault={value.fault}>
@@ -77,7 +77,7 @@ export function Backups() {
                 <p>{value.unrepaired === true ? "The newest backup is affected, and the server is replacing the object." : "The newest backup is intact."} <code>redoubt backup list</code> shows what can be restored.</p>
               </Line>
             )}
-            <Line name="Last proof" fault={value.proof_error}>{value.proving === true ? "is running" : <Moment at={seconds(value.proven_ms)} />}</Line>
+            <Line name="Last trial restore" fault={value.proof_error}>{value.proving === true ? "is running" : <Moment at={seconds(value.proven_ms)} />}</Line>
             {value.running !== undefined && <Line name="Running" fault={undefined}>{value.running.rows} rows in {duration(value.running.took_ms)}</Line>}
             {value.recovery_error !== undefined && <Line name="Recovery key" fault={value.recovery_error}>{null}</Line>}
           </dl>

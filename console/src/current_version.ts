@@ -1,7 +1,7 @@
-// Changes of a secret's current version that never replace a version which the person has not seen.
+// Changes a secret's current version without overwriting a version that the user has not seen.
 //
-// PutSecretValue has no condition. UpdateSecretVersionStage has one: it moves AWSCURRENT only if RemoveFromVersionId still has that label. So a value
-// is first written under a label of its own, and then made current.
+// PutSecretValue is unconditional. UpdateSecretVersionStage is conditional: it moves AWSCURRENT only if RemoveFromVersionId still has that label. A
+// value is therefore first written under a draft label, and then made current.
 import { Refusal } from "./aws";
 import type { useCall } from "./session";
 
@@ -11,7 +11,7 @@ type Stages = Record<string, string[]>;
 /** All saves use the same label, so interrupted ones leave at most one label behind, and the next save removes it. */
 const DRAFT = "redoubt-console-draft";
 
-/** The version that the person has seen is no longer the current one. */
+/** Thrown if the version that the user has seen is no longer current. */
 export class Conflict extends Error {
   constructor(readonly current: string | undefined) {
     super("Somebody else changed the current value in the meantime. Your change was not applied.");
@@ -48,9 +48,9 @@ export async function makeCurrent(call: Call, arn: string, seen: string | undefi
 
 export interface Save {
   arn: string;
-  /** The version that the person has seen, if the secret had one. */
+  /** The version that the user has seen, if the secret had one. */
   seen: string | undefined;
-  /** The id of the new version. A repetition with the same id and text writes nothing twice. */
+  /** The id of the new version. A retry with the same id and text is idempotent. */
   version: string;
   text: string;
 }
@@ -59,7 +59,7 @@ const put = (call: Call, save: Save, label?: string) => call("secretsmanager.Put
   SecretId: save.arn, SecretString: save.text, ClientRequestToken: save.version, ...(label === undefined ? {} : { VersionStages: [label] }),
 });
 
-/** Moving AWSCURRENT to the version that has it changes nothing, and shows whether the person may move labels before a draft is written. */
+/** Tests whether the user may move labels, before a draft is written. Moving AWSCURRENT to the version that has it changes nothing. */
 async function mayMoveLabels(call: Call, arn: string, current: string): Promise<boolean> {
   try {
     await moveLabel(call, arn, "AWSCURRENT", current, current);
@@ -73,7 +73,7 @@ async function mayMoveLabels(call: Call, arn: string, current: string): Promise<
   }
 }
 
-/** Returns false, and writes nothing, if the person may not move labels or the secret has no room for another label. */
+/** Returns false, and writes nothing, if the user may not move labels or the secret has no room for another label. */
 async function putDraft(call: Call, save: Save): Promise<boolean> {
   if (save.seen !== undefined && !await mayMoveLabels(call, save.arn, save.seen)) {
     return false;
@@ -110,7 +110,7 @@ export async function saveValue(call: Call, save: Save): Promise<string | undefi
   try {
     await makeCurrent(call, save.arn, save.seen, save.version);
   } finally {
-    // This fails if another save has taken the label, or if the person may not remove it. The label has no effect on readers.
+    // This fails if another save has taken the label, or if the user may not remove it. A leftover label does not affect readers.
     await moveLabel(call, save.arn, DRAFT, save.version).catch(() => undefined);
   }
   return undefined;

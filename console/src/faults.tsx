@@ -1,4 +1,4 @@
-// Faults in regions that `redoubt dev` runs, to see their effect on lag and statuses.
+// Injects faults into the regions of `redoubt dev`, to show their effect on replication lag and status.
 import { useState } from "preact/hooks";
 import { useRegions } from "./regions";
 import { useCall } from "./session";
@@ -9,7 +9,7 @@ interface Told {
   links: string[];
 }
 
-/** The lines of `list`, after the first (server/dev/fault.h). */
+/** Parses the response to `list` (server/dev/fault.h), skipping its first line. */
 function read(answer: string): Told {
   const lines = answer.split("\n").slice(1).filter((line) => line !== "");
   return {

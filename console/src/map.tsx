@@ -1,4 +1,4 @@
-// The regions on a ring, and what flows between them: a line moves while something is sent, and says how far the other end is behind.
+// Draws the regions on a ring, with a line for each replication link. A line is animated while changes are waiting, and shows the lag.
 import type { Link, Region } from "./world";
 import { duration } from "./ui";
 
@@ -26,7 +26,7 @@ export function WorldMap({ regions, toneOf, toneOfLink }: { regions: readonly Re
       {links.map(({ from, link }) => {
         const a = at.get(from)!, b = at.get(link.region)!;
         const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
-        const side = { x: (-(b.y - a.y) / length) * 14, y: ((b.x - a.x) / length) * 14 }; // each direction on its side
+        const side = { x: (-(b.y - a.y) / length) * 14, y: ((b.x - a.x) / length) * 14 }; // offsets the two directions, so that they do not overlap
         const middle = { x: (a.x + b.x) / 2 + side.x * 2, y: (a.y + b.y) / 2 + side.y * 2 };
         const tone = toneOfLink(link);
         return (

@@ -12,19 +12,16 @@ export function NewSecret({ onClose }: { onClose: (arn?: string) => void }) {
   const [description, setDescription] = useState("");
   const [value, setValue] = useState("");
   const [replicas, setReplicas] = useState<string[]>([]);
-  const { busy, error, run } = useAct();
+  const { busy, error, onSubmit } = useAct();
 
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      const made = await call<{ ARN: string }>("secretsmanager.CreateSecret", {
-        Name: name, SecretString: value, ClientRequestToken: crypto.randomUUID(),
-        ...(description === "" ? {} : { Description: description }),
-        ...(replicas.length === 0 ? {} : { AddReplicaRegions: replicas.map((Region) => ({ Region })) }),
-      });
-      onClose(made.ARN);
+  const submit = onSubmit(async () => {
+    const made = await call<{ ARN: string }>("secretsmanager.CreateSecret", {
+      Name: name, SecretString: value, ClientRequestToken: crypto.randomUUID(),
+      ...(description === "" ? {} : { Description: description }),
+      ...(replicas.length === 0 ? {} : { AddReplicaRegions: replicas.map((Region) => ({ Region })) }),
     });
-  };
+    onClose(made.ARN);
+  });
   return (
     <Dialog title={`New secret in ${region}`} onClose={() => onClose()}>
       <form onSubmit={submit}>

@@ -1,4 +1,4 @@
-// The dialog that edits a secret's value. It starts from the current version, and replaces no other.
+// The dialog that edits a secret's value. It starts from the current version, and does not overwrite a newer version without asking.
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { Conflict, isRefusal, labelled, saveValue, stagesOf } from "./current_version";
 import type { Description } from "./secret";
@@ -9,7 +9,7 @@ import { ValueForm } from "./value_form";
 interface Start {
   version: string | undefined;
   text: string;
-  /** Why the editor is empty although the secret has a value. */
+  /** Explains why the editor is empty although the secret has a value. */
   warning?: string;
 }
 
@@ -46,20 +46,17 @@ function Editor({ secret, start, onRestart, onClose }: { secret: Description; st
   const [overruled, setOverruled] = useState<Conflict | null>(null);
   const [replaced, setReplaced] = useState<string>();
   const version = useMemo(() => crypto.randomUUID(), [text, overruled]);
-  const { busy, error, run } = useAct();
+  const { busy, error, onSubmit } = useAct();
   const kept = new Set(keysOf(text));
   const removed = text === "" ? [] : keysOf(start.text).filter((key) => !kept.has(key));
   const pending = labelled(secret.VersionIdsToStages, "AWSPENDING");
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      const other = await saveValue(call, { arn: secret.ARN, seen: overruled === null ? start.version : overruled.current, version, text });
-      setReplaced(other);
-      if (other === undefined) {
-        onClose(true);
-      }
-    });
-  };
+  const submit = onSubmit(async () => {
+    const other = await saveValue(call, { arn: secret.ARN, seen: overruled === null ? start.version : overruled.current, version, text });
+    setReplaced(other);
+    if (other === undefined) {
+      onClose(true);
+    }
+  });
 
   if (replaced !== undefined) {
     return (

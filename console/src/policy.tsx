@@ -1,4 +1,4 @@
-// A secret's own policy, looked at while it is typed.
+// Shows and edits a secret's resource policy. The server validates the policy while the user types.
 import { useEffect, useState } from "preact/hooks";
 import { useConfirm } from "./confirm";
 import { useCall } from "./session";
@@ -58,7 +58,7 @@ function Editor({ id, before, onClose }: { id: string; before: string; onClose: 
     <>
       <label>Policy<textarea rows={12} spellcheck={false} class="code" value={text} onInput={(e) => setText(e.currentTarget.value)} /></label>
       <div role="status">
-        {verdict?.PolicyValidationPassed === true && <Badge tone="good">sound</Badge>}
+        {verdict?.PolicyValidationPassed === true && <Badge tone="good">valid</Badge>}
         {(verdict?.ValidationErrors ?? []).map((found, i) => <p key={i} class="fault">{found.ErrorMessage ?? found.CheckName}</p>)}
         {fault !== null && <p class="fault">{sentence(fault)}</p>}
       </div>
@@ -88,7 +88,7 @@ export function Policy({ id }: { id: string }) {
       <ErrorBox error={error} again={again} />
       {isOpen ? <Editor id={id} before={policy} onClose={() => { setIsOpen(false); again(); }} /> : value !== null && (
         <>
-          {policy === "" ? <p class="quiet">None. The policies of users and roles decide alone.</p> : <pre tabIndex={0}>{pretty(policy)}</pre>}
+          {policy === "" ? <p class="quiet">No resource policy. Only the policies of users and roles decide access.</p> : <pre tabIndex={0}>{pretty(policy)}</pre>}
           <p class="row"><button onClick={() => setIsOpen(true)}>{policy === "" ? "Write one…" : "Change…"}</button>
             {policy !== "" && <button onClick={remove}>Remove…</button>}</p>
         </>

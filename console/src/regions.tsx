@@ -1,4 +1,4 @@
-// The regions of the deployment, for whoever may know them; else the one that one is signed in to.
+// The regions of the deployment. A user who may not list them gets only the region of the sign-in.
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 

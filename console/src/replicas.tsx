@@ -1,4 +1,4 @@
-// Where a secret is replicated, and how far each replica is.
+// Shows a secret's replicas with their status and lag, and lets the user add, remove or promote a replica.
 import { useState } from "preact/hooks";
 import { useConfirm } from "./confirm";
 import { useRegions } from "./regions";
@@ -19,7 +19,7 @@ interface Lag {
 interface Primary {
   answers: boolean;
   reached_by?: string;
-  // The secrets that a region which is AWS refuses to hand over. Only the first few are named.
+  // The secrets that Redoubt cannot read from a primary region in AWS. Only the first few are named.
   unreadable?: { count?: number; secrets?: { name: string; reason?: string }[] };
 }
 
@@ -33,22 +33,19 @@ function Promote({ secret, onClose }: { secret: Description; onClose: (changed: 
   const witness = primary.value?.answers === true ? region : primary.value?.reached_by;
   const { count: unreadable = 0, secrets: named = [] } = primary.value?.unreadable ?? {};
   const refusal = named.find((each) => each.name === secret.Name);
-  const { busy, error, run } = useAct();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await call("secretsmanager.StopReplicationToReplica", { SecretId: secret.ARN });
-      onClose(true);
-    });
-  };
+  const { busy, error, onSubmit } = useAct();
+  const submit = onSubmit(async () => {
+    await call("secretsmanager.StopReplicationToReplica", { SecretId: secret.ARN });
+    onClose(true);
+  });
   return (
     <Dialog title={`Promote ${secret.Name}`} onClose={() => onClose(false)}>
       <form onSubmit={submit}>
         <p>The replica becomes a standalone secret in {region}. Changes in {secret.PrimaryRegion} no longer reach it.</p>
-        {witness !== undefined && <div class="error" role="status"><p>{secret.PrimaryRegion} is not lost: {witness} reaches it. After a promotion both regions take writes.</p></div>}
-        {refusal !== undefined && <div class="error" role="status"><p>This replica is out of date, because AWS refuses to hand the secret over. {refusal.reason}</p></div>}
-        {refusal === undefined && unreadable > named.length && <div class="error" role="status"><p>This replica may be out of date, because AWS refuses to hand over {unreadable} secrets.</p></div>}
-        {primary.value === null && <p class="quiet">{primary.error === null ? `Asking the other regions whether ${secret.PrimaryRegion} is alive…` : `It could not be checked whether ${secret.PrimaryRegion} is alive.`}</p>}
+        {witness !== undefined && <div class="error" role="status"><p>{secret.PrimaryRegion} is not lost: {witness} can reach it. After a promotion, both regions accept writes to this secret.</p></div>}
+        {refusal !== undefined && <div class="error" role="status"><p>This replica is out of date, because Redoubt cannot read the secret from AWS. {refusal.reason}</p></div>}
+        {refusal === undefined && unreadable > named.length && <div class="error" role="status"><p>This replica may be out of date, because Redoubt cannot read {unreadable} secrets from AWS.</p></div>}
+        {primary.value === null && <p class="quiet">{primary.error === null ? `Asking the other regions whether ${secret.PrimaryRegion} is alive…` : `Could not check whether ${secret.PrimaryRegion} is alive.`}</p>}
         <label>Type this region's name to confirm<input spellcheck={false} autocomplete="off" value={typed} onInput={(e) => setTyped(e.currentTarget.value)} /></label>
         <ErrorBox error={error} />
         <Decide label="Promote" isGrave busy={busy} disabled={typed !== region} onClose={() => onClose(false)} />
@@ -88,10 +85,10 @@ export function Replicas({ secret, isReplica, onChange }: { secret: Description;
   return (
     <Card title="Replicas">
       <ErrorBox error={error} />
-      {replicas.length === 0 ? <p class="quiet">None. A replica can be read when {region} cannot.</p> : (
+      {replicas.length === 0 ? <p class="quiet">No replicas. A replica keeps the secret readable when {region} is down.</p> : (
         <Scroll label="Where the replicas are">
           <table>
-            <thead><tr><th>Region</th><th>Status</th><th class="number">Lag</th><th>Read</th><th><span class="hidden">What to do</span></th></tr></thead>
+            <thead><tr><th>Region</th><th>Status</th><th class="number">Lag</th><th>Last read</th><th><span class="hidden">Actions</span></th></tr></thead>
             <tbody>
               {replicas.map((replica) => {
                 const ms = lag.value?.links.find((link) => link.region === replica.Region)?.lag_ms;

@@ -1,4 +1,4 @@
-// The rotation of a secret: what changes it, when, and now.
+// Shows and configures a secret's rotation, and starts a rotation on request.
 import { useState } from "preact/hooks";
 import { useConfirm } from "./confirm";
 import type { Description } from "./secret";
@@ -17,17 +17,14 @@ function Configure({ secret, onClose }: { secret: Description; onClose: (changed
   const [schedule, setSchedule] = useState(secret.RotationRules?.ScheduleExpression ?? `rate(${secret.RotationRules?.AutomaticallyAfterDays ?? 30} days)`);
   const [length, setLength] = useState(secret.RotationRules?.Duration ?? "");
   const [isNow, setIsNow] = useState(true);
-  const { busy, error, run } = useAct();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await call("secretsmanager.RotateSecret", {
-        SecretId: secret.ARN, RotationLambdaARN: way, RotateImmediately: isNow, ClientRequestToken: crypto.randomUUID(),
-        RotationRules: { ScheduleExpression: schedule, ...(length === "" ? {} : { Duration: length }) },
-      });
-      onClose(true);
+  const { busy, error, onSubmit } = useAct();
+  const submit = onSubmit(async () => {
+    await call("secretsmanager.RotateSecret", {
+      SecretId: secret.ARN, RotationLambdaARN: way, RotateImmediately: isNow, ClientRequestToken: crypto.randomUUID(),
+      RotationRules: { ScheduleExpression: schedule, ...(length === "" ? {} : { Duration: length }) },
     });
-  };
+    onClose(true);
+  });
   return (
     <Dialog title="Rotation" onClose={() => onClose(false)}>
       <form onSubmit={submit}>

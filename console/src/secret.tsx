@@ -1,4 +1,4 @@
-// One secret, whole.
+// The page of a single secret.
 import { useState } from "preact/hooks";
 import { useConfirm } from "./confirm";
 import { makeCurrent } from "./current_version";
@@ -58,7 +58,7 @@ function Versions({ secret, onChange }: { secret: Description; onChange: () => v
   return (
     <Card title="Versions">
       <ErrorBox error={error} again={again} />
-      {value === null && error === null && <Loading what="Looking" />}
+      {value === null && error === null && <Loading what="Loading" />}
       <ol class="timeline">
         {value?.Versions.slice().sort((a, b) => (b.CreatedDate ?? 0) - (a.CreatedDate ?? 0)).map((version) => (
           <li key={version.VersionId} class={version.VersionId === current ? "current" : ""}>
@@ -127,14 +127,11 @@ function Delete({ secret, onClose }: { secret: Description; onClose: (changed: b
   const call = useCall();
   const [days, setDays] = useState(30);
   const [typed, setTyped] = useState("");
-  const { busy, error, run } = useAct();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    void run(async () => {
-      await call("secretsmanager.DeleteSecret", { SecretId: secret.ARN, RecoveryWindowInDays: days });
-      onClose(true);
-    });
-  };
+  const { busy, error, onSubmit } = useAct();
+  const submit = onSubmit(async () => {
+    await call("secretsmanager.DeleteSecret", { SecretId: secret.ARN, RecoveryWindowInDays: days });
+    onClose(true);
+  });
   return (
     <Dialog title={`Delete ${secret.Name}`} onClose={() => onClose(false)}>
       <form onSubmit={submit}>
@@ -161,7 +158,7 @@ export function SecretPage({ id }: { id: string }) {
     }
   };
   if (secret === null) {
-    return <><p><a href="#secrets">Secrets</a></p>{error === null ? <Loading what="Looking" /> : <ErrorBox error={error} again={again} />}</>;
+    return <><p><a href="#secrets">Secrets</a></p>{error === null ? <Loading what="Loading" /> : <ErrorBox error={error} again={again} />}</>;
   }
   const isReplica = secret.PrimaryRegion !== undefined && secret.PrimaryRegion !== region;
   return (
@@ -182,8 +179,8 @@ export function SecretPage({ id }: { id: string }) {
       <p class="quiet">{secret.Description}</p>
       <p><code>{secret.ARN}</code> <CopyButton text={() => secret.ARN} /></p>
       <p class="quiet">
-        Changed <Moment at={secret.LastChangedDate} />, read <Moment at={secret.LastAccessedDate} />, made <Moment at={secret.CreatedDate} />
-        {secret.KmsKeyId !== undefined && <>, under the key <code>{secret.KmsKeyId}</code></>}
+        Changed <Moment at={secret.LastChangedDate} />, read <Moment at={secret.LastAccessedDate} />, created <Moment at={secret.CreatedDate} />
+        {secret.KmsKeyId !== undefined && <>, encrypted with the key <code>{secret.KmsKeyId}</code></>}
       </p>
       <div class="columns">
         {secret.DeletedDate === undefined && <Card title="Value"><ValueCard id={secret.ARN} region={region} /></Card>}

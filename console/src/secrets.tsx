@@ -1,4 +1,4 @@
-// All secrets of a region, by the page: what is scrolled to is asked for.
+// The list of a region's secrets. Pages are fetched as the user scrolls.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { NewSecret } from "./new_secret";
 import { useCall, useSession } from "./session";
@@ -19,9 +19,9 @@ interface Entry {
   Tags?: Tag[];
 }
 
-const ROW = 44; // pixels, as .entry has them
+const ROW = 44; // the row height in pixels; must match .entry in style.css
 const PAGE = 100;
-const SPARE = 12; // rows beyond what is seen
+const SPARE = 12; // rows that are rendered above and below the visible area
 const TYPING_MS = 200;
 
 const STATES = {
@@ -55,7 +55,7 @@ interface Found {
 }
 const NOTHING: Found = { entries: [], looked: 0, isWhole: false, error: null };
 
-/** Pages until there are `wanted` entries. */
+/** Fetches pages until it has `wanted` entries or the list ends. */
 function useEntries(search: Search, wanted: number): Found & { again: () => void } {
   const call = useCall();
   const { region } = useSession();
@@ -127,7 +127,7 @@ export function Secrets() {
         <button class="primary right" onClick={() => setIsMaking(true)}>New secret</button>
       </div>
       <div class="row filters">
-        <label class="grow">Search<input type="search" value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="Words of names, descriptions and tags" /></label>
+        <label class="grow">Search<input type="search" value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="Words in names, descriptions and tags" /></label>
         <label>Tag<input value={tag} onInput={(e) => setTag(e.currentTarget.value)} placeholder="team=payments" /></label>
         <label>State
           <select value={search.state} onChange={(e) => { const state = e.currentTarget.value as State; setSearch((now) => ({ ...now, state })); }}>
@@ -137,7 +137,7 @@ export function Secrets() {
       </div>
       <ErrorBox error={error} again={again} />
       {isWhole && entries.length === 0 && (
-        <Empty>{isSearch ? "No secret fits." : <>There is no secret in {region} yet. Make one, or let an application do it: <code>aws secretsmanager create-secret</code></>}</Empty>
+        <Empty>{isSearch ? "No secret matches." : <>There is no secret in {region} yet. Create one with the button above, or with <code>aws secretsmanager create-secret</code></>}</Empty>
       )}
       <div class="list" onScroll={(e) => setTop(e.currentTarget.scrollTop)} tabIndex={0} role="region" aria-label="Found secrets" hidden={entries.length === 0}>
         <ul style={{ height: `${entries.length * ROW}px` }}>
@@ -145,7 +145,7 @@ export function Secrets() {
         </ul>
       </div>
       <p class="quiet" role="status">
-        {isWhole ? `${entries.length} ${entries.length === 1 ? "secret" : "secrets"}` : entries.length > 0 ? `The first ${entries.length}; scroll for more` : `Looking… ${looked > 0 ? looked : ""}`}
+        {isWhole ? `${entries.length} ${entries.length === 1 ? "secret" : "secrets"}` : entries.length > 0 ? `The first ${entries.length}; scroll for more` : `Searching… ${looked > 0 ? looked : ""}`}
       </p>
       {isMaking && <NewSecret onClose={(arn) => { setIsMaking(false); if (arn !== undefined) { location.hash = `secrets/${encodeURIComponent(arn)}`; } }} />}
     </>

@@ -1,4 +1,4 @@
-// Sign-in and the session. Only the memory of the page holds the keys, so closing or reloading the page signs out.
+// Sign-in and the session. The keys are held only in the page's memory, so closing or reloading the page signs out.
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { assumeRole, call, query, Refusal, type Key } from "./aws";
@@ -23,7 +23,7 @@ export function useSession(): Session {
   return session;
 }
 
-/** Asks this session's region, or another one. */
+/** Returns a function that calls an operation in the session's region, or in `options.region`. */
 export function useCall(): <T>(target: string, input?: object, options?: { region?: string; signal?: AbortSignal }) => Promise<T> {
   const session = useSession();
   return (target, input = {}, options = {}) => call(session.key, options.region ?? session.region, target, input, options.signal);
@@ -48,8 +48,8 @@ async function open(key: Key, region: string): Promise<Opened> {
   return { key, region, arn: identity.Arn, account: identity.Account };
 }
 
-/** What the address brings: a link of `redoubt console`, or the token of an identity provider. Both stand behind its #, which no server is sent,
- * and both are good once. */
+/** Signs in with a link from `redoubt console` or an identity provider's token, if the URL has either. Both are in the URL fragment, which browsers do
+ * not send to servers, and both work only once. */
 export function openingOfAddress(): (() => Promise<Opened>) | null {
   const given = new URLSearchParams(location.hash.slice(1));
   const link = given.get("link"), token = given.get("id_token"), error = given.get("error_description") ?? given.get("error");
@@ -75,7 +75,7 @@ interface About {
 }
 const about = async (): Promise<About> => (await (await fetch("about.json", { cache: "no-store", credentials: "omit" })).json()) as About;
 
-const WAITING = "redoubt.sign-in"; // what is asked of a provider, while this page is away
+const WAITING = "redoubt.sign-in"; // sessionStorage key for the nonce and role during the redirect to the provider
 
 function leaveFor(provider: Provider): void {
   const nonce = crypto.randomUUID();
@@ -84,13 +84,13 @@ function leaveFor(provider: Provider): void {
   location.assign(`${provider.url}${provider.url.includes("?") ? "&" : "?"}${new URLSearchParams(asked).toString()}`);
 }
 
-/** The token must be the answer to what this page has asked. */
+/** Completes a sign-in at a provider. The token's nonce must match the nonce that this page sent. */
 async function comeBack(token: string): Promise<Opened> {
   const waiting = JSON.parse(sessionStorage.getItem(WAITING) ?? "{}") as { nonce?: string; role?: string };
   sessionStorage.removeItem(WAITING);
   const claims = JSON.parse(atob((token.split(".")[1] ?? "").replace(/-/g, "+").replace(/_/g, "/"))) as { nonce?: string };
   if (waiting.role === undefined || claims.nonce !== waiting.nonce) {
-    throw new Error("This page did not ask for that token. Sign in here.");
+    throw new Error("This page did not request that token. Sign in again from this page.");
   }
   const granted = await assumeRole(waiting.role, token);
   return open({ id: granted.AccessKeyId, secret: granted.SecretAccessKey, token: granted.SessionToken }, (await about()).region);
@@ -102,7 +102,7 @@ async function follow(link: string): Promise<Opened> {
   });
   const answer = (await response.json()) as Grant & { reason?: string };
   if (!response.ok) {
-    throw new Refusal("AccessDenied", answer.reason ?? "The link does not open the console.", response.status);
+    throw new Refusal("AccessDenied", answer.reason ?? "The sign-in link was refused. Get a new link with redoubt console.", response.status);
   }
   const key = { id: answer.AccessKeyId, secret: answer.SecretAccessKey, token: answer.SessionToken };
   return open(key, answer.Region);
@@ -131,7 +131,7 @@ export function SignIn({ onOpen, error: first }: { onOpen: (opened: Opened) => v
   return (
     <main class="sign-in">
       <h1>Redoubt</h1>
-      {!window.isSecureContext && <ErrorBox error={new Error("The console needs HTTPS, or an address of this machine.")} />}
+      {!window.isSecureContext && <ErrorBox error={new Error("The console works only over HTTPS or on localhost.")} />}
       <p>
         <code>redoubt console</code> prints a link that signs you in. You can also use an access key.
       </p>

@@ -1,4 +1,4 @@
-// Parts that all pages share: waiting, empty and error states, times and sizes.
+// Components and hooks that all pages share: loading, empty and error states, dialogs, times and sizes.
 import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { Refusal } from "./aws";
@@ -8,10 +8,10 @@ const NEXT: Record<string, string> = {
   ExpiredTokenException: "The session has expired. Sign out and sign in again.",
   UnrecognizedClientException: "Check the access key ID, and whether the key is active.",
   InvalidSignatureException: "Check the secret access key and the region.",
-  ServiceUnavailable: "The page tries again.",
+  ServiceUnavailable: "The server is temporarily unavailable. Try again in a moment.",
 };
 
-/** What went wrong, in a line. */
+/** Returns the first line of an error's message. */
 export const sentence = (error: unknown): string => (error instanceof Error ? error.message.replace(/\n[^]*/, "") : "Something went wrong.");
 
 export function ErrorBox({ error, again }: { error: unknown; again?: () => void }) {
@@ -45,7 +45,7 @@ export function Empty({ children }: { children: ComponentChildren }) {
   return <div class="empty">{children}</div>;
 }
 
-/** JSON with its lines; any other text as it is. */
+/** Indents JSON, and returns any other text unchanged. */
 export const pretty = (text: string): string => {
   try {
     return JSON.stringify(JSON.parse(text), null, 2);
@@ -60,7 +60,7 @@ export interface Asked<T> {
   readonly again: () => void;
 }
 
-/** What `ask` answers, asked anew when `keys` change, and every so many milliseconds while the page is seen. The last answer stays during errors. */
+/** Calls `ask` again when `keys` change, and every `every` milliseconds while the page is visible. An error keeps the last value. */
 export function useAsked<T>(ask: (signal: AbortSignal) => Promise<T>, keys: readonly unknown[], every = 0): Asked<T> {
   const [value, setValue] = useState<T | null>(null);
   const [error, setError] = useState<unknown>(null);
@@ -100,7 +100,7 @@ export function useAsked<T>(ask: (signal: AbortSignal) => Promise<T>, keys: read
 
 const UNITS: readonly (readonly [number, string])[] = [[86_400_000, "d"], [3_600_000, "h"], [60_000, "min"], [1000, "s"]];
 
-/** "3 h", "850 ms" */
+/** Formats a duration, such as "3 h" or "850 ms". */
 export function duration(ms: number): string {
   for (const [size, unit] of UNITS) {
     if (ms >= size) {
@@ -110,7 +110,7 @@ export function duration(ms: number): string {
   return `${Math.max(0, Math.round(ms))} ms`;
 }
 
-/** "1.5 GiB" */
+/** Formats a size, such as "1.5 GiB". */
 export function size(bytes: number): string {
   const units = ["bytes", "KiB", "MiB", "GiB", "TiB"];
   let unit = 0;
@@ -121,7 +121,7 @@ export function size(bytes: number): string {
   return `${unit === 0 ? bytes : bytes.toFixed(1)} ${units[unit] ?? ""}`;
 }
 
-/** What may be wider than the page: the keyboard scrolls it, too. */
+/** Wraps content that may be wider than the page, so that it can also be scrolled with the keyboard. */
 export function Scroll({ label, children }: { label: string; children: ComponentChildren }) {
   return <div class="scroll" role="region" aria-label={label} tabIndex={0}>{children}</div>;
 }
@@ -130,7 +130,7 @@ export function Badge({ tone, children }: { tone: "good" | "warn" | "bad" | "pla
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
-/** A moment as "3 h ago", with the whole of it behind it. */
+/** Shows a time as "3 h ago", with the full timestamp as a tooltip. */
 export function Moment({ at }: { at: number | undefined }) {
   if (at === undefined) {
     return <>–</>;
@@ -140,11 +140,13 @@ export function Moment({ at }: { at: number | undefined }) {
   return <time dateTime={new Date(at * 1000).toISOString()} title={new Date(at * 1000).toISOString()}>{text}</time>;
 }
 
-/** Something that is done once, with what it says meanwhile and what has become of it. */
-export function useAct(then?: () => void): { busy: boolean; error: unknown; run: (act: () => Promise<unknown>) => Promise<boolean> } {
+type Act = () => Promise<unknown>;
+
+/** Runs a one-off action, and tracks whether it is busy or has failed. `onSubmit` wraps an action as a form's submit handler. */
+export function useAct(then?: () => void): { busy: boolean; error: unknown; run: (act: Act) => Promise<boolean>; onSubmit: (act: Act) => (event: Event) => void } {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
-  const run = async (act: () => Promise<unknown>): Promise<boolean> => {
+  const run = async (act: Act): Promise<boolean> => {
     setBusy(true);
     setError(null);
     try {
@@ -158,10 +160,10 @@ export function useAct(then?: () => void): { busy: boolean; error: unknown; run:
       setBusy(false);
     }
   };
-  return { busy, error, run };
+  return { busy, error, run, onSubmit: (act) => (event) => { event.preventDefault(); void run(act); } };
 }
 
-/** A question above the page: the browser keeps the keyboard in it, and Escape closes it. */
+/** A modal dialog. The browser keeps the keyboard focus inside it, and Escape closes it. */
 export function Dialog({ title, onClose, children }: { title: string; onClose: () => void; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => {
@@ -177,7 +179,6 @@ export function Dialog({ title, onClose, children }: { title: string; onClose: (
   );
 }
 
-/** The end of a dialog's form. */
 export function Decide({ label, busy, onClose, disabled = false, isGrave = false }:
     { label: string; busy: boolean; onClose: () => void; disabled?: boolean; isGrave?: boolean }) {
   return (

@@ -1,4 +1,4 @@
-// A secret's value: as key and value where it is a flat object of JSON, else as it is. It is fetched when somebody asks for it, and forgotten soon.
+// Shows a secret's value: as keys and values if it is a JSON object, and otherwise as text. It is fetched on request and dropped after a minute.
 import { useEffect, useState } from "preact/hooks";
 import { useCall } from "./session";
 import { CopyButton, ErrorBox, Scroll, useAct } from "./ui";
@@ -13,11 +13,11 @@ export interface Pair {
   type?: string;
 }
 
-/** The text without blanks between its tokens, and with each string written as JSON.stringify writes it. */
+/** Removes the white space between JSON tokens, and writes each string the way JSON.stringify does. */
 const compact = (text: string): string =>
   text.replace(/"(?:[^"\\]|\\.)*"|\s+/g, (token) => (token.startsWith('"') ? JSON.stringify(JSON.parse(token)) : ""));
 
-/** Returns null if the text is no JSON object, or if JavaScript would change it: by rounding a number, dropping a repeated key or reordering keys. */
+/** Returns null if the text is not a JSON object, or if parsing would change it by rounding a number, dropping a repeated key or reordering keys. */
 export function pairsOf(text: string): Pair[] | null {
   try {
     const parsed: unknown = JSON.parse(text);

@@ -1,4 +1,4 @@
-// The editor of a value, as keys and values or as text. Everything that it shows is a part of the value, and what nobody edits stays as it was.
+// Edits a value as keys and values, or as text. Every visible field is part of the saved value, and unedited fields stay unchanged.
 import { useState } from "preact/hooks";
 import { type Pair, pairsOf } from "./value";
 
@@ -22,7 +22,7 @@ function problemOf(rows: Pair[], draft: Pair): string | null {
   return rows.some(({ key }) => key === draft.key) ? `The key ${draft.key} exists already. Change its value above, or enter another key.` : null;
 }
 
-/** A browser turns every line end in a text area into LF. A text whose lines all ended in CRLF gets those back. */
+/** Browsers turn every line end in a text area into LF. If all lines of the original ended in CRLF, this restores CRLF. */
 const withLineEndsOf = (before: string, typed: string): string => (before.includes("\r\n") && !/(^|[^\r])\n/.test(before) ? typed.replace(/\n/g, "\r\n") : typed);
 
 const withLineFeeds = (text: string): string => text.replace(/\r\n?/g, "\n");
@@ -41,10 +41,10 @@ function Field({ label, value, isShown, onChange }: { label: string; value: stri
   );
 }
 
-/** `onChange` gets "" while the form has no value, or one that cannot be saved. */
+/** `onChange` gets "" while the form is empty or cannot be saved. */
 export function ValueForm({ initial, onChange }: { initial: string; onChange: (text: string) => void }) {
   const [text, setText] = useState(initial);
-  const [rows, setRows] = useState(initial === "" ? [] : pairsOf(initial)); // null: the value is edited as text
+  const [rows, setRows] = useState(initial === "" ? [] : pairsOf(initial)); // null while the value is edited as text
   const [draft, setDraft] = useState(NO_PAIR);
   const [isShown, setIsShown] = useState(false);
   const write = (next: string) => {

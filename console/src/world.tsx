@@ -1,4 +1,4 @@
-// The deployment: its regions and nodes, what waits between them, and what is wrong.
+// The World page: the deployment's regions and nodes, the replication between regions, and current problems.
 import { Faults } from "./faults";
 import { WorldMap, type Tone } from "./map";
 import { useCall } from "./session";
@@ -53,7 +53,7 @@ interface Status {
   regions: Region[];
   problems: Problem[];
   problems_omitted?: number;
-  notices?: Problem[]; // absent in the answer of a former release, which checks less
+  notices?: Problem[]; // absent if the node runs an older release, which has fewer checks
 }
 
 const LOOK_MS = 1000;
@@ -61,12 +61,12 @@ const LOOK_MS = 1000;
 function stateOf(node: Node): readonly [tone: "good" | "warn" | "bad", word: string] {
   if (!node.answers) return ["bad", "does not answer"];
   if (node.sealed) return ["bad", "sealed"];
-  if (node.twin) return ["bad", "runs twice"];
+  if (node.twin) return ["bad", "duplicate identity"];
   if (node.outdated) return ["bad", "outdated"];
   if (node.disk_full) return ["bad", "disk full"];
-  if (node.installing) return ["warn", "gets the data"];
+  if (node.installing) return ["warn", "fetching snapshot"];
   if (node.checks?.not_ready !== undefined) return ["bad", "not ready"];
-  return node.version === undefined ? ["warn", "not checked"] : ["good", node.leader ? "leads" : node.voter ? "serves" : "learns"];
+  return node.version === undefined ? ["warn", "not checked"] : ["good", node.leader ? "leader" : node.voter ? "follower" : "learner"];
 }
 
 function NodeRow({ node }: { node: Node }) {
@@ -86,7 +86,7 @@ function RegionCard({ region }: { region: Region }) {
       {region.answers ? <ul class="plain">{region.nodes.map((node) => <NodeRow key={node.id} node={node} />)}</ul> : <p>{region.why}</p>}
       {region.backup !== undefined && (
         <p class="quiet">
-          {region.backup.failing ? "Backups fail" : region.backup.damaged === true ? "Backup target has faults" : `Backup ${region.backup.log_lag_ms === undefined ? "waits" : `${duration(region.backup.log_lag_ms)} behind`}`}
+          {region.backup.failing ? "Backups are failing" : region.backup.damaged === true ? "Backup target has faults" : `Backup ${region.backup.log_lag_ms === undefined ? "pending" : `${duration(region.backup.log_lag_ms)} behind`}`}
         </p>
       )}
     </section>
@@ -98,7 +98,7 @@ function stateOfLink(link: Link, regions: readonly Region[]): readonly [tone: "g
   if (link.outage !== undefined) return ["bad", link.outage];
   if (link.unconfirmed === true) return ["warn", "unconfirmed"];
   const isThere = regions.some((region) => region.region === link.region && region.answers);
-  return link.failed > 0 ? ["warn", `${link.failed} failed`] : link.waiting > 0 ? ["warn", "is sent"] : [isThere ? "good" : "warn", "has all"];
+  return link.failed > 0 ? ["warn", `${link.failed} failed`] : link.waiting > 0 ? ["warn", "sending"] : [isThere ? "good" : "warn", "in sync"];
 }
 
 function Links({ regions }: { regions: Region[] }) {
@@ -130,9 +130,9 @@ function Findings({ status }: { status: Status }) {
   return (
     <>
       {status.problems.length > 0 && <Problems problems={status.problems} />}
-      {status.problems_omitted !== undefined && <p>The list has no room for {status.problems_omitted} more.</p>}
+      {status.problems_omitted !== undefined && <p>{status.problems_omitted} more problems are not shown.</p>}
       {status.notices === undefined
-        ? <p class="well"><Badge tone="warn">!</Badge> The deployment was only partly checked, because the node that answered runs a former release.</p>
+        ? <p class="well"><Badge tone="warn">!</Badge> The deployment was only partly checked, because the node that answered runs an older release.</p>
         : status.problems.length === 0 && <p class="well"><Badge tone="good">✓</Badge> No problems.</p>}
       {status.notices?.map((notice, i) => <p key={i} class="quiet">Notice for {notice.region}: {notice.what} ({notice.fix}).</p>)}
     </>
@@ -160,7 +160,7 @@ export function World() {
   const here = useAsked((signal) => call<Status>("redoubt.ReadStatus", { how: "here" }, { signal }), []);
   const whole = useAsked((signal) => call<Status>("redoubt.ReadStatus", {}, { signal }), [], LOOK_MS);
   const { error, again } = whole;
-  const value = whole.value ?? here.value; // regions that do not answer are waited for
+  const value = whole.value ?? here.value; // show the local status first, because the full status waits for unreachable regions
 
   return (
     <>
