@@ -11,9 +11,9 @@ enum { NAME_MAX_SERVICE = 40, STATUS = 400 };
 
 /* The wire protocols of AWS services. */
 enum protocol {
-    PROTOCOL_JSON,      /* X-Amz-Target; application/x-amz-json-1.0 or -1.1 */
+    PROTOCOL_JSON,      /* has X-Amz-Target and application/x-amz-json-1.0 or -1.1 */
     PROTOCOL_CBOR,      /* smithy-protocol: rpc-v2-cbor */
-    PROTOCOL_QUERY,     /* Action; XML */
+    PROTOCOL_QUERY,     /* has an Action parameter, and replies in XML */
     PROTOCOL_EC2,       /* Query with EC2's own error format */
     PROTOCOL_REST_JSON, /* a path names the operation */
     PROTOCOL_REST_XML,

@@ -57,7 +57,7 @@ struct jobs {
     struct jobs_options options;
     struct mailbox *back; /* proposals that the node has answered; also what wakes the thread */
     atomic_bool stopping;
-    atomic_bool woken;
+
     pthread_t thread;
     bool has_thread;
     /* The thread's. */
@@ -499,8 +499,7 @@ static void *run(void *arg) {
         allocator_release(); /* it gives nothing back by itself while nothing happens */
         now_ms = world_mono_ms(world);
         next_ms = now_ms + rest_ms(jobs, now_ms - born_ms, now_ms - began_ms);
-        while (now_ms < next_ms && !atomic_load(&jobs->stopping) &&
-               !atomic_exchange(&jobs->woken, false)) {
+        while (now_ms < next_ms && !atomic_load(&jobs->stopping)) {
             wait_for_messages(jobs, (int)(next_ms - now_ms));
             now_ms = world_mono_ms(world);
         }
@@ -527,11 +526,6 @@ void jobs_start(struct jobs *jobs) {
     CHECK(pthread_create(&jobs->thread, NULL, run, jobs) == 0);
     (void)pthread_setname_np(jobs->thread, "jobs");
     jobs->has_thread = true;
-}
-
-void jobs_wake(struct jobs *jobs) {
-    atomic_store(&jobs->woken, true);
-    mailbox_wake(jobs->back);
 }
 
 void jobs_stop(struct jobs *jobs) {

@@ -40,8 +40,6 @@ struct jobs_options {
 /* Without its thread. Returns owned; NULL without memory. */
 struct jobs *jobs_new(const struct jobs_options *options);
 void jobs_start(struct jobs *jobs);
-/* Look now. Any thread. */
-void jobs_wake(struct jobs *jobs);
 /* Nothing is proposed any more. Does not wait; takes NULL too. Any thread. */
 void jobs_stop(struct jobs *jobs);
 /* After jobs_stop and node_stop, which answers what is under way. Takes NULL too. */

@@ -47,7 +47,7 @@ enum errc copy_access_ask(struct op_context *context, const char *action, const 
     }
     if (key == NULL) {
         return err_set(context->err, ERR_ACCESS_DENIED,
-                       "KMS key %s does not exist, is disabled, or is pending deletion.",
+                       "KMS key %s does not exist, is disabled or is to be deleted.",
                        secret->kms_key_id != NULL ? secret->kms_key_id : VAULT_DEFAULT_ALIAS);
     }
     return key_access_ask(&there, action, &place, key, true);

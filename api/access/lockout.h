@@ -17,7 +17,7 @@ enum { LOCKOUT_WHY = 256 };
 
 enum lockout_kind {
     LOCKOUT_NONE,
-    LOCKOUT_OTHER, /* nobody may perform some action other than GetSecretValue */
+    LOCKOUT_OTHER, /* everybody is denied an action other than GetSecretValue */
     LOCKOUT_READS, /* nobody may read the value */
 };
 

@@ -10,7 +10,7 @@
 
 /* These limits bound the time that a worker or the census spends on one lookup. */
 enum {
-    NAMES_MAX = 40000, /* two for each user or role */
+    NAMES_MAX = 40000, /* each user or role has two: its ARN and its id */
     BYTES_MAX = 32 * 1024 * 1024,
     CANDIDATES_MAX = 1000, /* a wildcard pattern is compared with at most this many names */
 };

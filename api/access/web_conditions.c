@@ -22,8 +22,8 @@ static bool begins_with_port(const char *text) {
     return len > 0 && (text[len] == '\0' || text[len] == ':' || text[len] == '/');
 }
 
-/* With the issuer https://aws, the claim "SourceIp" would become aws:SourceIp. Such a host keeps
- * "sub" and "aud", which no service has, and all its claims if its URL has a port or a path. */
+/* With the issuer https://aws, the claim "SourceIp" would become aws:SourceIp. An issuer that is
+ * named like a service therefore gets only "sub" and "aud", unless its URL has a port or a path. */
 static bool poses_as_service(const char *issuer, const char *claim) {
     static const char *const services[] = {"aws", "iam", "kms", "redoubt", "secretsmanager", "sts"};
     const size_t len = strcspn(issuer, ":");

@@ -490,8 +490,8 @@ static const char *find_audience(const struct believed *believed, const json_t *
     return NULL;
 }
 
-/* As in AWS, the authorized party ("azp") takes the place of the audience if the token names one:
- * the token was issued to that client, whatever else "aud" lists. */
+/* The authorized party ("azp") replaces the audience if the token has that claim, as it does in
+ * AWS: the token was issued to that client, whatever else "aud" lists. */
 static enum errc check_audience(const struct believed *believed, const json_t *claims,
                                 const char **ret, struct err *err) {
     const json_t *audiences = json_object_get(claims, "aud");
@@ -627,22 +627,6 @@ static enum errc check_own(struct web_providers *providers, const Redoubt__OpenI
     return code == OK ? OK : no_key(err);
 }
 
-static enum errc check_parts(struct web_providers *providers, const struct believed *believed,
-                             struct proof *proof, const json_t *claims, int64_t now_ms,
-                             struct arena *arena, struct web_identity *ret, struct err *err) {
-    enum errc code;
-
-    if (believed->of_file == NULL && believed->own == NULL) {
-        return err_set(err, ERR_INVALID_IDENTITY_TOKEN,
-                       "No OpenIDConnect provider found in your account for %.*s", ISSUER_MAX,
-                       believed->issuer);
-    }
-    code = believed->of_file != NULL
-               ? check_signature(providers, believed->of_file, proof, now_ms, err)
-               : check_own(providers, believed->own, proof, now_ms, err);
-    return code == OK ? check_claims(believed, claims, now_ms / 1000, arena, ret, err) : code;
-}
-
 static enum errc check(struct web_providers *providers, const struct view *view,
                        const char *account, struct proof *proof, const json_t *claims,
                        int64_t now_ms, struct arena *arena, struct web_identity *ret,
@@ -664,7 +648,16 @@ static enum errc check(struct web_providers *providers, const struct view *view,
     }
     believed.of_file = find_provider(providers, account, issuer);
     believed.own = entry != NULL ? entry->open_id_provider : NULL;
-    code = check_parts(providers, &believed, proof, claims, now_ms, arena, ret, err);
+    if (believed.of_file != NULL) {
+        code = check_signature(providers, believed.of_file, proof, now_ms, err);
+    } else if (believed.own != NULL) {
+        code = check_own(providers, believed.own, proof, now_ms, err);
+    } else {
+        code =
+            err_set(err, ERR_INVALID_IDENTITY_TOKEN,
+                    "No OpenIDConnect provider found in your account for %.*s", ISSUER_MAX, issuer);
+    }
+    code = code == OK ? check_claims(&believed, claims, now_ms / 1000, arena, ret, err) : code;
     redoubt__directory_entry__free_unpacked(entry, NULL);
     return code;
 }

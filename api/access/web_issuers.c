@@ -29,7 +29,7 @@ struct slot {
     struct web_keys *keys; /* owned; NULL until fetched */
     int64_t used_ms;
     int64_t asked_ms;   /* when a token last triggered a fetch */
-    int64_t fetched_ms; /* when the last attempt to fetch them ended, successful or not */
+    int64_t fetched_ms; /* when the last fetch ended, successful or not */
     bool is_wanted;
     bool is_read; /* a refresh is fetching the keys; the slot must not be reassigned */
 };

@@ -5,7 +5,6 @@
 #include "api/service_event.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/metrics.h"
 #include "base/ticker.h"
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"
@@ -321,8 +320,9 @@ static bool look_behind(struct copier *copier, const struct name_place *after, u
     return code == OK && copier->n_rows == COPIER_ROWS && !atomic_load(&copier->is_stopping);
 }
 
-/* Returns the number of copies that were updated or marked as failed. */
-static unsigned look(struct copier *copier) {
+/* Scans again at once after any progress, because a copy may still be incomplete or stale. */
+static uint64_t turn(void *arg) {
+    struct copier *copier = arg;
     struct name_place last;
     unsigned n_done = 0;
     bool is_first = true;
@@ -335,13 +335,7 @@ static unsigned look(struct copier *copier) {
             is_first = false;
         }
     }
-    return n_done;
-}
-
-/* Scans again at once after any progress: a copy may be incomplete, or may have changed meanwhile.
- */
-static uint64_t turn(void *arg) {
-    return look(arg) > 0 ? 0 : REST_MS;
+    return n_done > 0 ? 0 : REST_MS;
 }
 
 struct copier *copier_new(const struct copier_options *options) {

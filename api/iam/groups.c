@@ -44,12 +44,7 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     struct iam_resource made;
     enum errc code;
 
-    group.account = op_lend(context->account);
-    group.name = op_lend(in->group);
-    group.path = op_lend(in->path != NULL ? in->path : "/");
-    group.id = op_new_id(context, "AGPA", 17);
-    group.has_created_ms = true;
-    group.created_ms = context->now_ms;
+    IAM_SET_IDENTITY(context, group, in->group, in->path, "AGPA");
     entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_GROUP;
     entry.group = &group;
     code = iam_create(context, &entry, &made);

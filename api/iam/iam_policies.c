@@ -114,10 +114,6 @@ static Redoubt__DirectoryEntry *entry_of_aws(struct op_context *context,
     return policy.path != NULL ? iam_copy(context, &entry) : NULL;
 }
 
-static enum errc not_found(struct op_context *context, const char *arn) {
-    return err_set(context->err, ERR_NO_SUCH_ENTITY, "Policy %s was not found.", arn);
-}
-
 static bool is_arn_of_policy(const char *arn) {
     static const char begin[] = "iam::";
     const char *rest = arn_behind_partition(arn);
@@ -152,7 +148,8 @@ enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
         policy = (*ret)->policy;
         own = iam_arn(context, policy->account, "policy", policy->path, policy->name);
     }
-    return own == NULL             ? op_no_memory(context)
-           : arn_is_same(own, arn) ? OK
-                                   : not_found(context, arn);
+    return own == NULL ? op_no_memory(context)
+           : arn_is_same(own, arn)
+               ? OK
+               : err_set(context->err, ERR_NO_SUCH_ENTITY, "Policy %s was not found.", arn);
 }

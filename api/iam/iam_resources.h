@@ -8,8 +8,8 @@
 /* Points into a directory entry, so that the entry can be read and modified in place. */
 struct iam_resource {
     enum directory_kind kind;
-    const char *word;  /* "user" */
-    const char *title; /* "User" */
+    const char *word;  /* the kind in an ARN, such as "user" */
+    const char *title; /* the kind in a message, such as "User" */
     const char *account;
     const char *name;
     const char *path;
@@ -41,6 +41,17 @@ MUSTCHECK enum errc iam_find_named(struct op_context *context, struct iam_change
                                    struct iam_resource *ret);
 /* Returns the ARN of the account's OpenID Connect provider. `url` has no "https://". */
 const char *iam_provider_arn(struct op_context *context, const char *url);
+
+/* Sets the members that every new user, group, role, instance profile and policy has. */
+#define IAM_SET_IDENTITY(context, message, its_name, its_path, id_prefix)                          \
+    do {                                                                                           \
+        (message).account = op_lend((context)->account);                                           \
+        (message).name = op_lend(its_name);                                                        \
+        (message).path = op_lend((its_path) != NULL ? (its_path) : "/");                           \
+        (message).id = op_new_id(context, id_prefix, 17);                                          \
+        (message).has_created_ms = true;                                                           \
+        (message).created_ms = (context)->now_ms;                                                  \
+    } while (0)
 
 /* Starts a change that creates a copy of `entry`. Error: ERR_ENTITY_EXISTS. */
 MUSTCHECK enum errc iam_create(struct op_context *context, const Redoubt__DirectoryEntry *entry,

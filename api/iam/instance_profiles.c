@@ -61,12 +61,7 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     struct iam_resource made;
     enum errc code;
 
-    profile.account = op_lend(context->account);
-    profile.name = op_lend(in->profile);
-    profile.path = op_lend(in->path != NULL ? in->path : "/");
-    profile.id = op_new_id(context, "AIPA", 17);
-    profile.has_created_ms = true;
-    profile.created_ms = context->now_ms;
+    IAM_SET_IDENTITY(context, profile, in->profile, in->path, "AIPA");
     entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_INSTANCE_PROFILE;
     entry.instance_profile = &profile;
     code = iam_create(context, &entry, &made);

@@ -52,12 +52,7 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     struct iam_resource made;
     enum errc code;
 
-    policy.account = op_lend(context->account);
-    policy.name = op_lend(in->policy_name);
-    policy.path = op_lend(in->path != NULL ? in->path : "/");
-    policy.id = op_new_id(context, "ANPA", 17);
-    policy.has_created_ms = true;
-    policy.created_ms = context->now_ms;
+    IAM_SET_IDENTITY(context, policy, in->policy_name, in->path, "ANPA");
     policy.description = op_lend(in->description);
     entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_POLICY;
     entry.policy = &policy;

@@ -3,7 +3,6 @@
 #include "api/access/open_id_provider.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
-#include "model/partition.h"
 
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #include "model/policy_principal.h"
 
 #include <string.h>
-#include <strings.h>
 
 static bool document_matches(const char *text) {
     return iam_document_rule.matches(text);

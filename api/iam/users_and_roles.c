@@ -30,12 +30,7 @@ static enum errc create_user(struct op_context *context, const void *in_any,
     Redoubt__User user = REDOUBT__USER__INIT;
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
 
-    user.account = op_lend(context->account);
-    user.name = op_lend(in->user);
-    user.path = op_lend(in->path != NULL ? in->path : "/");
-    user.id = op_new_id(context, "AIDA", 17);
-    user.has_created_ms = true;
-    user.created_ms = context->now_ms;
+    IAM_SET_IDENTITY(context, user, in->user, in->path, "AIDA");
     entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_USER;
     entry.user = &user;
     return create(context, in, &entry, ret);
@@ -52,12 +47,7 @@ static enum errc create_role(struct op_context *context, const void *in_any,
     if (code != OK) {
         return code;
     }
-    role.account = op_lend(context->account);
-    role.name = op_lend(in->role);
-    role.path = op_lend(in->path != NULL ? in->path : "/");
-    role.id = op_new_id(context, "AROA", 17);
-    role.has_created_ms = true;
-    role.created_ms = context->now_ms;
+    IAM_SET_IDENTITY(context, role, in->role, in->path, "AROA");
     role.trust_policy = op_lend(in->document);
     role.description = op_lend(in->description);
     role.has_max_session_seconds = true;

@@ -1,5 +1,4 @@
-/* ListAliases: the account's aliases in this region, or those of one key, in order of their names.
- */
+/* ListAliases: lists the account's aliases in this region, or one key's aliases, sorted by name. */
 #include "api/kms/op_kms.h"
 
 #include <string.h>

@@ -7,10 +7,6 @@
 
 enum { TOUCHES_MAX = LIMIT_BATCH_GET * 2048 };
 
-static void proposal_drop(struct proposal *proposal) {
-    proposal_free(proposal);
-}
-
 static enum errc propose_touches(struct node *node, const struct buf *body) {
     Redoubt__SecretsTouch *message = NULL;
     struct proposal *proposal;
@@ -31,7 +27,7 @@ static enum errc propose_touches(struct node *node, const struct buf *body) {
     if (proposal == NULL) {
         return ERR_NO_MEMORY;
     }
-    proposal->done_cb = proposal_drop;
+    proposal->done_cb = proposal_free;
     code = node_propose(node, proposal);
     if (code != OK) {
         proposal_free(proposal);

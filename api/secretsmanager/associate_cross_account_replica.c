@@ -8,7 +8,6 @@
 #include "api/access/copy_access.h"
 #include "api/access/policy_join.h"
 #include "api/secretsmanager/cross_account.h"
-#include "api/secretsmanager/op_policy.h"
 
 #include <string.h>
 

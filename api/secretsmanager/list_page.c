@@ -19,8 +19,8 @@ struct walk {
     enum errc code;
 };
 
-/* Pages of this process that need more than one turn. They share the effort of one turn, so that
- * many of them delay other requests little more than one does. */
+/* The number of pages in progress that need more than one turn. They share one turn's budget, so
+ * that many such pages delay other requests little more than a single page does. */
 static atomic_uint n_long_walks;
 
 static void uncount(void *arg) {

@@ -462,7 +462,7 @@ struct str_list op_strings_out(struct op_context *context, char *const *items, s
     return (struct str_list){.present = true, .items = out, .n = n};
 }
 
-struct shape_list op_tags_out(struct op_context *context, const Redoubt__Secret *secret) {
+static struct shape_list op_tags_out(struct op_context *context, const Redoubt__Secret *secret) {
     struct op_tag *out;
 
     if (secret->n_tags == 0) {
@@ -481,7 +481,7 @@ struct shape_list op_tags_out(struct op_context *context, const Redoubt__Secret 
     return (struct shape_list){.present = true, .items = out, .n = secret->n_tags};
 }
 
-struct stage_map op_stages_out(struct op_context *context, const Redoubt__Secret *secret) {
+static struct stage_map op_stages_out(struct op_context *context, const Redoubt__Secret *secret) {
     struct stage_map_row *rows =
         arena_alloc(context->arena, secret->n_versions * sizeof(struct stage_map_row));
     size_t n = 0;

@@ -124,7 +124,6 @@ function Why({ name, arn }: { name: string; arn: string }) {
   );
 }
 
-/* --- one user or role --- */
 
 /** A select box and a button. Selecting alone does nothing, because an arrow key changes the selection of a closed box. */
 function Picker({ label, verb, options, busy, onPick }: {

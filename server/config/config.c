@@ -1,6 +1,5 @@
 #include "server/config/config.h"
 
-#include "base/arena.h"
 #include "base/ini_file.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
@@ -76,10 +75,6 @@ static enum errc add_peer(struct config *config, const char *region, char *addre
     return OK;
 }
 
-static void free_text(char **text) {
-    free(*text);
-}
-
 bool config_is_path(const char *section, const char *key) {
     const struct setting *setting = setting_find(section, key);
 
@@ -110,9 +105,12 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     const char *why;
 
     if (strcmp(section, "peers") == 0) {
-        AUTO(free_text) char *address = strdup(given->value);
-        return address != NULL ? add_peer(loading->config, key, address, err)
-                               : err_default(err, ERR_NO_MEMORY);
+        char *address = strdup(given->value);
+        const enum errc code = address != NULL ? add_peer(loading->config, key, address, err)
+                                               : err_default(err, ERR_NO_MEMORY);
+
+        free(address);
+        return code;
     }
     setting = setting_find(section, key);
     if (setting == NULL) {

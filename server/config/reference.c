@@ -61,7 +61,7 @@ const char reference_peers[] =
     "This section lists other regions that the node knows without `redoubt region add`. The key is "
     "a region's name. The value is the address of its peer listener, or the addresses of several "
     "of "
-    "its nodes between commas:\n\n"
+    "its nodes, separated by commas:\n\n"
     "    [peers]\n"
     "    us-west-2 = 192.0.2.7:7500,192.0.2.8:7500\n\n"
     "A line for the node's own region is ignored, so all regions can share one list. A value that "

@@ -248,7 +248,7 @@ def test_beside_a_region_of_a_former_release():
             try:
                 home.create_group(GroupName="more")
             except ClientError as error:
-                return f"The region {WEST} is at level 6, this needs 7 in all regions." in str(error)
+                return f"Region {WEST} is at level 6, but this operation needs level 7 in all regions." in str(error)
             home.delete_group(GroupName="more")
             return False
         home.create_user(UserName="dave")

@@ -206,13 +206,13 @@ def test_only_what_the_operator_allows_is_called(issuer, tmp_path):
         cluster.start()
         iam, sts = client(cluster, "iam"), client(cluster, "sts")
         believe(iam, other)
-        with pytest.raises(ClientError, match="provider_hosts does not have its host"):
+        with pytest.raises(ClientError, match="host is not listed in the setting"):
             sts.assume_role_with_web_identity(RoleArn=POD, RoleSessionName="pod", WebIdentityToken=other.token())
         issuer.documents["/realm/.well-known/openid-configuration"]["jwks_uri"] = f"https://{other.host}/keys"
         iam.create_open_id_connect_provider(Url=issuer.url, ClientIDList=["app"], ThumbprintList=[issuer.thumbprint])
         assert settled(sts, issuer.token()) == "InvalidIdentityToken"
         assert issuer.asked == ["/realm/.well-known/openid-configuration"] and other.asked == []
-        assert "does not have its host" in cluster.tail("us-east-1")
+        assert "host is not listed in [identity] provider_hosts" in cluster.tail("us-east-1")
     other.server.shutdown()
 
 

@@ -154,9 +154,9 @@ def test_what_is_refused(iam, ann):
     refused(iam.simulate_principal_policy, "NoSuchEntity", "cannot be found", PolicySourceArn="arn:aws:iam::999999999999:user/ann", **ask_one)
     refused(iam.simulate_principal_policy, "InvalidInput", "Invalid Entity Arn", PolicySourceArn=ARN + "policy/ann", **ask_one)
     refused(iam.simulate_custom_policy, "InvalidInput", r"PolicyInputList\.2", PolicyInputList=[policy(statement("*")), '{"a": 1}'], **ask_one)
-    refused(iam.simulate_custom_policy, "InvalidInput", "name of its service", PolicyInputList=[policy(statement("*"))], ActionNames=["iam:*"])
+    refused(iam.simulate_custom_policy, "InvalidInput", "service:Action", PolicyInputList=[policy(statement("*"))], ActionNames=["iam:*"])
     refused(iam.simulate_custom_policy, "InvalidInput", "CallerArn", PolicyInputList=[policy(statement("*"))], ResourcePolicy=policy(), **ask_one)
-    refused(iam.simulate_custom_policy, "InvalidInput", "more than", PolicyInputList=[policy(statement("*")) + " " * 70000] * 2, **ask_one)
+    refused(iam.simulate_custom_policy, "InvalidInput", "too large", PolicyInputList=[policy(statement("*")) + " " * 70000] * 2, **ask_one)
     refused(iam.simulate_custom_policy, "ValidationError", "", PolicyInputList=[policy(statement("*"))],
             ResourceHandlingOption="EC2-VPC-EBS", **ask_one)
 

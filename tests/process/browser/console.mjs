@@ -106,7 +106,7 @@ async function job() {
   await page.route("**/*", (route) => (route.request().headers()["x-amz-target"] === "redoubt.ListLostSecrets"
     ? route.fulfill({ json: { answers: false, secrets: [], unreadable } }) : route.fallback()));
   await card(page, "Replication").getByRole("button", { name: "Promote…" }).click();
-  await sees(page, "This replica is out of date, because AWS refuses to hand the secret over. Access to KMS is not allowed");
+  await sees(page, "This replica is out of date, because Redoubt cannot read the secret from AWS. Access to KMS is not allowed");
   await page.unroute("**/*");
   assert.equal(await page.getByRole("dialog").getByRole("button", { name: "Promote" }).isEnabled(), false);
   await page.getByRole("dialog").getByLabel("Type this region's name to confirm").fill("eu-west-1");
@@ -249,7 +249,7 @@ async function provider() {
   nonce = "another";
   await page.goto(`${origin}/console/`);
   await page.getByRole("button", { name: "Sign in with idp.test" }).click();
-  await sees(page, "This page did not ask for that token");
+  await sees(page, "This page did not request that token");
   nonce = undefined;
   await page.getByRole("button", { name: "Sign in with idp.test" }).click();
   await page.getByRole("heading", { name: "World" }).waitFor();
@@ -267,7 +267,7 @@ async function why() {
   await reader.getByLabel("Secret", { exact: true }).fill("why/db");
   await reader.getByRole("button", { name: "Check" }).click();
   await reader.getByText("reader may do this.").waitFor();
-  await reader.getByText("statement 1 of reader's own policy read").waitFor();
+  await reader.getByText("statement 1 of reader's inline policy read").waitFor();
   await reader.getByLabel("Action").fill("secretsmanager:PutSecretValue");
   await reader.getByRole("button", { name: "Check" }).click();
   await reader.getByText("No policy of reader allows it.").waitFor();

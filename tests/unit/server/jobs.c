@@ -380,19 +380,16 @@ static void test_the_thread_rests(void **state) {
     assert_int_equal(fake.proposed, 0);
 }
 
-static void test_a_wake_is_heard(void **state) {
+static void test_a_stop_while_a_command_is_in_flight(void **state) {
     struct jobs *jobs = jobs_of(&half_real, 3600 * 1000);
 
     create("a", "AAAAAA");
     schedule("a", 7);
     fake.region_ms += 7 * KIT_DAY_MS;
-    fake.is_leader = false;
     fake.mode = NODE_HOLDS;
     jobs_start(jobs);
-    atomic_store(&fake.is_leader, true);
     for (int i = 0; !one_is_held(); i++) {
         assert_true(i < WAIT_MS);
-        jobs_wake(jobs);
         (void)poll(NULL, 0, 1);
     }
     /* It waits for the node; what node_stop says ends that. */
@@ -714,7 +711,7 @@ int main(void) {
         TEST(test_times_out_of_the_way),
         TEST(test_what_was_not_decided_is_tried_again),
         TEST(test_the_thread_rests),
-        TEST(test_a_wake_is_heard),
+        TEST(test_a_stop_while_a_command_is_in_flight),
         TEST(test_a_sealed_node_says_nothing),
         TEST(test_session_keys),
         TEST(test_a_leap_ends_no_sessions),

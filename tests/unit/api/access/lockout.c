@@ -11,7 +11,7 @@
 #define IF(conditions)      ALL GET ",'Condition':{" conditions "}"
 #define UNLESS(key, values) IF("'StringNotLike':{'" key "':[" values "]}")
 #define EXCEPT(principal)   "'NotPrincipal':{'AWS':'" principal "'},'Resource':'*'," GET
-#define NOBODY              "spares nobody who exists here"
+#define NOBODY              "exempts no principal that exists on this server"
 
 static const struct {
     const char *deny; /* the members of a Deny statement */
@@ -19,8 +19,8 @@ static const struct {
     const char *why; /* a part of it */
 } cases[] = {
     {IF(VPCE), LOCKOUT_READS,
-     "Its resource policy denies GetSecretValue to everybody, because aws:sourceVpce is in no "
-     "request to this server."},
+     "Its resource policy denies GetSecretValue to everybody, because aws:sourceVpce is never set "
+     "in requests to this server."},
     {UNLESS("aws:PrincipalOrgID", "'${aws:ResourceOrgID}'"), LOCKOUT_READS, "aws:PrincipalOrgID"},
     {IF("'Null':{'aws:SourceVpc':'true'}"), LOCKOUT_READS, "aws:SourceVpc "},
     {IF("'StringEquals':{'aws:SourceVpce':'vpce-1'}"), LOCKOUT_NONE, ""},

@@ -231,7 +231,7 @@ static void test_connection_cap(void **state) {
     }
     for (int i = 0; i < 3; i++) {
         int fd = dial(port);
-        expect_answer(fd, 503, "<html>this node has no room for a connection</html>\n");
+        expect_answer(fd, 503, "<html>this node has too many open connections</html>\n");
         expect_end(fd, false);
     }
     (void)close(fds[0]);

@@ -381,7 +381,7 @@ static void everybody_has_some_policies(void **state) {
     bench_refused(bench, "DeletePolicy",
                   "{\"PolicyArn\":\"arn:aws:iam::aws:policy/AdministratorAccess\"}",
                   ERR_ACCESS_DENIED,
-                  "Policy arn:aws:iam::aws:policy/AdministratorAccess belongs to no account and "
+                  "Policy arn:aws:iam::aws:policy/AdministratorAccess is an AWS managed policy and "
                   "cannot be changed.");
     bench_refused(bench, "GetPolicy", "{\"PolicyArn\":\"arn:aws:iam::123:user/whoever\"}",
                   ERR_INVALID_INPUT, "ARN arn:aws:iam::123:user/whoever is not valid.");

@@ -11,8 +11,9 @@ static void they_wait_for_the_level(void **state) {
     char sentence[256];
 
     (void)snprintf(sentence, sizeof(sentence),
-                   "The region " BENCH_REGION " is at level %u, this needs 8 in all regions. When "
-                   "all of its nodes run this release: redoubt node raise-level",
+                   "Region " BENCH_REGION
+                   " is at level %u, but this operation needs level 8 in all regions. Upgrade all "
+                   "nodes of that region, then run: redoubt node raise-level",
                    command_levels.oldest);
     bench_do(bench, "CreateUser", "{\"UserName\":\"ann\"}");
     bench_refused(bench, "AttachUserPolicy", ATTACH, ERR_UNAVAILABLE, sentence);

@@ -88,7 +88,7 @@ static void what_is_no_grant_is_refused(void **state) {
          "DeriveSharedSecret]]"},
         {TO(USER("ann"), "'Encrypt','Sign'", ""), ERR_VALIDATION,
          "Operation Sign is incompatible with key spec SYMMETRIC_DEFAULT."},
-        {TO(USER("ann"), "", ""), ERR_VALIDATION, "Operations must name one operation at least."},
+        {TO(USER("ann"), "", ""), ERR_VALIDATION, "Operations must name at least one operation."},
         {TO(USER("nobody"), "'Encrypt'", ""), ERR_KMS_INVALID_ARN,
          "ARN does not refer to a valid principal: " USER("nobody")},
         {TO("sns.amazonaws.com", "'Encrypt'", ""), ERR_KMS_INVALID_ARN,

@@ -518,7 +518,7 @@ static void policies(void **state) {
     json_decref(policy);
 #define PUT_POLICY(policy, rest) fill(KEY(",\"Policy\":\"" policy "\"" rest), key)
     bench_refused(bench, "PutKeyPolicy", PUT_POLICY("no json", ""), ERR_KMS_MALFORMED_POLICY,
-                  "The policy is no JSON, or breaks the grammar of key policies.");
+                  "The policy is not valid JSON, or does not follow the grammar of key policies.");
     bench_refused(bench, "PutKeyPolicy", PUT_POLICY(POLICY("Allow", "nobody", "kms:*"), ""),
                   ERR_KMS_MALFORMED_POLICY,
                   "Policy contains a statement with one or more invalid principals.");

@@ -756,9 +756,10 @@ static void test_access_key_info(void **state) {
     json_decref(reply);
     bench->caller.account = "999999999999";
     bench_refused(bench, "GetAccessKeyInfo", "{\"AccessKeyId\":\"" KEY "\"}", ERR_VALIDATION,
-                  "The access key " KEY " is none of this account.");
+                  "The access key " KEY " does not belong to this account.");
     bench_refused(bench, "GetAccessKeyInfo", "{\"AccessKeyId\":\"AKIAAAAAAAAAAAAAAAA2\"}",
-                  ERR_VALIDATION, "The access key AKIAAAAAAAAAAAAAAAA2 is none of this account.");
+                  ERR_VALIDATION,
+                  "The access key AKIAAAAAAAAAAAAAAAA2 does not belong to this account.");
 }
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, setup, teardown)
