@@ -53,8 +53,7 @@ static bool are_equal(const struct buf *a, const struct buf *b) {
     return a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
 }
 
-/* Frees the slot, restores the proposal's original callback, and completes the waiting proposals.
- */
+/* Frees the slot, restores the original callback, and completes the waiting proposals. */
 static void end_write(struct write *write, enum errc code) {
     struct first_reads *reads = write->reads;
     struct message *message;

@@ -40,7 +40,7 @@ static void restart_server(const struct err *err) {
     }
     /* The new program must inherit neither the ports nor the lock of the store. */
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-    /* the setting is per thread, and exec keeps this one's */
+    /* The parent-death signal is set per thread, and only the main thread has inherited it. */
     (void)prctl(PR_SET_PDEATHSIG, parent_signal);
     if (program != NULL) {
         (void)execv(program, arguments);

@@ -97,10 +97,10 @@ void live_settings_note(const struct live_settings *live, const struct config *c
     struct err err;
 
     if (config->credentials[0] != '\0' && !credentials_have_keys(credentials)) {
-        LOG_WARN(
-            "server.credentials_deleted", F_STR("path", config->credentials),
-            F_STR("detail", "the credentials file no longer exists, so its access keys are "
-                            "refused. If you deleted it on purpose, remove [api] credentials too"));
+        LOG_WARN("server.credentials_deleted", F_STR("path", config->credentials),
+                 F_STR("detail",
+                       "the credentials file no longer exists, so its access keys are "
+                       "refused. If you deleted it on purpose, remove [api] credentials too"));
     }
     if (root_credentials_note(config, credentials, &err) != OK) {
         LOG_WARN("server.root_account_not_noted", F_STR("error", err.message),

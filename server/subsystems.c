@@ -296,8 +296,7 @@ static bool may_lead(void *arg) {
     return service->trail == NULL || trail_is_working(service->trail);
 }
 
-/* Runs on the Raft thread when a region's outbox has new entries, or a cross-account copy is stale.
- */
+/* Runs on the Raft thread when an outbox has new entries, or a cross-account copy is stale. */
 static void on_dirty(void *arg, const char *region) {
     struct parts *parts = arg;
 
@@ -489,8 +488,7 @@ static enum errc start_node(struct parts *parts, struct err *err) {
     return code == OK ? make_backup_manager(parts, err) : code;
 }
 
-/* Stopping the node fails its pending proposals, which unblocks the threads that are joined next.
- */
+/* Stopping the node fails its pending proposals, which unblocks the threads joined below. */
 static void stop_node(struct parts *parts) {
     backlog_free(parts->backlog);
     cloud_regions_join(parts->others.clouds);

@@ -21,8 +21,7 @@ static void on_keys_wanted(void *refresh) {
     ticker_wake(refresh);
 }
 
-/* Providers that API users create have their own thread, so they cannot delay the configured ones.
- */
+/* Providers that API users create have their own thread, so they cannot delay the others. */
 static uint64_t refresh_issuers(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());

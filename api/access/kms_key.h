@@ -9,8 +9,7 @@
 
 /* Finds the key that the request's F_KEY member names, or else the key of its F_CIPHERTEXT member,
  * in context->account. The caller may modify the record. Errors: ERR_KMS_NOT_FOUND,
- * ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_CIPHERTEXT, and ERR_ACCESS_DENIED for another account's key.
- */
+ * ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_CIPHERTEXT, ERR_ACCESS_DENIED (another account's key). */
 MUSTCHECK enum errc kms_find_key(struct op_context *context, const void *in, Redoubt__Key **ret);
 /* Finds a key by its id, its ARN or, unless `flags` has F_NO_ALIAS, an alias. */
 MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text, unsigned flags,

@@ -197,8 +197,7 @@ static const char *fixed_value(const struct check *check, const char *key) {
     return NULL;
 }
 
-/* A negated condition on the caller holds for everybody if no existing principal matches a value.
- */
+/* A negated condition on the caller holds for everybody if it names no existing principal. */
 static bool spares_nobody(struct check *check, const struct policy_condition *condition) {
     const struct policy_operator_kind *kind = &policy_operator_kinds[condition->op];
     bool (*can_match)(struct check *, const char *) =

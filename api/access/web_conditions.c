@@ -84,8 +84,7 @@ static size_t count_elements(const json_t *value) {
 }
 
 /* Merges `n` claims whose names differ only in case into one unnamed key. With several claims, it
- * is ambiguous which claim a policy means: a Deny needs one value to match, and an Allow needs all.
- */
+ * is ambiguous which claim a policy means: a Deny needs one matching value, an Allow all. */
 static struct policy_key key_of(const struct claim *claims, size_t n, struct arena *arena) {
     struct policy_key key = {.is_doubtful = n > 1};
     const char **values;

@@ -144,8 +144,7 @@ static bool is_further_than(int64_t then_ms, int64_t now_ms, int64_t seconds) {
     return llabs(now_ms - then_ms) > seconds * 1000;
 }
 
-/* Keys that are no longer refreshed are dropped, because the provider might withdraw one unnoticed.
- */
+/* Drops keys that are no longer refreshed: the provider might withdraw a key unnoticed. */
 static void drop_if_idle(struct slot *slot, int64_t now_ms) {
     if (!slot->is_wanted && is_further_than(slot->used_ms, now_ms, LIMIT_WEB_IDLE_S)) {
         web_keys_free(slot->keys);
@@ -246,8 +245,7 @@ static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     return slot;
 }
 
-/* Returns the provider's slot, or reassigns the least recently used slot. NULL means retry later.
- */
+/* Returns the provider's slot, or reassigns the least recently used slot. NULL if it is busy. */
 static struct slot *slot_of(struct web_issuers *issuers, const struct owner *owner) {
     struct slot *oldest = NULL;
 

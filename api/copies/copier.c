@@ -283,8 +283,7 @@ static bool copy_one(struct copier *copier, struct view *view, const struct name
     bool is_settled = false;
 
     arena_init(&work.arena, COPIER_ARENA);
-    if (code != OK ||
-        work.copy != NULL) { /* without a copy, the row does not match the current link */
+    if (code != OK || work.copy != NULL) { /* otherwise the row is out of date */
         code = code == OK ? ask(&work) : code;
         code = code == OK ? gather(&work) : code;
         is_settled = settle(&work, code);

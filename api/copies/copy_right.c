@@ -92,8 +92,7 @@ static enum errc become_role(struct op_context *context, const Redoubt__Secret *
     return op_done(context);
 }
 
-/* The key aws/secretsmanager serves only callers of Secrets Manager, and the role is not a caller.
- */
+/* The key aws/secretsmanager serves only callers of Secrets Manager, which the role is not. */
 static enum errc check_own_key(struct op_context *context, const Redoubt__Secret *primary) {
     if (primary->kms_key_id != NULL) {
         return OK;

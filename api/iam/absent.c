@@ -1,6 +1,5 @@
 /* Operations on features that IAM users have in AWS but not in Redoubt, such as passwords and MFA
- * devices. Clients list these before they delete a user, so the operations report that none exist.
- */
+ * devices. Clients list these before they delete a user, so the lists are simply empty. */
 #include "api/iam/iam_resources.h"
 
 /* Returns an empty list. A user that the request names must exist. */

@@ -43,8 +43,7 @@ static enum errc attach(struct op_context *context, const void *in_any, struct o
                              in->arn);
     }
     permissions = to.permissions;
-    if (attached_index(permissions, in->arn) <
-        permissions->n_attached) { /* attaching twice succeeds */
+    if (attached_index(permissions, in->arn) < permissions->n_attached) { /* not an error */
         return iam_propose(context, to.change, NULL, ret);
     }
     if (permissions->n_attached == LIMIT_ATTACHED_POLICIES) {

@@ -1,5 +1,4 @@
-/* Finds managed policies and validates IAM policy documents. Worker threads; see iam_directory.h.
- */
+/* Finds managed policies and validates policy documents. Worker threads; see iam_directory.h. */
 #ifndef API_IAM_IAM_POLICIES_H
 #define API_IAM_IAM_POLICIES_H
 
@@ -18,8 +17,7 @@ MUSTCHECK enum errc iam_check_trust(struct op_context *context, const char *docu
 size_t iam_document_size(const char *document);
 
 /* Finds a policy by its ARN. `change` is NULL for a read. An AWS managed policy gets a synthetic
- * entry, which must not be stored. Errors: ERR_INVALID_INPUT (malformed ARN), ERR_NO_SUCH_ENTITY.
- */
+ * entry, which must not be stored. Errors: ERR_INVALID_INPUT (bad ARN), ERR_NO_SUCH_ENTITY. */
 MUSTCHECK enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
                                     const char *arn, Redoubt__DirectoryEntry **ret);
 bool iam_policy_is_own(const Redoubt__ManagedPolicy *policy);

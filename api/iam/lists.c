@@ -15,7 +15,7 @@
 static bool is_wanted(const void *request, const Redoubt__DirectoryEntry *entry) {
     const struct iam_request *in = request;
     const char *path = iam_resource_of(entry).path;
-    /* only ListPolicies has the filters that use it */
+    /* Only ListPolicies has the filters that read `policy`. */
     const Redoubt__ManagedPolicy *policy = entry->policy;
 
     if (in->path_prefix != NULL && strncmp(path, in->path_prefix, strlen(in->path_prefix)) != 0) {

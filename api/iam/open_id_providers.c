@@ -1,5 +1,4 @@
-/* The OpenID Connect providers whose tokens can assume an account's roles (access/web_identity.h).
- */
+/* The OpenID Connect providers that an account trusts (api/access/web_identity.h). */
 #include "api/access/open_id_provider.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"

@@ -57,8 +57,7 @@ static struct position *new_position(struct simulation_run *run,
     return position;
 }
 
-/* Names a policy as AWS does: KIND_OWNER_NAME if inline, and the name without its path if managed.
- */
+/* Names a policy as AWS does: KIND_OWNER_NAME if inline, or the bare name if managed. */
 static const char *policy_id(struct simulation_run *run, const struct simulated_policy *policy) {
     const char *slash = strrchr(policy->name, '/');
 
@@ -178,8 +177,7 @@ static void tell_boundary(struct simulation_run *run, const struct simulated *ma
     out->boundary = detail;
 }
 
-/* For a cross-account request, reports the identity and the resource policy's verdict separately.
- */
+/* For a cross-account request, reports the identity and resource verdicts separately. */
 static void tell_details(struct simulation_run *run, const struct simulated *made,
                          const char *account, struct evaluation *out) {
     const struct access_policies *sums = &run->simulation.sums;
@@ -221,8 +219,7 @@ static enum policy_use use_for(const char *action) {
     return POLICY_OF_OTHER;
 }
 
-/* Parses the resource policy by the rules of the action's service, and adds it to the simulation.
- */
+/* Parses the resource policy by the rules of the action's service, and adds it to the run. */
 static enum errc take_resource_policy(struct simulation_run *run, const char *action) {
     const enum policy_use use = use_for(action);
     struct simulated_policy policy = {.document = run->in->resource_policy,

@@ -63,7 +63,7 @@ struct simulation_run {
     struct policy_key *keys;
     const struct policy
         *resource_policies[POLICY_OF_IDENTITY]; /* by policy_use; parsed on demand */
-    /* the number of policies, without the resource policy */
+    /* The number of policies, not counting the resource policy. */
     size_t n_policies;
     struct arena *arena;
 };

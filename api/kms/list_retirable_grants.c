@@ -28,8 +28,7 @@ static enum errc target(struct op_context *context, const void *in, struct op_ta
     return OK;
 }
 
-/* Bounds the scan for one page. A deleted principal with the same name may have left many grants.
- */
+/* Bounds the scan for one page. A deleted principal of the same name may have many grants. */
 enum { LOOKS = 1000 };
 
 struct walk {

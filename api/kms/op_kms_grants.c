@@ -49,8 +49,7 @@ enum errc kms_find_principal(struct op_context *context, const char *arn,
                    arn);
 }
 
-/* Shows the ARN, or the unique id if the principal was deleted, even if its name is in use again.
- */
+/* Shows the ARN, or the unique id if the principal was deleted, even if its name is reused. */
 static enum errc show_principal(struct op_context *context, const char *arn, const char *id,
                                 const char **ret) {
     struct policy_principal principal;

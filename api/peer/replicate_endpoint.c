@@ -20,7 +20,7 @@ struct delivery {
     void (*then)(struct delivery *delivery);
     char path[sizeof(FOR_PATH) + LIMIT_REGION_NAME]; /* the path for forwarding to the leader */
     const char *region;                              /* the sending region; points into `path` */
-    /* another node of this region forwarded the batch */
+    /* True if another node of this region forwarded the batch. */
     bool is_handed_on;
     struct proposal *proposal;
     bool is_prerequisite;

@@ -68,8 +68,7 @@ static enum errc fill(struct op_context *context, const struct in *in,
                     : rc;
 }
 
-/* Returns the name of a member that was sent although a copy inherits it from its primary, or NULL.
- */
+/* Returns the name of a request member that a copy must inherit from its primary, or NULL. */
 static const char *excess_of(const struct in *in) {
     return in->string != NULL        ? "SecretString"
            : in->binary != NULL      ? "SecretBinary"

@@ -40,8 +40,7 @@ static uint64_t effort_of_turn(const struct walk *walk) {
     return LIMIT_LIST_TURN_EFFORT / (shares < SHARES_MAX ? shares : SHARES_MAX);
 }
 
-/* Stops only when it sees a secret beyond the page, so a full page's NextToken has more to return.
- */
+/* Stops only at a secret beyond the page, so a full page's NextToken has more to return. */
 static bool walk_secret(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
 

@@ -21,8 +21,7 @@ const struct op op_secretsmanager_stop_replication_to_replica = {
     .reply = op_changed_reply,
 };
 
-/* Promoting a copy removes its replication policy, so the caller also needs DeleteResourcePolicy.
- */
+/* Promoting a copy removes its replication policy, which requires DeleteResourcePolicy. */
 static enum errc check_policy(struct op_context *context, const struct in *in) {
     static const char *const name = COPY_POLICY;
     const struct policy_key key = {.name = "secretsmanager:PolicyName", .values = &name, .n = 1};

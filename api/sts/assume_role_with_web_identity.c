@@ -52,8 +52,7 @@ static void put(struct condition_keys *keys, const char *name, const char *const
     }
 }
 
-/* Returns the condition keys that come from the token. The caller must check the arena for failure.
- */
+/* Returns the token's condition keys. The caller must check the arena for failure. */
 static struct condition_keys keys_of(struct op_context *context,
                                      const struct web_identity *identity) {
     static const char *const answers[] = {"false", "true"};

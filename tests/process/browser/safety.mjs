@@ -244,8 +244,8 @@ export const clicking = {
     await page.getByLabel("Add a user").selectOption("clicked");
     assert.deepEqual(await members(), []);
     await button(card(page, "clickers"), "Add").click();
-    await button(page, "Take clicked out").waitFor();
-    await confirms(page, button(page, "Take clicked out"), "Remove", members);
+    await button(page, "Remove clicked from the group").waitFor();
+    await confirms(page, button(page, "Remove clicked from the group"), "Remove", members);
     await button(card(page, "Users"), "clicked").click();
     await user.getByRole("button", { name: "Delete", exact: true }).click();
     await finish(dialog, "Delete");
