@@ -58,8 +58,8 @@ static enum errc add_tags(struct op_context *context, const struct sts_tags *tag
         }
         if (has_tag(session, tag->key)) {
             return err_set(context->err, ERR_VALIDATION,
-                           "The tag key '%s' is given twice, or is a transitive one of the calling "
-                           "session.",
+                           "The tag key '%s' is given twice, or is already inherited from the "
+                           "calling session.",
                            tag->key);
         }
         if (!add_tag(context, session, tag->key, tag->value)) {

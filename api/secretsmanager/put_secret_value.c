@@ -77,10 +77,9 @@ static enum errc check_rotation_token(struct op_context *context, const struct i
     }
     rc = rotation_token_check(context->keyring, arn, in->token, in->rotation_token);
     if (rc == ERR_ACCESS_DENIED) {
-        return err_set(
-            context->err, rc,
-            "The RotationToken isn't the one of the rotation that the ClientRequestToken "
-            "belongs to.");
+        return err_set(context->err, rc,
+                       "The RotationToken does not belong to the rotation that the "
+                       "ClientRequestToken identifies.");
     }
     return rc == OK ? OK : err_default(context->err, rc);
 }

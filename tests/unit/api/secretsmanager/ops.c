@@ -354,7 +354,8 @@ static void put_refuses(void **state) {
         bench, "PutSecretValue",
         PUT("s", 2, VALUE("w") ",\"RotationToken\":\"0123456789012345678901234567890123456789\""),
         ERR_ACCESS_DENIED,
-        "The RotationToken isn't the one of the rotation that the ClientRequestToken belongs to.");
+        "The RotationToken does not belong to the rotation that the ClientRequestToken "
+        "identifies.");
     bench_do(bench, "DeleteSecret", ID("s"));
     bench_refused(bench, "PutSecretValue", PUT("s", 3, VALUE("v")), ERR_INVALID_REQUEST, MARKED);
     bench_do(bench, "CreateSecret", CREATE("r", 1, VALUE("v")));

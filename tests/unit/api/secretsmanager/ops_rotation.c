@@ -485,7 +485,7 @@ static void what_begins_is_told(void **state) {
 /* --- RotationToken ---------------------------------------------------------------------------- */
 
 #define BAD_ROTATION_TOKEN                                                                         \
-    "The RotationToken isn't the one of the rotation that the ClientRequestToken belongs to."
+    "The RotationToken does not belong to the rotation that the ClientRequestToken identifies."
 
 static void a_rotation_token(void **state) {
     struct bench *bench = with_secret(state);
