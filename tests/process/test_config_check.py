@@ -102,8 +102,8 @@ def test_all_problems_at_once(config):
     assert_found(errors, r"redoubt.conf:\d+: \[node\] log_levle: no such setting; did you mean \[node\] log_level\?",
                  r"redoubt.conf:\d+: \[node\] cache_mib: must be a number", r"^\[identity\] web_providers: .*bad.json",
                  r"^\[api\] credentials: .*nowhere: No such file", r"^\[api\] tls_key: the private key does not belong", r"^\[api\] tls_client_ca: ",
-                 r"^\[keys\] root_key: .*its mode must be 0600", r"^\[metrics\] listen: port 7 is also that of \[peer\] listen",
-                 r"^\[raft\] members: 'nobody' is not", r"^\[raft\] address.*could reach", r"^\[rotation\] functions: .*functions:2",
+                 r"^\[keys\] root_key: .*its mode must be 0600", r"^\[metrics\] listen: port 7 is also used by \[peer\] listen",
+                 r"^\[raft\] members: 'nobody' is not", r"^\[raft\] address.*can reach", r"^\[rotation\] functions: .*functions:2",
                  r"^\[rotation\] events: ", r"^\[rotation\] database_ca: ", r"^\[peers\] eu-west-1: cannot read nowhere",
                  r"^\[audit\] file: cannot write to", r"^\[audit\] syslog: must be", r"^\[audit\] http: ", r"^\[backup\] target: ",
                  r"^\[backup\] recovery_key: ")
@@ -111,7 +111,7 @@ def test_all_problems_at_once(config):
 
 
 @pytest.mark.parametrize("text, why", [(None, "cannot read .*No such file"), ("[node\nregion = x\n", ":1: the section's name does not end"),
-                                       ("", r"\[node\] region: is not set.*Not set either: \[node\] data")])
+                                       ("", r"\[node\] region: is not set.*Also missing: \[node\] data")])
 def test_files_that_are_no_configuration(tmp_path, text, why):
     if text is not None:
         (tmp_path / "file").write_text(text)
@@ -152,7 +152,7 @@ def test_addresses(config):
     edit(config, api={"listen": "192.0.2.1:7400"}, metrics={"listen": "::1:7700", "allow_plain": "true"},
          raft={"listen": "0.0.0.0:7600", "address": None})
     errors, warnings = check(config)
-    assert_found(errors, r"^\[metrics\] listen: .*IPv6 address is written")
+    assert_found(errors, r"^\[metrics\] listen: .*write an IPv6 address as")
     assert_found(warnings, r"^\[api\] listen: 192.0.2.1 is not an address of this machine", r"^\[raft\] address: other nodes cannot reach")
 
 

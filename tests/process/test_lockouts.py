@@ -13,7 +13,7 @@ from cloud_service import HERE, REGION, open_places
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 
 EVERYTHING = {"all": {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "*", "Resource": "*"}]}}
-CAUSE = "to everybody, because aws:SourceVpce is in no request to this server."
+CAUSE = "to everybody, because aws:SourceVpce is never set in requests to this server."
 
 
 @pytest.fixture(scope="module", name="place")

@@ -131,10 +131,10 @@ static void test_reasons(void **state) {
     status.ready = false;
     assert_non_null(strstr(health_reason(&status, false), "no leader"));
     status.leader = 1;
-    assert_non_null(strstr(health_reason(&status, false), "not heard of"));
+    assert_non_null(strstr(health_reason(&status, false), "not heard from"));
     status.commit = 2;
     status.applied = 1;
-    assert_non_null(strstr(health_reason(&status, false), "yet to apply"));
+    assert_non_null(strstr(health_reason(&status, false), "not yet applied"));
     status.is_disk_full = true;
     assert_non_null(strstr(health_reason(&status, false), "disk is full"));
     status.is_installing = true;

@@ -68,7 +68,7 @@ static void test_a_setting_without_a_section(void **state) {
     struct err err = {.code = OK};
 
     assert_int_equal(load("region = us-east-1\n", &config, &err), ERR_INVALID_PARAMETER);
-    assert_non_null(strstr(err.message, ":1: region: no [section] stands before it"));
+    assert_non_null(strstr(err.message, ":1: region: this setting must follow a [section] header"));
 }
 
 static void test_root_key_sources(void **state) {
@@ -153,8 +153,8 @@ static void test_refusals_name_the_line(void **state) {
     expect_refused("[api]\ntls_client_cert = never\n",
                    "[api] tls_client_cert: must be required or optional");
     expect_refused("[rotation]\nprivate_networks = 10.0.0.0/8, here\n",
-                   "[rotation] private_networks: must be networks such as 10.0.0.0/8, between "
-                   "commas");
+                   "[rotation] private_networks: must be a comma-separated list of networks such "
+                   "as 10.0.0.0/8");
     expect_refused("[node]\nregion = us-west-2\n", "[node] region: is given twice");
     expect_refused("[node]\nnonsense\n", "not a setting: key = value is expected");
     expect_refused("[raft]\nmembers = \"a\n", "[raft] members: the quote has no end");
@@ -169,8 +169,8 @@ static void test_doors_of_clients(void **state) {
         const char *text, *why; /* NULL: it is taken */
     } rows[] = {
         {"tls_cert = c\ntls_key = k\ntls_client_ca = a\n", NULL},
-        {"tls_cert = c\n", "tls_cert and tls_key go together"},
-        {"tls_client_ca = a\n", "tls_client_ca: clients show certificates over TLS only"},
+        {"tls_cert = c\n", "tls_cert and tls_key must be set together"},
+        {"tls_client_ca = a\n", "tls_client_ca: client certificates require TLS"},
         {"listen = 0.0.0.0:7400\n", "0.0.0.0:7400 is not loopback"},
         {"listen = 0.0.0.0:7400\ntls_cert = c\ntls_key = k\n", NULL},
     };
@@ -319,7 +319,7 @@ static void test_what_is_missing_is_named(void **state) {
     char message[512];
 
     (void)snprintf(message, sizeof(message),
-                   "%s: [node] data: is not set. Folder of this node's data. Not set either: "
+                   "%s: [node] data: is not set. Folder that holds this node's data. Also missing: "
                    "[keys] root_key, [peer] ca, [peer] cert, [peer] key.",
                    path);
     assert_int_equal(load("[node]\nregion = us-east-1\ndata =\n", &config, &err),
