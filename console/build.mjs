@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 
 const here = dirname(fileURLToPath(import.meta.url));
-const MOST = 150 * 1024; // of all files together, compressed
+const MOST = 150 * 1024; // the limit for the compressed size of all files together
 
 async function bundle(entry) {
   const made = await build({
