@@ -15,17 +15,17 @@
 struct archive {
     struct repository *repository;
     struct engine *engine;
-    uint32_t writer; /* random: segments of other leaders have other names */
-    bool is_anew;    /* the newest series is not gone on with */
+    uint32_t writer; /* random, so that segments of different leaders have different names */
+    bool is_anew;    /* the next send must begin a new series */
     char series[NUMBERED_NAME];
     uint64_t sent;
-    /* The newest segment. If it grows, it is sent again as a whole. */
+    /* The newest segment. When the segment grows, all of it is sent again. */
     struct buf segment;
     uint64_t first, last;
     uint8_t root[KEYRING_ROOT_ID]; /* the root key that was in force when the segment began */
-    /* Monotonic times. */
-    uint64_t written_ms; /* when the target confirmed the last write */
-    /* The budget of new segments, as a leaky bucket: each adds LIMIT_SEGMENT_MS to this time. */
+    uint64_t written_ms;           /* monotonic time at which the target confirmed the last write */
+    /* The budget of new segments is a leaky bucket: each segment adds LIMIT_SEGMENT_MS to this
+     * monotonic time. */
     uint64_t paid_until_ms;
 };
 
@@ -65,8 +65,6 @@ void archive_begin_anew(struct archive *archive) {
     archive->is_anew = true;
 }
 
-/* --- where to go on --- */
-
 struct comparison {
     const struct core_entry *theirs;
     bool is_same;
@@ -83,7 +81,8 @@ static bool compare_entry(void *arg, uint64_t index, const struct log_entry *ent
     return true;
 }
 
-/* Raft's logs that have one entry in common have all before it in common, too. */
+/* Sets *ret if this node's log contains the last entry of the series. By Raft's log matching
+ * property, the two logs then agree on all earlier entries too. */
 static enum errc follows(struct archive *archive, const char *series, bool *ret, struct err *err) {
     struct core_entry theirs;
     struct comparison comparison = {.theirs = &theirs};
@@ -98,7 +97,7 @@ static enum errc follows(struct archive *archive, const char *series, bool *ret,
     }
     buf_fini(&content);
     if (object_is_damaged(code)) {
-        code = OK; /* it cannot be known: no */
+        code = OK; /* an entry that cannot be read counts as a mismatch */
     }
     *ret = code == OK && comparison.is_same;
     archive->sent = *ret ? index : archive->sent;
@@ -111,8 +110,8 @@ static bool know_entry(void *arg, uint64_t index, const struct log_entry *entry)
     return true;
 }
 
-/* With the last entry before its beginning, if it is still there: by that the next leader sees that
- * its log follows. */
+/* A new series starts with the last applied entry, if the log still has that entry. The next leader
+ * compares the entry with its own log to decide whether it can continue the series. */
 static void begin_series(struct archive *archive, uint64_t number, uint64_t applied) {
     const struct world *world = repository_world(archive->repository);
     bool is_there = false;
@@ -167,8 +166,6 @@ enum errc archive_find_series(struct repository *repository, struct engine *engi
     return code;
 }
 
-/* --- sending --- */
-
 static bool add_entry(void *arg, uint64_t index, const struct log_entry *entry) {
     struct archive *archive = arg;
     const struct core_entry added = {.term = entry->term,
@@ -188,9 +185,9 @@ static uint64_t mono_ms(const struct archive *archive) {
 
 static const uint64_t burst_ms = (uint64_t)(LIMIT_SEGMENT_BURST - 1) * LIMIT_SEGMENT_MS;
 
-/* Whether the next entries are added to the newest segment, which replaces its object. That happens
- * only when the budget of new segments is used up. A segment is never sealed again under another
- * root key, because the moments in it belong to backups under the first. */
+/* Returns whether the next entries are appended to the newest segment, which replaces its object.
+ * That happens only when the budget of new segments is used up. A segment is never encrypted again
+ * under a new root key, because backups under the old key need its entries. */
 static bool should_grow(const struct archive *archive) {
     uint8_t root[KEYRING_ROOT_ID];
 
@@ -253,13 +250,13 @@ static enum errc send_segment(struct archive *archive, uint64_t applied, struct 
     }
     code = log_store_read(archive->engine, archive->last + 1, applied, add_entry, archive, err);
     if (code == ERR_RESOURCE_NOT_FOUND && archive->last > archive->sent) {
-        code = OK; /* what was read before goes first */
+        code = OK; /* send the entries that were read before the gap */
     }
     if (archive->segment.failed) {
         code = err_default(err, ERR_NO_MEMORY);
     }
     if (code != OK) {
-        archive->first = 0; /* begins anew */
+        archive->first = 0; /* the next attempt begins a new segment */
         return code;
     }
     return put_segment(archive, err);
@@ -275,7 +272,8 @@ enum errc archive_send(struct archive *archive, struct err *err) {
     }
     while (code == OK && archive->sent < applied) {
         code = send_segment(archive, applied, err);
-        if (code == ERR_RESOURCE_NOT_FOUND) { /* the log was cut before it could be sent */
+        /* the entries were compacted away before they were sent */
+        if (code == ERR_RESOURCE_NOT_FOUND) {
             code = find_series(archive, applied, false, err);
         }
     }

@@ -19,8 +19,8 @@ static enum errc none_so_early(const struct repository *repository, const char *
                    repository_region(repository), moment);
 }
 
-/* Returns the position after the last backup that was made until then. The backups are in order of
- * their numbers, which a clock that jumped does not change. */
+/* Returns the position after the last backup that was taken at or before `at_ms`. Backups are
+ * ordered by number, so a clock jump does not change their order. */
 static size_t count_until(const struct name_list *list, int64_t at_ms) {
     size_t n = list->n;
 

@@ -8,20 +8,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SURVEYS = 3 }; /* attempts, while the target changes at the same time */
+enum { SURVEYS = 3 }; /* the survey is repeated if the target changes meanwhile */
 
-/* The log that follows a backup without a gap. */
+/* A run is the part of the log that follows a backup without a gap. */
 struct run {
-    uint64_t from, next; /* it holds the entries from `from` up to, but without, `next` */
-    int64_t last_ms;     /* the date of its last dated entry, or 0 */
-    bool is_cut;         /* the series does not end at `next` */
-    const struct inventory_object *fault; /* the segment that should hold `next`, if it is known */
+    uint64_t from, next;                  /* the run holds the entries [from, next) */
+    int64_t last_ms;                      /* the date of the last dated entry, or 0 */
+    bool is_cut;                          /* the series has entries beyond the run */
+    const struct inventory_object *fault; /* the segment that should hold `next`, if known */
 };
 
 /* The result of checking one backup. */
 struct verdict {
     int64_t made_ms;
-    int64_t limit_ms; /* from then on a restore chooses a later backup; INT64_MAX: there is none */
+    int64_t limit_ms; /* from this time on a restore chooses a later backup, or INT64_MAX */
     const struct inventory_object *fault; /* a page of rows that cannot be used */
     struct run run;
 };
@@ -34,13 +34,12 @@ struct judge {
     size_t uncounted; /* backups that no span has counted yet */
 };
 
-/* --- objects --- */
-
 static bool is_faulty(const struct inventory_object *object) {
     return !object->is_listed || object->state >= OBJECT_DAMAGED;
 }
 
-/* A restore works around a missing or damaged object where it can. Other errors end it. */
+/* A restore works around a missing or damaged object if possible. Any other error ends the restore.
+ */
 static bool ends_restore(const struct inventory_object *object) {
     return object != NULL && object->is_listed && object->state > OBJECT_DAMAGED;
 }
@@ -77,7 +76,7 @@ find_bad_page(const struct judge *judge, const Redoubt__BackupLayer *layer, enum
 
 /* --- the log --- */
 
-/* The index up to which a segment that cannot be used should have held entries. */
+/* Returns the index up to which an unusable segment should have held entries. */
 static uint64_t reach_of(const struct inventory_object *segment) {
     return segment->is_listed ? segment->until : segment->end;
 }
@@ -118,7 +117,8 @@ static void describe_cut(const struct run *run, const char *series, char out[COV
     }
 }
 
-/* Whether the run, which is of `series`, holds every entry up to the backup at this position. */
+/* Returns whether the run, which belongs to `series`, holds every entry up to the backup at `at`.
+ */
 static bool leads_to(const struct judge *judge, const struct run *run, const char *series,
                      size_t at) {
     return at < judge->survey->names.n && series[0] != '\0' &&
@@ -155,7 +155,8 @@ static bool is_usable(const struct judge *judge, size_t at) {
     return judge->survey->backups[at].manifest != NULL && judge->verdicts[at].fault == NULL;
 }
 
-/* Returns the backup that a restore loads when it has chosen the one at `at`, or SIZE_MAX. */
+/* A restore that has chosen the backup at `at` falls back to an earlier backup if that one is
+ * damaged. Returns the position of the backup that is loaded in the end, or SIZE_MAX. */
 static size_t find_base(const struct judge *judge, size_t at) {
     for (size_t back = 0; back <= at && back <= LIMIT_BACKUP_LAYERS; back++) {
         if (is_usable(judge, at - back)) {
@@ -169,13 +170,14 @@ static size_t find_base(const struct judge *judge, size_t at) {
     return SIZE_MAX;
 }
 
-/* Returns the last point in time that `base` restores for the backup at `at`, or INT64_MIN. */
+/* Returns the last point in time that can be restored from the backup at `base` when the restore
+ * first chose the backup at `at`. Returns INT64_MIN if there is none. */
 static int64_t find_end(const struct judge *judge, size_t at, size_t base) {
     const struct verdict *verdict = &judge->verdicts[at];
     const struct run *run = &judge->verdicts[base].run;
     const char *series = surveyed_series(&judge->survey->backups[base]);
 
-    /* These restores succeed only if a later entry ends the replay. */
+    /* In these cases a restore succeeds only if an entry with a later date ends the replay. */
     if (ends_restore(run->fault) || judge->survey->backups[at].manifest == NULL) {
         return run->last_ms - 1;
     }
@@ -235,7 +237,7 @@ static void add_spans(struct judge *judge, size_t at) {
 
 /* --- findings --- */
 
-/* Returns the new finding to be filled in, or NULL if it is known already or there is no room. */
+/* Returns a new finding to fill in, or NULL if the object has a finding or the list is full. */
 static struct finding *add_finding(struct judge *judge, const char *object, enum finding_kind kind,
                                    bool is_current) {
     struct coverage *ret = judge->ret;
@@ -255,7 +257,7 @@ static struct finding *add_finding(struct judge *judge, const char *object, enum
     return finding;
 }
 
-/* An object under another root key is no damage, unless the newest backup opens and needs it. */
+/* An object under an unavailable root key is a fault only if the newest backup needs the object. */
 static void report_object(struct judge *judge, const struct inventory_object *object,
                           enum finding_kind kind, bool is_current) {
     struct finding *finding = NULL;
@@ -286,8 +288,8 @@ static void report_log(struct judge *judge, size_t at, bool is_current) {
     }
 }
 
-/* One intact copy of a backup's root key is enough: others may be sealed to former recovery keys.
- * An old backup may have none, if it was made before a recovery key was set. */
+/* One intact sealed copy of a backup's root key is enough, since other copies may be sealed to
+ * former recovery keys. A backup from before a recovery key was configured has no copy. */
 static void report_keys(struct judge *judge, size_t at, bool is_current) {
     const char *prefix = judge->survey->backups[at].keys;
     const struct inventory_object *key = NULL, *faulty = NULL;
@@ -329,7 +331,8 @@ static void report_backup(struct judge *judge, size_t at) {
     report_keys(judge, at, is_current && manifest != NULL && !judge->options->awaits_key);
 }
 
-/* Current findings come first, so that they always fit, and are not taken for older ones. */
+/* Faults that affect the newest backup are reported first, so that they always fit in the list and
+ * are not attributed to an older backup. */
 static void report_all(struct judge *judge) {
     const struct inventory *inventory = judge->options->inventory;
     const struct recovery_written *written = judge->options->written;
@@ -345,11 +348,9 @@ static void report_all(struct judge *judge) {
         report_backup(judge, i - 1);
     }
     while ((object = inventory_next(inventory, BACKUPS_FOLDER, object)) != NULL) {
-        report_object(judge, object, FINDING_BACKUP, false); /* backups that were lost */
+        report_object(judge, object, FINDING_BACKUP, false); /* reports lost manifests */
     }
 }
-
-/* --- the whole --- */
 
 static bool is_locked(const struct judge *judge, size_t at) {
     const struct verdict *verdict = &judge->verdicts[at];

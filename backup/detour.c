@@ -6,20 +6,20 @@
 
 #include <string.h>
 
-/* A layer is a part of so many backups at most, and a damaged one spoils them all. */
+/* A damaged layer spoils every backup that includes it, which is at most LIMIT_BACKUP_LAYERS. */
 enum { TRIES = LIMIT_BACKUP_LAYERS + 1 };
 
 struct way {
     const struct rebuild_options *options;
     struct name_list backups;
-    size_t damaged; /* its place in them */
-    /* What is known of the damaged one: the state has to be of this entry at least, or, where its
-     * manifest does not open, of the series that was written then. */
+    size_t damaged; /* position of the damaged backup in `backups` */
+    /* The rebuilt state must reach `index`, the damaged backup's applied index. If that backup's
+     * manifest is unreadable, `index` is 0 and the state must come from `series` instead. */
     uint64_t index;
     char series[NUMBERED_NAME];
 };
 
-/* The last series that had begun when the damaged backup was made. */
+/* Finds the last series that had begun when the damaged backup was taken. */
 static enum errc find_series(struct way *way, struct err *err) {
     struct name_list list;
     int64_t made_ms = 0, begun_ms = 0;
@@ -56,7 +56,7 @@ static enum errc look_at_damaged(struct way *way, const char *name, struct err *
     return find_series(way, err);
 }
 
-/* Everything that the damaged backup had is in this state, too. */
+/* Returns whether the rebuilt state includes everything that the damaged backup held. */
 static bool leads_there(const struct way *way, const struct rebuilt *rebuilt) {
     Redoubt__Backup *backup = NULL;
     struct err ignored;

@@ -1,17 +1,17 @@
-/* Rebuilds a state although its backup is damaged, where another way leads to the same state. */
+/* Restores a point in time from an earlier backup when the best backup is damaged. */
 #ifndef BACKUP_DETOUR_H
 #define BACKUP_DETOUR_H
 
 #include "backup/rebuild.h"
 
 struct detour {
-    char damaged[NUMBERED_NAME]; /* "": the way was straight */
+    char damaged[NUMBERED_NAME]; /* the backup that was bypassed, or "" */
     char why[ERR_MESSAGE_MAX];
 };
 
-/* As state_rebuild. Where the backup of the moment is damaged or incomplete, an earlier one of the
- * same history is taken, with more of the log. A state that is older than the one that was asked
- * for is not returned: the error says of which moment it would be. */
+/* Works like state_rebuild. If the chosen backup is damaged or incomplete, uses an earlier backup
+ * of the same history and replays more of the log. If that yields an older state than requested,
+ * the call fails, and the error names the point in time that can be restored. */
 MUSTCHECK enum errc state_rebuild_around(const struct rebuild_options *options, struct rebuilt *ret,
                                          struct detour *ret_detour, struct err *err);
 

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOOKS = 8 }; /* for an entry with a date */
+enum { LOOKS = 8 }; /* how many entries are searched backwards for a date */
 
-/* What a backup says of itself. */
+/* The parts of a backup's manifest that assign the backup to a span. */
 struct point {
     enum errc code;
     char series[NUMBERED_NAME];
@@ -22,8 +22,6 @@ static int64_t made_ms(const struct history *history, size_t at) {
 
     return numbered_name_read(history->backups.names[at], &number, &ms) ? ms : 0;
 }
-
-/* --- which series they belong to --- */
 
 static enum errc look(struct repository *repository, const struct history *history, size_t at,
                       struct point *ret, struct err *err) {
@@ -45,7 +43,8 @@ static bool is_same(const struct point *left, const struct point *right) {
     return left->code == right->code && strcmp(left->series, right->series) == 0;
 }
 
-/* Series follow each other, so that few backups tell where one ends. */
+/* Finds the last backup of a span by binary search, since the backups of a series are consecutive.
+ */
 static enum errc find_last(struct repository *repository, const struct history *history,
                            const struct point *first, size_t at, size_t *ret, struct err *err) {
     size_t last = at, other = history->backups.n;
@@ -53,7 +52,7 @@ static enum errc find_last(struct repository *repository, const struct history *
     enum errc code = OK;
 
     while (code == OK && other - last > 1) {
-        /* The very last at first: as a rule all are of one series. */
+        /* Try the newest backup first, because usually all backups belong to one series. */
         const size_t middle = other == history->backups.n ? other - 1 : last + (other - last) / 2;
         code = look(repository, history, middle, &point, err);
         if (code == OK && is_same(first, &point)) {
@@ -65,8 +64,6 @@ static enum errc find_last(struct repository *repository, const struct history *
     *ret = last;
     return code;
 }
-
-/* --- how far their log goes --- */
 
 struct last {
     int64_t date_ms;
@@ -83,7 +80,7 @@ static size_t note_last(void *arg, const struct series_part *part) {
     return part->n;
 }
 
-/* Of the last entry that has a date, as nearly all have. */
+/* Extends the span to the last dated entry of its series. Nearly all entries have a date. */
 static enum errc find_end(struct repository *repository, struct history_span *span,
                           struct err *err) {
     struct last last = {.date_ms = 0};
@@ -107,8 +104,6 @@ static enum errc find_end(struct repository *repository, struct history_span *sp
     span->term = last.term > span->term ? last.term : span->term;
     return object_is_unreadable(code) ? OK : code;
 }
-
-/* --- the whole --- */
 
 static enum errc add_span(struct repository *repository, struct history *history, size_t first,
                           struct err *err) {

@@ -1,5 +1,5 @@
-/* Which backups a target has, and up to which time and term each series of the log goes. It reads
- * names and few objects, so it does not know what can be restored: coverage.h does. */
+/* Lists a target's backups, and the time and term that each log series reaches. This module reads
+ * few objects, so it cannot tell what can be restored. Use coverage.h for that. */
 #ifndef BACKUP_HISTORY_H
 #define BACKUP_HISTORY_H
 
@@ -7,13 +7,13 @@
 
 #include <stdint.h>
 
-/* Backups that follow each other in one series of the log. */
+/* A span is a sequence of consecutive backups that belong to one log series. */
 struct history_span {
-    size_t n; /* of its backups */
-    /* "": they stand alone, and what lies between them is not known. */
+    size_t n; /* number of backups */
+    /* "" if the backups have no log. */
     char series[NUMBERED_NAME];
-    int64_t to_ms; /* of the last change that is known */
-    uint64_t term; /* of the region then */
+    int64_t to_ms; /* date of the last known change */
+    uint64_t term; /* the Raft term at that time */
 };
 
 struct history {
@@ -22,8 +22,8 @@ struct history {
     size_t n;
 };
 
-/* Owned: history_free, in any case. Errors as of target_list: objects that do not open are
- * skipped. */
+/* Call history_free on *ret, even after an error. Skips unreadable objects. Returns the errors of
+ * target_list. */
 MUSTCHECK enum errc history_read(struct repository *repository, struct history *ret,
                                  struct err *err);
 void history_free(struct history *history);

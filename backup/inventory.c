@@ -8,7 +8,7 @@
 
 #define CHECKED_OBJECT "checked"
 
-/* FORMAT.md has the layout. */
+/* FORMAT.md describes the layout. */
 enum { SAVED_VERSION = 1, SAVED_HEAD = 16, ROW_HEAD = 28 };
 static const size_t saved_max = SAVED_HEAD + 4 * (size_t)LIMIT_BACKUP_FINDINGS +
                                 (size_t)LIMIT_BACKUP_INVENTORY * (ROW_HEAD + INVENTORY_NAME);
@@ -189,7 +189,8 @@ enum errc inventory_load(struct inventory *inventory, struct repository *reposit
         merge(inventory, &saved);
     }
     buf_fini(&saved);
-    /* Another user's `backup verify` may have saved a copy that this process must not read. */
+    /* Ignore other errors: `backup verify`, run by another user, may have saved a copy that this
+     * process has no permission to read. */
     return code == ERR_UNAVAILABLE ? code : inventory_sort(inventory, err);
 }
 
@@ -201,7 +202,7 @@ static void append_row(struct buf *out, const struct inventory_object *object, c
     }
     buf_append_u8(out, (uint8_t)shared);
     buf_append_u8(out, (uint8_t)strlen(object->name + shared));
-    /* The other states depend on the reader's keys and rights. */
+    /* The other states depend on the reader's keys and permissions, so they are not saved. */
     buf_append_u8(out, (uint8_t)(object->state <= OBJECT_DAMAGED ? object->state : OBJECT_UNREAD));
     buf_append_u8(out, object->is_settled);
     buf_append_le64(out, (uint64_t)object->read_ms);

@@ -11,39 +11,39 @@
 
 enum { INVENTORY_NAME = 80 };
 
-/* The first three numbers are saved. */
+/* The first three values are stored in the target. */
 enum object_state {
     OBJECT_UNREAD = 0,
     OBJECT_INTACT = 1,
     OBJECT_DAMAGED = 2,
-    OBJECT_LOCKED,    /* it needs a root key that is not available, or a newer release */
+    OBJECT_LOCKED,    /* the object needs an unavailable root key or a newer release */
     OBJECT_UNREADABLE /* the target works, but reports an error for this object */
 };
 
 struct inventory_object {
     char name[INVENTORY_NAME];
     enum object_state state;
-    int64_t read_ms; /* when the state was determined; 0: it must be read again */
-    uint64_t end;    /* a segment: the index after its last entry; a sealed root key: its size */
-    int64_t last_ms; /* a segment: the date of its last dated entry, or 0 */
-    bool is_settled; /* a segment: it has stopped growing */
-    /* The rest describes the last survey, and is not saved. */
+    int64_t read_ms; /* when `state` was determined; 0 forces another read */
+    uint64_t end;    /* for a segment, the index after its last entry; for a sealed key, its size */
+    int64_t last_ms; /* the date of a segment's last dated entry, or 0 */
+    bool is_settled; /* the segment has stopped growing */
+    /* The remaining members describe the last survey, and are not saved. */
     bool is_listed, is_needed;
-    bool is_recent; /* the newest backup needs it */
-    bool is_fresh;  /* the survey has read it */
-    bool is_tail;   /* a segment: it is among the last few of the newest backup's series */
-    uint64_t first; /* a segment: the index of its first entry */
-    uint64_t until; /* a listed segment: series_segment's needed_until */
+    bool is_recent; /* the newest backup needs the object */
+    bool is_fresh;  /* the survey has read the object */
+    bool is_tail;   /* the segment is among the last few of the newest backup's series */
+    uint64_t first; /* the index of a segment's first entry */
+    uint64_t until; /* a listed segment's `needed_until` (series.h) */
 };
 
-/* Begins as zeros. */
+/* Initialize with zeros. */
 struct inventory {
     struct inventory_object *objects; /* owned; the first `sorted` are in order of name */
     size_t n, sorted, room;
     bool is_full;     /* an object could not be added */
     bool has_changed; /* an object was found damaged, or intact again, since the last save */
-    /* The damage that the server has reported, as checksums of the objects' names, and when it last
-     * found new damage. */
+    /* Checksums of the names of the faulty objects that the server has reported, and the time at
+     * which the server last found a new fault. */
     uint32_t reported[LIMIT_BACKUP_FINDINGS];
     size_t n_reported;
     int64_t found_ms;
@@ -53,14 +53,15 @@ void inventory_fini(struct inventory *inventory);
 /* Finds an object or adds it as unread. The result is valid until the next change of the inventory.
  * Returns NULL if the name is too long or there is no room, which inventory_sort then reports. */
 struct inventory_object *inventory_add(struct inventory *inventory, const char *name);
-/* Sorts what was added, and merges duplicates. ERR_NO_MEMORY: an object could not be added. */
+/* Sorts the objects and merges duplicates. Returns ERR_NO_MEMORY if an inventory_add has failed. */
 MUSTCHECK enum errc inventory_sort(struct inventory *inventory, struct err *err);
 /* Forgets the objects that are not `is_needed`. The inventory must be sorted. */
 void inventory_prune(struct inventory *inventory);
 
-/* These search the sorted objects. NULL: there is none. */
+/* Searches the sorted objects only. Returns NULL if the name is not among them. */
 struct inventory_object *inventory_find(const struct inventory *inventory, const char *name);
-/* Returns the object after `after` whose name begins with `prefix`, or the first one for NULL. */
+/* Returns the next object whose name begins with `prefix`. Pass NULL as `after` to get the first.
+ */
 struct inventory_object *inventory_next(const struct inventory *inventory, const char *prefix,
                                         const struct inventory_object *after);
 
@@ -68,7 +69,7 @@ struct inventory_object *inventory_next(const struct inventory *inventory, const
  * read again. A saved inventory that is missing or does not open is ignored. */
 MUSTCHECK enum errc inventory_load(struct inventory *inventory, struct repository *repository,
                                    struct err *err);
-/* Errors as of repository_put. */
+/* Returns the errors of repository_put. */
 MUSTCHECK enum errc inventory_save(struct inventory *inventory, struct repository *repository,
                                    struct err *err);
 

@@ -6,8 +6,6 @@
 #include "storage/state_rows.h"
 #include "storage/view.h"
 
-/* --- whether it can be read --- */
-
 static enum errc check_level(const char *name, const Redoubt__Backup *backup, struct err *err) {
     const unsigned level = backup->level;
 
@@ -18,7 +16,8 @@ static enum errc check_level(const char *name, const Redoubt__Backup *backup, st
                        "region had",
                        name, level, command_levels.newest);
     }
-    /* Level 0 is the empty state before the region's first command. The log has the rest. */
+    /* Level 0 is the empty state before the region's first command, which every release can load.
+     */
     if (level != 0 && level < command_levels.oldest) {
         return err_set(err, ERR_LEVEL,
                        "backup %s is of a region at level %u, and this release takes levels from "
@@ -29,14 +28,11 @@ static enum errc check_level(const char *name, const Redoubt__Backup *backup, st
     return OK;
 }
 
-/* --- its rows --- */
-
 static enum errc is_another_state(const char *name, struct err *err) {
     return err_set(err, ERR_CORRUPT, "what backup %s holds is not the state that it was made of",
                    name);
 }
 
-/* Merges the layers into the store. */
 static enum errc load_rows(const struct rebuild_options *options, const Redoubt__Backup *backup,
                            struct engine *engine, uint64_t *ret_hash, struct err *err) {
     struct row_merge *merge =
@@ -102,7 +98,7 @@ enum errc backup_load(const struct rebuild_options *options, const char *name,
         code = fill_store(options, name, backup, err);
     }
     if (code == OK) {
-        code = engine_open(&store, &engine, err); /* makes the index behind lists */
+        code = engine_open(&store, &engine, err); /* opening builds the index for list operations */
     }
     if (code == OK) {
         code = check_index(name, backup, engine, err);

@@ -6,11 +6,9 @@
 
 enum { MANIFEST_MAX = 64 * 1024 };
 
-/* --- names --- */
-
 struct naming {
     struct name_list *list;
-    bool failed; /* without memory: a list that lacks its end would be believed */
+    bool failed; /* memory ran out, so the list is incomplete */
 };
 
 static bool keep_name(void *arg, const char *name) {
@@ -64,13 +62,11 @@ uint64_t name_list_next(const struct name_list *list) {
                                                                                       : 1;
 }
 
-/* --- what they stand for --- */
-
 void backup_object(char out[TARGET_NAME], const char *name) {
     (void)snprintf(out, TARGET_NAME, BACKUPS_FOLDER "%s", name);
 }
 
-/* What is left out would be believed to be 0, or nothing. */
+/* Checks the required fields, because a missing field would be read as 0 or as empty. */
 static bool is_whole(const Redoubt__Backup *backup) {
     bool is_whole = backup->has_made_ms && backup->has_index && backup->has_state_hash &&
                     backup->n_layers > 0 && backup->n_layers <= LIMIT_BACKUP_LAYERS;

@@ -1,8 +1,6 @@
-/* The state of a region at a moment, made of its backups and log: a store of its own, for a node
- * that begins with it, for reading single secrets, and for proving that a backup is good.
- *
- * choice.h finds the backup, load.h makes a store of it, replay.h plays the log behind it, and
- * detour.h goes around damaged backups. */
+/* Rebuilds a region's state at a point in time in a new store, from a backup and the log. The store
+ * is used to restore a node, to read single secrets, or to verify a backup. choice.h finds the
+ * backup, load.h loads it, replay.h applies the log, and detour.h bypasses damaged backups. */
 #ifndef BACKUP_REBUILD_H
 #define BACKUP_REBUILD_H
 
@@ -14,18 +12,19 @@
 
 #define REBUILD_LATEST INT64_MAX
 
-/* For whoever waits; any thread may read it. */
+/* Any thread may read the progress during a rebuild. */
 struct rebuild_progress {
-    atomic_uint_fast64_t rows, all_rows; /* of the backup */
-    _Atomic int64_t moment_ms;           /* that the log has come to; 0: it has not begun */
+    atomic_uint_fast64_t rows, all_rows; /* rows loaded, and rows in the backup */
+    _Atomic int64_t moment_ms;           /* the date that the replay has reached, or 0 */
 };
 
 struct rebuild_options {
-    struct repository *repository; /* all borrowed */
+    struct repository *repository; /* all pointers are borrowed */
     const char *region;
-    const char *path; /* folder of the new store; nothing is there yet */
-    int64_t at_ms;    /* everything that was acknowledged until then; REBUILD_LATEST */
-    /* For a proof: from this backup on, up to this entry. NULL and 0: as the moment says. */
+    const char *path; /* the folder for the new store, which must not exist yet */
+    int64_t at_ms;    /* the point in time to restore, or REBUILD_LATEST */
+    /* Verification names the backup to start from and the last entry to apply. With NULL and 0,
+     * `at_ms` determines both. */
     const char *backup;
     uint64_t until_index;
     const atomic_bool *is_cancelled;   /* may be NULL */
@@ -33,27 +32,25 @@ struct rebuild_options {
 };
 
 struct rebuilt {
-    struct engine *engine; /* owned: engine_close */
+    struct engine *engine; /* owned; close with engine_close */
     char backup[NUMBERED_NAME];
     int64_t backup_ms;
-    uint64_t index, term; /* of the state */
-    int64_t moment_ms;    /* of the last change in it; the backup's own time where none followed */
-    uint64_t replayed;    /* entries of the log */
-    /* The log went on behind the moment: this is exactly the state of it. False: it is the latest
-     * that is known before it. */
+    uint64_t index, term; /* the last applied entry */
+    int64_t moment_ms;    /* date of the last applied change, or else of the backup */
+    uint64_t replayed;    /* number of log entries applied */
+    /* True if the log continues after the requested time, so the state is exact. Otherwise this is
+     * the latest known state before that time. */
     bool is_exact;
 };
 
-/* ERR_RESOURCE_NOT_FOUND: there is no backup of that time, or a part of it or of the log up to that
- * moment is gone; ERR_CORRUPT: such a part is damaged, or what was built is not what the backup
- * says; ERR_LEVEL: another release has to do it; others as of repository_get. Nothing is left of a
- * store that failed. */
+/* Removes the new store after a failure. Returns the errors of repository_get, and:
+ * - ERR_RESOURCE_NOT_FOUND if no backup is old enough, or a needed object is missing;
+ * - ERR_CORRUPT if a needed object is damaged, or the state does not match the manifest;
+ * - ERR_LEVEL if the backup or the log needs another release. */
 MUSTCHECK enum errc state_rebuild(const struct rebuild_options *options, struct rebuilt *ret,
                                   struct err *err);
 
-/* --- for its parts --- */
-
-/* ERR_UNAVAILABLE: it was cancelled. */
+/* Returns ERR_UNAVAILABLE if the rebuild was cancelled. */
 MUSTCHECK enum errc rebuild_may_go_on(const struct rebuild_options *options, struct err *err);
 
 #endif

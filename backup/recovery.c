@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* keys/ROOT-KEY: 0 "RDBK"   4 u32 version   8 the root key, sealed. */
+/* FORMAT.md describes the layout of the objects in keys/. */
 enum {
     SEALED_VERSION = 1,
     SEALED_HEAD = 8,
-    SEALED_MIN = 256, /* by an RSA key of 2048 bits */
+    SEALED_MIN = 256, /* the ciphertext size of a 2048-bit RSA key */
     SEALED_NAME = 2 * KEYRING_ROOT_ID + 2 * RECOVERY_KEY_ID + 2
 };
 static const uint8_t sealed_magic[4] = {'R', 'D', 'B', 'K'};
@@ -26,7 +26,7 @@ static void sealed_name(const uint8_t root[KEYRING_ROOT_ID], const struct recove
     hex_encode(id, sizeof(id), out + 2 * KEYRING_ROOT_ID + 1);
 }
 
-/* --- keeping them --- */
+/* --- writing --- */
 
 static void on_sealed(struct root_ask *ask) {
     CHECK(sem_post(ask->arg) == 0);
@@ -95,9 +95,9 @@ static bool is_renewal_due(const struct recovery *recovery) {
            world_mono_ms(repository_world(recovery->repository)) >= recovery->renew_ms;
 }
 
-/* A missing key is written at once. An existing one is replaced, because only the private key could
- * tell whether it is damaged. That waits until LIMIT_TARGET_REWRITE_MS have passed, since this node
- * or another may have just written it. */
+/* A missing sealed key is written at once. An existing sealed key is replaced, because only the
+ * private key could tell whether it is damaged. The replacement waits for LIMIT_TARGET_REWRITE_MS,
+ * since some node may have just written the object. */
 static enum errc keep_all(struct recovery *recovery, const struct recovery_key *key,
                           struct err *err) {
     struct root_ask ask = {.kind = ROOT_RECOVERY, .recovery_key = key};
@@ -167,7 +167,7 @@ enum errc recovery_keep(struct recovery *recovery, struct err *err) {
     return code;
 }
 
-/* --- checking them --- */
+/* --- checking --- */
 
 bool recovery_is_key_name(const char *name) {
     return strlen(name) == SEALED_NAME - 1 && name[2 * KEYRING_ROOT_ID] == '-';
@@ -191,10 +191,10 @@ bool recovery_looks_intact(const struct recovery_written *written, const char *o
     return size == 0 || content->len == size;
 }
 
-/* --- reading them --- */
+/* --- reading --- */
 
 struct search {
-    const char *ending; /* of the names of what is sealed to the key */
+    const char *ending; /* the name suffix that identifies the recovery key */
     size_t n, others;
     char names[RECOVERED_MAX][SEALED_NAME];
 };
@@ -256,7 +256,7 @@ enum errc recovery_read(struct repository *repository, const struct recovery_key
     code = repository_list(repository, KEYS_FOLDER, keep_name, &search, err);
     ret->n = 0;
     for (size_t i = 0; code == OK && i < search.n; i++) {
-        /* A damaged one does not keep the others away. */
+        /* A damaged key must not prevent reading the other keys. */
         const enum errc one = read_key(repository, search.names[i], key, ret, err);
         last = one != OK ? one : last;
     }

@@ -1,5 +1,5 @@
-/* The region's root keys in the target, sealed to the recovery key: with its private half a region
- * comes back of which nothing else is left (FORMAT.md). */
+/* Stores the region's root keys in the target, sealed to the public recovery key. The private
+ * recovery key and the target are then enough to restore the region. See FORMAT.md. */
 #ifndef BACKUP_RECOVERY_H
 #define BACKUP_RECOVERY_H
 
@@ -22,35 +22,35 @@ struct recovery_written {
     } keys[KEYRING_ROOTS];
 };
 
-/* All borrowed; the rest begins as zeros. Public only so that it can be embedded. */
+/* The caller sets the first four members, which are borrowed, and zeroes the others. */
 struct recovery {
     struct repository *repository;
     struct root_key_manager *manager;
     struct keyring *keyring;
-    const char *key_path; /* of the public half; NULL or "": there is none */
+    const char *key_path; /* path of the public key; NULL or "" if none is configured */
     struct recovery_written written;
     size_t n_kept;
     uint8_t kept[KEYRING_ROOTS][KEYRING_ROOT_ID];
-    /* Monotonic. From this time on, the next recovery_keep replaces the objects that it found in
-     * the target. 0: there are none to replace. */
+    /* The monotonic time after which recovery_keep replaces the sealed keys that it found in the
+     * target, or 0 if it found none. */
     uint64_t renew_ms;
 };
-/* The root keys that this node has are in the target when it returns OK. Cheap when that is known,
- * so that it can be called before everything that is sent. Waits for the root key manager and the
- * target. ERR_SEALED, ERR_UNAVAILABLE; ERR_CRYPTO, ERR_IO: the recovery key is none. */
+/* Ensures that all of this node's root keys are in the target. Once they are, the call is cheap
+ * enough to make before every send. Otherwise it waits for the root key manager and the target.
+ * Returns ERR_SEALED, ERR_UNAVAILABLE, or ERR_CRYPTO or ERR_IO if the recovery key is unusable. */
 MUSTCHECK enum errc recovery_keep(struct recovery *recovery, struct err *err);
 
-/* Whether recovery_keep has put all root keys of the keyring into the target. */
+/* Returns whether recovery_keep has put all root keys of the keyring into the target. */
 MUSTCHECK bool recovery_is_kept(const struct recovery *recovery, struct keyring *keyring);
 
-/* Whether a name in KEYS_FOLDER has the form of a sealed root key's. */
+/* Returns whether a name in KEYS_FOLDER has the form that sealed root keys use. */
 MUSTCHECK bool recovery_is_key_name(const char *name);
 /* Checks a sealed root key as far as that is possible without the private key: its header, its
  * size, and its digest if `written` has one. `written` may be NULL, and `size` 0 if not known. */
 MUSTCHECK bool recovery_looks_intact(const struct recovery_written *written, const char *object,
                                      const struct buf *content, uint64_t size);
 
-/* What was found; in memory of base/locked.h. */
+/* Allocate this struct with base/locked.h, because it holds plaintext root keys. */
 enum { RECOVERED_MAX = 128 };
 struct recovered {
     size_t n;
@@ -59,8 +59,8 @@ struct recovered {
         uint8_t key[KEYRING_KEY];
     } roots[RECOVERED_MAX];
 };
-/* All root keys of the region that the target holds for this private key. ERR_RESOURCE_NOT_FOUND:
- * there is none. */
+/* Unseals all of the region's root keys that the target holds for this private key. Returns
+ * ERR_RESOURCE_NOT_FOUND if the target holds none. */
 MUSTCHECK enum errc recovery_read(struct repository *repository, const struct recovery_key *key,
                                   struct recovered *ret, struct err *err);
 

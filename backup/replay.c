@@ -11,14 +11,12 @@
 
 struct replay {
     const struct rebuild_options *options;
-    const char *series; /* of the backup */
+    const char *series; /* the backup's series */
     struct fsm *fsm;
     struct rebuilt *ret;
-    uint64_t surely; /* up to this entry all is wanted, whatever its date says */
-    bool is_newer;   /* what comes next is of a release that this one does not know */
+    uint64_t surely; /* entries up to this index are applied regardless of their dates */
+    bool is_newer;   /* the next entry needs a newer release */
 };
-
-/* --- entries --- */
 
 static void drop_result(void *arg, uint64_t index, unsigned place, Redoubt__Result *result) {
     (void)arg, (void)index, (void)place;
@@ -69,10 +67,8 @@ static size_t apply_part(void *arg, const struct series_part *part) {
     return n;
 }
 
-/* --- a series --- */
-
-/* A piece of the log is missing or does not open. What is there already may be all that is wanted;
- * if not, somebody has to know before they go on without the rest. */
+/* Handles a missing or unreadable segment. The gap is harmless if the entries already applied cover
+ * the requested time. Otherwise the error names the last time that can be restored. */
 static enum errc judge_gap(const struct replay *replay, uint64_t next, enum errc code,
                            struct err *err) {
     const struct rebuild_options *options = replay->options;
@@ -117,20 +113,18 @@ static enum errc play_series(struct replay *replay, const char *series, struct e
     return code == OK ? OK : judge_gap(replay, next, code, err);
 }
 
-/* --- clocks that jump ---
- *
- * What a leader writes while its clock is an hour ahead is dated so. It is not later than what
- * follows with the right date. */
+/* Entries that a leader writes while its clock is ahead carry future dates, although they precede
+ * entries with correct dates. The replay must not stop at such an entry. */
 
-enum { JUMP_MS = 60 * 1000 }; /* no command waits so long between its date and the log */
+enum { JUMP_MS = 60 * 1000 }; /* a larger step between dates may be a clock jump */
 
 struct return_of_clock {
     int64_t at_ms;
     int64_t last_ms; /* the date of the last entry that was scanned; 0: there was none */
-    /* A clock can return to a date before the moment only while less time has passed than lies
-     * between the last applied entry and the moment. This much of that time is left. */
+    /* A corrected clock can show a date before `at_ms` only until the interval between the last
+     * applied entry and `at_ms` has really passed. This is the remainder of that interval. */
     int64_t left_ms;
-    uint64_t index; /* the first entry behind those that is not later than the moment; 0: none */
+    uint64_t index; /* the first scanned entry that is dated at or before `at_ms`, or 0 */
 };
 
 static size_t find_return(void *arg, const struct series_part *part) {
@@ -140,7 +134,7 @@ static size_t find_return(void *arg, const struct series_part *part) {
         const int64_t date_ms = part->dates_ms[i];
         const int64_t step_ms = date_ms - found->last_ms;
         if (found->last_ms == 0 && date_ms <= found->at_ms + JUMP_MS) {
-            return 0; /* as it should be, and as a rule is */
+            return 0; /* the usual case: the clock did not jump */
         }
         if (date_ms == 0) {
             continue;
@@ -160,7 +154,8 @@ static size_t find_return(void *arg, const struct series_part *part) {
     return part->n;
 }
 
-/* The reading ended at an entry that is dated later than the moment. */
+/* The replay has stopped at an entry dated after the requested time. If a later entry is dated
+ * before that time, the clock had jumped ahead, so continue the replay through that entry. */
 static enum errc pass_jumps(struct replay *replay, const char *series, struct err *err) {
     const int64_t at_ms = replay->options->at_ms;
     struct return_of_clock found = {.index = 1};
@@ -172,8 +167,8 @@ static enum errc pass_jumps(struct replay *replay, const char *series, struct er
         found = (struct return_of_clock){.at_ms = at_ms, .left_ms = at_ms - replay->ret->moment_ms};
         code = series_read(replay->options->repository, series, fsm_applied(replay->fsm) + 1,
                            find_return, &found, &next, err);
-        /* This scan reads entries that are dated after the moment. The restore does not need them,
-         * so a segment that does not open only ends the scan. */
+        /* The restore does not need the entries that this scan reads, so an unreadable segment only
+         * ends the scan. */
         code = object_is_unreadable(code) ? OK : code;
         if (code == OK && found.index > 0) {
             replay->surely = found.index;
@@ -183,9 +178,7 @@ static enum errc pass_jumps(struct replay *replay, const char *series, struct er
     return code;
 }
 
-/* --- the whole --- */
-
-/* Until the moment, or the end of the last series that goes on. */
+/* Replays the series and its successors, until the requested time or the end of the log. */
 static enum errc play_all(struct replay *replay, const char *first, struct err *err) {
     char series[NUMBERED_NAME];
     uint64_t before = 0;

@@ -9,8 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An object: 0 "RDBO"   4 u8 version   5 three zero bytes   8 id of the root key   24 nonce,
- * ciphertext, tag. */
+/* FORMAT.md describes the layout of an object. */
 enum { OBJECT_VERSION = 1, OBJECT_HEAD = 8 + KEYRING_ROOT_ID };
 static const uint8_t object_magic[4] = {'R', 'D', 'B', 'O'};
 
@@ -68,7 +67,7 @@ const char *repository_region(const struct repository *repository) {
     return repository->region;
 }
 
-/* A region's objects lie in a folder of its name: regions can share a target. */
+/* Each region has its own folder, so that regions can share a target. */
 static void full_name(const struct repository *repository, const char *name,
                       char out[TARGET_NAME]) {
     CHECK(snprintf(out, TARGET_NAME, "%s/%s", repository->region, name) < TARGET_NAME);
@@ -132,7 +131,7 @@ enum errc repository_end_sending(struct repository *repository, struct err *err)
     return carriers_end(repository->carriers, err);
 }
 
-/* Of an object's bytes; a longer object of a later release is refused here. */
+/* Checks an object's header and gets the id of its root key. */
 static enum errc read_head(const struct buf *object, const char *name, uint8_t ret[KEYRING_ROOT_ID],
                            struct err *err) {
     if (object->len < OBJECT_HEAD + GCM_OVERHEAD ||
@@ -178,8 +177,8 @@ static enum errc decrypt(const struct repository *repository, const char *name,
     return code;
 }
 
-/* The header is not authenticated. If it names another version or root key although the content
- * decrypts with a key that is here, the header is damaged. */
+/* The header is not authenticated. If the header names an unknown version or root key, but the
+ * content decrypts with a key of this keyring, then the header is damaged. */
 static bool has_damaged_head(struct repository *repository, const char *name,
                              const struct buf *object, struct buf *scratch) {
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID], key[KEYRING_KEY];
@@ -333,12 +332,12 @@ enum errc repository_remove(struct repository *repository, const char *name, str
 }
 
 struct listing {
-    size_t room; /* for a name behind the folder's */
+    size_t room; /* the space for a name after the folder's name */
     target_list_fn *each;
     void *arg;
 };
 
-/* Somebody else's may be longer than any of ours. */
+/* Skips names that are too long for our buffers. Such names belong to other programs. */
 static bool pass_on(void *arg, const char *name) {
     const struct listing *listing = arg;
 
@@ -354,8 +353,6 @@ enum errc repository_list(struct repository *repository, const char *folder, tar
     listing.room = sizeof(full) - strlen(full);
     return target_list(repository->target, full, pass_on, &listing, err);
 }
-
-/* --- names --- */
 
 void numbered_name(char out[NUMBERED_NAME], uint64_t number, int64_t at_ms,
                    const struct world *world) {

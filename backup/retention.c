@@ -9,17 +9,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A layer that no backup names may be of one that is being taken, by another node even. */
+/* A layer that no manifest names may belong to a backup that some node is still taking. Such a
+ * layer is kept until it is this much older than the newest backup. */
 static const int64_t orphan_ms = INT64_C(24) * 3600 * 1000;
 
-/* What the backups need that are kept. */
+/* The backups to keep. They determine which layers and log segments are still needed. */
 struct needs {
     struct repository *repository;
-    struct name_list backups; /* all there were */
-    size_t first;             /* of them that is kept */
-    Redoubt__Backup **kept;   /* owned; NULL in the place of one that does not open */
-    uint64_t unknown;         /* the number of the last of those; 0: all open */
-    bool first_lacks_root;    /* the first kept backup lies under a root key that is not here */
+    struct name_list backups; /* all backups in the target */
+    size_t first;             /* position of the oldest backup to keep */
+    Redoubt__Backup **kept;   /* owned manifests, by position; NULL if unreadable or not read */
+    uint64_t unknown;         /* the highest number of an unreadable backup, or 0 */
+    bool first_lacks_root;    /* the oldest kept backup needs an unavailable root key */
 };
 
 static void needs_fini(struct needs *needs) {
@@ -37,8 +38,11 @@ static int64_t made_ms_of(const char *name) {
     return numbered_name_read(name, &number, &made_ms) ? made_ms : 0;
 }
 
-/* The last that was made before the time from which on everything is kept: with it that begins. It
- * is not behind one that is to be kept: there a clock that was behind has dated it. */
+/* Returns the position of the oldest backup to keep. That is the newest backup from before the
+ * retention window, because restores to the start of the window need it.
+ *
+ * The search stops at the first backup inside the window, since a later backup with an older date
+ * came from a slow clock. Backups dated in the future do not stop the search. */
 static size_t find_first(const struct name_list *backups, int64_t keep_from_ms, int64_t now_ms) {
     size_t first = 0;
 
@@ -53,7 +57,8 @@ static size_t find_first(const struct name_list *backups, int64_t keep_from_ms, 
     return first;
 }
 
-/* One that does not open is nothing that can be told: it stays, and what it may need. */
+/* If a backup's manifest cannot be read, record its number in `unknown`. The backup is then kept
+ * with every object that it might refer to. */
 static enum errc read_backup(struct needs *needs, size_t at, struct err *err) {
     uint64_t number = 0;
     enum errc code =
@@ -79,11 +84,13 @@ static enum errc read_kept(struct needs *needs, struct err *err) {
     for (size_t i = needs->first; code == OK && i < needs->backups.n; i++) {
         code = read_backup(needs, i, err);
     }
-    /* Where the first does not open, the one before it brings back what lies behind both. */
+    /* If the oldest kept backup is unreadable, also keep the backup before it. That backup and the
+     * log can restore the same points in time. */
     while (code == OK && needs->kept[needs->first] == NULL && needs->first > 0) {
         const bool lacked_root = needs->first_lacks_root;
         code = read_backup(needs, --needs->first, err);
-        /* Two in a row are not damaged: their root key was replaced, and they expire as usual. */
+        /* Two consecutive backups without their root key indicate a key change rather than damage.
+         * Such backups expire as usual. */
         if (lacked_root && needs->first_lacks_root) {
             needs->first++;
             break;
@@ -113,8 +120,8 @@ static bool is_needed(const struct needs *needs, const char *layer) {
         !numbered_name_read(needs->backups.names[needs->first], &first, NULL)) {
         return true;
     }
-    /* A layer has the number of the backup that wrote it, and each backup builds on the one before.
-     * So the numbers tell which layers a backup that does not open may need. */
+    /* A layer has the number of the backup that wrote it, and each backup builds on the previous
+     * backup. The numbers therefore show which layers an unreadable backup may need. */
     if (number <= needs->unknown && number + LIMIT_BACKUP_LAYERS > first) {
         return true;
     }
@@ -173,8 +180,9 @@ static enum errc remove_layers(struct needs *needs, struct err *err) {
 
 /* --- the log --- */
 
-/* The first entry of a series that a backup which is kept is played on from; UINT64_MAX: none is.
- * Into one that began behind the first of them that one leads, too: all of it is needed. */
+/* Returns the first entry of `series` that a kept backup needs, or UINT64_MAX if no kept backup
+ * belongs to the series. If the oldest kept backup belongs to another series, its replay may
+ * continue into this series, so all entries are needed and the result is 0. */
 static uint64_t needed_from(const struct needs *needs, const char *series) {
     uint64_t from = UINT64_MAX;
 
@@ -193,7 +201,7 @@ static uint64_t needed_from(const struct needs *needs, const char *series) {
 struct root_search {
     struct repository *repository;
     uint8_t root[KEYRING_ROOT_ID];
-    uint64_t first; /* of the first segment under that root key; 0: none was found */
+    uint64_t first; /* first index of the first segment under `root`, or 0 */
 };
 
 static bool find_root(void *arg, const struct series_segment *segment) {
@@ -202,21 +210,22 @@ static bool find_root(void *arg, const struct series_segment *segment) {
     struct err ignored;
 
     if (repository_root(search->repository, segment->name, root, &ignored) != OK) {
-        return false; /* it may be the one, so everything stays */
+        return false; /* this segment may use the root key, so delete nothing */
     }
     search->first = memcmp(root, search->root, sizeof(root)) == 0 ? segment->first : 0;
     return search->first == 0;
 }
 
-/* The index of a backup under a former root key cannot be read, but the log from before that key
- * came into force is older than the backup. Without this, a region that changes its root key more
- * often than its backups expire would keep its log for ever. */
+/* The oldest kept backup needs a former root key, so its log index cannot be read. However, all
+ * segments from before that key came into use are older than the backup, and can be deleted.
+ * Without this rule, a region that changes its root key more often than its backups expire would
+ * keep its log for ever. */
 static enum errc trim_before_root(struct needs *needs, const struct name_list *series,
                                   struct err *err) {
     const char *backup = needs->backups.names[needs->first];
     struct root_search search = {.repository = needs->repository};
     char object[TARGET_NAME];
-    size_t begun = 0; /* the series that had begun when the backup was made */
+    size_t begun = 0; /* number of series that had begun when the backup was taken */
     enum errc code;
 
     while (begun < series->n && made_ms_of(series->names[begun]) <= made_ms_of(backup)) {
@@ -245,11 +254,12 @@ static enum errc trim_log(struct needs *needs, struct err *err) {
     if (code == OK && needs->first_lacks_root) {
         code = trim_before_root(needs, &series, err);
     }
-    /* If a kept backup does not open, it is not known which entries it needs. */
+    /* If a kept backup is unreadable, the entries that it needs are unknown, so keep all of them.
+     */
     for (size_t i = 0; code == OK && needs->unknown == 0 && i < series.n; i++) {
         const uint64_t from = needed_from(needs, series.names[i]);
-        /* The newest one may wait for its first backup, and one that never had any leads from the
-         * series before it to the next. */
+        /* A series without a kept backup may still be needed. The newest series may be waiting for
+         * its first backup, and a recent series may connect its predecessor to its successor. */
         const bool may_be_needed =
             i + 1 == series.n || made_ms_of(series.names[i]) >= first_ms - orphan_ms;
         if (from != UINT64_MAX || !may_be_needed) {
@@ -272,7 +282,7 @@ enum errc retention_apply(struct repository *repository, int64_t keep_from_ms, i
     needs.first = find_first(&needs.backups, keep_from_ms, now_ms);
     code = read_kept(&needs, err);
     ret->from_ms = made_ms_of(needs.backups.names[needs.first]);
-    /* First what names other things, then the things: nothing is named that is not there. */
+    /* Delete manifests first, so that a crash leaves no manifest that names a deleted object. */
     if (code == OK) {
         code = remove_backups(&needs, err);
     }

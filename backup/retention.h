@@ -1,19 +1,18 @@
-/* Takes away what no backup needs that is kept. */
+/* Deletes the backups, layers and log segments that the retention window no longer needs. */
 #ifndef BACKUP_RETENTION_H
 #define BACKUP_RETENTION_H
 
 #include "backup/repository.h"
 
 struct retained {
-    uint64_t backups; /* that are there */
-    uint64_t removed; /* backups that were taken away */
-    int64_t
-        from_ms; /* of the first: from then on every moment can come back, as far as the log goes */
+    uint64_t backups; /* backups that remain */
+    uint64_t removed; /* backups that were deleted */
+    int64_t from_ms;  /* date of the oldest remaining backup */
 };
 
-/* Every moment from `keep_from_ms` on can still be restored afterwards. The newest backup stays in
- * any case, and so does what is being written. What is dated later than `now_ms` was made by a
- * clock that was wrong. */
+/* Deletes only what no restore to `keep_from_ms` or later needs. The newest backup and objects that
+ * are still being written are never deleted. A backup dated after `now_ms` is assumed to come from
+ * a wrong clock. */
 MUSTCHECK enum errc retention_apply(struct repository *repository, int64_t keep_from_ms,
                                     int64_t now_ms, struct retained *ret, struct err *err);
 

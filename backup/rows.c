@@ -7,8 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A row: 0 u16 bytes of the key that it shares with the row before   2 u16 bytes of the rest of it
- * 4 u32 length of the value   8 the rest of the key, the value. Each page begins anew. */
+/* FORMAT.md describes the layout of a row. */
 enum { ROW_HEAD = 8, PAGES_AHEAD = 3 };
 static const uint32_t value_gone = UINT32_MAX;
 
@@ -83,14 +82,14 @@ enum errc row_writer_add(struct row_writer *writer, const struct row *row, struc
 
 /* --- reading --- */
 
-/* One layer. */
+/* A reader iterates over one layer. */
 struct reader {
     const char *layer;
     uint32_t pages, next_page;
     struct buf page;
-    size_t at; /* behind the present row */
+    size_t at; /* offset of the next row in `page` */
     struct key key;
-    struct row row; /* key NULL: there is none, behind the last */
+    struct row row; /* the key is NULL after the last row */
 };
 
 struct row_merge {
@@ -107,7 +106,7 @@ static enum errc bad_page(const struct reader *reader, struct err *err) {
                    reader->layer);
 }
 
-/* The first layer, which has nearly all pages, is read ahead. */
+/* Only the first layer is prefetched, because it has nearly all the pages. */
 static enum errc reader_page(struct row_merge *merge, struct reader *reader, struct err *err) {
     char name[TARGET_NAME];
     enum errc code;
@@ -180,7 +179,7 @@ struct row_merge *row_merge_new(struct repository *repository, Redoubt__BackupLa
         reader->layer = layers[i]->id;
         reader->pages = kind == ROW_RECORDS ? layers[i]->row_pages : layers[i]->digest_pages;
         buf_init(&reader->page, LIMIT_BACKUP_OBJECT);
-        reader->row.key = reader->key.data; /* of length 0: before the first row */
+        reader->row.key = reader->key.data; /* the empty key sorts before the first row */
     }
     return merge;
 }
@@ -195,7 +194,7 @@ void row_merge_free(struct row_merge *merge) {
     }
 }
 
-/* All that stand on the row that was handed out go on. */
+/* Advances every reader that is positioned on the key that was returned last. */
 static enum errc leave_row(struct row_merge *merge, struct err *err) {
     enum errc code = OK;
 
@@ -219,7 +218,7 @@ enum errc row_merge_next(struct row_merge *merge, const struct row **ret_row, st
         }
         for (size_t i = 0; i < merge->n; i++) {
             const struct reader *reader = &merge->readers[i];
-            /* Of equal ones the last, which is the newest. */
+            /* If the keys are equal, the later reader wins, because its layer is newer. */
             if (reader->row.key != NULL &&
                 (least == NULL || key_compare(reader->key.data, reader->key.len, least->key.data,
                                               least->key.len) <= 0)) {

@@ -1,7 +1,6 @@
-/* Rows in order of their keys, in pages: what layers of a backup are made of (FORMAT.md).
- *
- * A layer has two runs of rows: the records that have changed, and a digest of each, by which the
- * next backup finds out what differs without reading the records again. */
+/* Writes and reads the layers of a backup, which are pages of rows in key order (FORMAT.md). A
+ * layer holds the changed records and, separately, a digest of each record. The next backup uses
+ * the digests to find changes without downloading the records. */
 #ifndef BACKUP_ROWS_H
 #define BACKUP_ROWS_H
 
@@ -15,13 +14,13 @@
 enum row_kind { ROW_RECORDS, ROW_DIGESTS };
 
 struct row {
-    const uint8_t *key; /* all borrowed */
+    const uint8_t *key; /* both pointers are borrowed */
     size_t key_len;
-    const uint8_t *value; /* NULL: a row of a layer before goes */
+    const uint8_t *value; /* NULL: the row deletes this key from the earlier layers */
     size_t len;
 };
 
-/* Public only so that it can be embedded. */
+/* The members are private. The struct is public only so that callers can embed it. */
 struct row_writer {
     struct repository *repository;
     const char *layer; /* borrowed */
@@ -33,26 +32,26 @@ struct row_writer {
 };
 void row_writer_init(struct row_writer *writer, struct repository *repository, const char *layer,
                      enum row_kind kind);
-/* The key is behind that of the row before. A full page goes to the target. */
+/* Add rows in ascending key order. Each full page is sent to the target. */
 MUSTCHECK enum errc row_writer_add(struct row_writer *writer, const struct row *row,
                                    struct err *err);
-/* The last page, too; all are in the target after repository_end_sending. */
+/* Sends the last page. The uploads are complete after repository_end_sending. */
 MUSTCHECK enum errc row_writer_end(struct row_writer *writer, struct err *err);
 void row_writer_fini(struct row_writer *writer);
 
-/* The rows of several layers as one state: of equal keys the newest counts, and what was deleted is
- * not there. A page of each layer is in memory. */
+/* Merges several layers into one state. The newest row of each key wins, and deleted rows are
+ * skipped. One page of each layer is held in memory. */
 struct row_merge;
-/* `layers` are borrowed. Returns owned; NULL without memory. */
+/* Borrows `layers`. Returns owned, or NULL if memory runs out. */
 struct row_merge *row_merge_new(struct repository *repository, Redoubt__BackupLayer *const *layers,
                                 size_t n, enum row_kind kind);
-/* *ret_row is NULL at the end, and borrowed until the next call. ERR_RESOURCE_NOT_FOUND: a page is
- * missing in the target; ERR_CORRUPT. */
+/* *ret_row is valid until the next call, and NULL after the last row. Returns
+ * ERR_RESOURCE_NOT_FOUND if a page is missing, and ERR_CORRUPT if a page is damaged. */
 MUSTCHECK enum errc row_merge_next(struct row_merge *merge, const struct row **ret_row,
                                    struct err *err);
 void row_merge_free(struct row_merge *merge);
 
-/* The folder of a layer, and one of its pages. */
+/* These functions write the name of a layer's folder, and the name of one of its pages. */
 void layer_folder(char out[TARGET_NAME], const char *layer);
 void layer_page(char out[TARGET_NAME], const char *layer, enum row_kind kind, uint32_t page);
 

@@ -8,8 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A segment: 0 u64 index of the first entry, then entries: 0 u64 term   8 u64 date   16 u32 length
- * 20 u8 type   21 the data. */
+/* FORMAT.md describes the layout of a segment. */
 enum { SEGMENT_HEAD = 8, ENTRY_HEAD = 21, ENTRIES_AT_ONCE = 512, LOOK_BACK = 8, AHEAD = 3 };
 
 void segment_object(char out[TARGET_NAME], const char *series, uint64_t first, uint32_t writer) {
@@ -30,15 +29,13 @@ void segment_append(struct buf *segment, const struct core_entry *entry, int64_t
     buf_append(segment, entry->data, entry->len);
 }
 
-/* --- reading --- */
-
 enum segment_state { SEGMENT_NEW, SEGMENT_READ, SEGMENT_BAD };
 
-/* What a writer sends has no gap: its next segment begins where this one ends. */
+/* One writer's segments have no gaps: each segment begins where the previous one ends. */
 struct segment {
     char name[TARGET_NAME];
     uint64_t first;
-    uint64_t until;        /* its writer's next segment begins here; UINT64_MAX: this is the last */
+    uint64_t until;        /* where the same writer's next segment begins, or UINT64_MAX */
     uint64_t needed_until; /* see struct series_segment */
     uint32_t writer;
     enum segment_state state;
@@ -60,7 +57,7 @@ static bool keep_segment(void *arg, const char *name) {
 
     first = strtoull(name, &end, 16);
     if (end - name != 16 || *end != '-') {
-        return true; /* somebody else's */
+        return true; /* not a segment's name */
     }
     writer = strtoull(end + 1, &end_of_all, 16);
     if (end_of_all - end != 9 || *end_of_all != '\0') {
@@ -82,7 +79,8 @@ static bool keep_segment(void *arg, const char *name) {
     return true;
 }
 
-/* A writer's next segment is the next one there is, as a rule. */
+/* Sets `until` and `needed_until`. The inner loop is short, because the next segment usually has
+ * the same writer. */
 static void find_ends(struct segments *segments) {
     uint64_t later_first = UINT64_MAX;
 
@@ -117,7 +115,8 @@ static enum errc list_segments(struct repository *repository, const char *series
     return code == OK && ret->failed ? err_default(err, ERR_NO_MEMORY) : code;
 }
 
-/* The next entry of a segment's content behind *at. False: there is none, or it is cut off. */
+/* Parses the entry at offset *at and advances *at. Returns false at the end of the segment, or if
+ * the entry is truncated. */
 static bool next_entry(const struct buf *content, size_t *at, struct core_entry *ret,
                        int64_t *ret_date_ms) {
     const uint8_t *head = content->data + *at;
@@ -230,7 +229,7 @@ static enum errc report_bad(struct repository *repository, const struct segment 
     return err_set(err, ERR_CORRUPT, "%s in the target is damaged or does not open", segment->name);
 }
 
-/* Why the reading ends at `next`: OK where the series does. */
+/* Explains why the reading stopped at `next`. Returns OK if the series ends at that index. */
 static enum errc why_it_ends(struct repository *repository, const struct segments *segments,
                              uint64_t next, struct buf *content, struct err *err) {
     const size_t begun = count_begun(segments, next);
@@ -247,7 +246,7 @@ static enum errc why_it_ends(struct repository *repository, const struct segment
                          "entry %" PRIu64 " of the log is missing in the target", next);
 }
 
-/* A day has thousands of them: while one is played the next are on their way. */
+/* Prefetches the next segments during the replay, because a day's log has thousands of segments. */
 static void expect_next(struct repository *repository, const struct segments *segments,
                         const struct segment *segment, size_t cap) {
     const struct segment *const end = segments->items + segments->n;
@@ -284,7 +283,8 @@ enum errc series_read(struct repository *repository, const char *series, uint64_
     while (code == OK && !reading.is_over &&
            (segment = find_segment(&segments, reading.next)) != NULL) {
         if (segment != following) {
-            repository_expect_nothing(repository); /* two leaders wrote: one's are passed over */
+            /* the prefetched segments are another leader's */
+            repository_expect_nothing(repository);
         }
         code = read_segment(repository, &segments, segment, &reading, &content, err);
         following = segment + 1;
@@ -342,8 +342,8 @@ enum errc series_look(struct repository *repository, const char *series, uint64_
     return code;
 }
 
-/* Returns the index after the segment's last entry. A segment that does not open, for example under
- * a former root key, is judged by the names of the segments. */
+/* Returns the index after the segment's last entry. For an unreadable segment, such as one under a
+ * former root key, the index is derived from the names of the later segments. */
 static uint64_t end_of(struct repository *repository, const struct segment *segment) {
     struct buf content;
     struct err err;
@@ -372,7 +372,7 @@ enum errc series_trim(struct repository *repository, const char *series, uint64_
 
     for (size_t i = 0; code == OK && i < segments.n; i++) {
         const struct segment *segment = &segments.items[i];
-        const bool is_last = i + 1 == segments.n; /* by it the next leader goes on */
+        const bool is_last = i + 1 == segments.n; /* the next leader continues from this segment */
         if (from == UINT64_MAX ||
             (!is_last && segment->first < from && end_of(repository, segment) <= from)) {
             code = repository_remove(repository, segment->name, err);

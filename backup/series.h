@@ -1,9 +1,7 @@
-/* The log of a region in its target: series of segments.
- *
- * A series is one history without a gap. Leaders write it one after the other, and for a moment two
- * may: each has segments of its own, of committed entries, so that what they have in common is the
- * same. Where a leader cannot go on with the newest series, because its own log does not follow it
- * or has lost what comes next, another one begins, and with it a backup. */
+/* The target stores a region's log as series of segments. A series is one history without gaps.
+ * Successive leaders continue the same series. Two leaders may overlap briefly, but each writes its
+ * own segments and sends only committed entries, so their entries agree. A leader whose log cannot
+ * continue the newest series begins a new series and takes a backup. */
 #ifndef BACKUP_SERIES_H
 #define BACKUP_SERIES_H
 
@@ -14,62 +12,61 @@
 
 #define SERIES_FOLDER "log/"
 
-/* A segment's name, and its content: the index of its first entry, then entries. */
+/* Writes the object name of a segment. */
 void segment_object(char out[TARGET_NAME], const char *series, uint64_t first, uint32_t writer);
 void segment_begin(struct buf *segment, uint64_t first);
-/* Appends (look at segment->failed). `date_ms`: entry_date_ms. */
+/* The caller checks segment->failed afterwards. `date_ms` comes from entry_date_ms. */
 void segment_append(struct buf *segment, const struct core_entry *entry, int64_t date_ms);
 
 /* Finds the index after the last entry of a segment's content, and the date of its last dated entry
  * (0: none). False: the content does not follow the format. */
 MUSTCHECK bool segment_extent(const struct buf *segment, uint64_t *ret_end, int64_t *ret_last_ms);
 
-/* Entries one after the other, from `first` on; borrowed. Returns how many of them were taken: with
- * less than `n` the reading ends. */
+/* A part holds consecutive entries from the index `first` on. The callback borrows the part and
+ * returns how many entries it consumed. Consuming fewer than `n` ends the reading. */
 struct series_part {
     uint64_t first;
     const struct core_entry *entries;
-    const int64_t *dates_ms; /* 0: it has none */
+    const int64_t *dates_ms; /* 0 for an entry without a date */
     size_t n;
 };
 typedef size_t series_fn(void *arg, const struct series_part *part);
-/* From the entry `from` on, as far as the series goes. *ret_next: the entry that is not there any
- * more, or was not taken. ERR_RESOURCE_NOT_FOUND: the series goes on behind that entry;
- * ERR_CORRUPT, ERR_CRYPTO, ERR_LEVEL: a segment that is needed for that entry does not open, as
- * series_needs defines it. No other segment causes these errors. Others as of repository_get. */
+/* Reads the series from the entry `from` on. *ret_next is the first entry that was not consumed.
+ * Returns ERR_RESOURCE_NOT_FOUND if that entry is missing although the series continues later.
+ * Returns ERR_CORRUPT, ERR_CRYPTO or ERR_LEVEL only if a segment that this entry needs (see
+ * series_needs) is unreadable. Other errors come from repository_get. */
 MUSTCHECK enum errc series_read(struct repository *repository, const char *series, uint64_t from,
                                 series_fn *each, void *arg, uint64_t *ret_next, struct err *err);
 
 struct series_segment {
-    const char *name; /* of the object; borrowed */
+    const char *name; /* the object name; borrowed */
     uint64_t first;
     /* The segment is needed for the entries before this index. Its writer's next segment begins
      * there. After a writer's last segment, the next segment of any writer begins there, because a
      * new leader continues from the end of the series. UINT64_MAX: no later segment exists. */
     uint64_t needed_until;
 };
-/* Borrows. Returns false to stop. */
+/* Borrows the segment. Returns false to stop. */
 typedef bool series_segment_fn(void *arg, const struct series_segment *segment);
-/* Reports, in order, the segments that a restore needs for the entries `from` to `to`. It only
- * lists names, so it needs no key and cannot notice a segment that was removed.
+/* Reports, in order, the segments that a restore needs for the entries `from` to `to`. The function
+ * only lists names, so it needs no key and cannot notice a deleted segment.
  *
- * For a backup and a moment, `from` is the backup's index + 1. `to` is the first entry after the
- * moment, whose date ends the replay, or UINT64_MAX for the latest state. The newest segment is
- * always needed for the latest state, because only its content tells where the series ends. */
+ * `from` is the backup's index + 1. `to` is the first entry after the requested time, whose date
+ * ends the replay, or UINT64_MAX for the latest state. The latest state always needs the newest
+ * segment, because only that segment's content tells where the series ends. */
 MUSTCHECK enum errc series_needs(struct repository *repository, const char *series, uint64_t from,
                                  uint64_t to, series_segment_fn *each, void *arg, struct err *err);
 
-/* The last entry of a series; *ret_index is 0 where it has none. `content` is the caller's, and
- * what *ret borrows from. */
+/* Reads the last entry of a series. *ret points into the caller's buffer `content`. *ret_index is 0
+ * if the series is empty. */
 MUSTCHECK enum errc series_last(struct repository *repository, const char *series,
                                 struct buf *content, struct core_entry *ret, uint64_t *ret_index,
                                 struct err *err);
 /* Finds the index with which the last segment begins, or 0. It lists names, so it needs no key. */
 MUSTCHECK enum errc series_look(struct repository *repository, const char *series, uint64_t *ret,
                                 struct err *err);
-/* Takes away the segments of which nothing from the entry `from` on is missing then; UINT64_MAX:
- * all.
- */
+/* Deletes the segments that hold only entries before `from`, but keeps the last segment. If `from`
+ * is UINT64_MAX, deletes the whole series. */
 MUSTCHECK enum errc series_trim(struct repository *repository, const char *series, uint64_t from,
                                 struct err *err);
 

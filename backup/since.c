@@ -12,19 +12,19 @@
 #include <string.h>
 
 enum {
-    NOTES_MAX = 200 * 1000, /* names that are kept at once: some 20 MiB */
+    NOTES_MAX = 200 * 1000, /* limits the notes to about 20 MiB */
     PERMISSIONS = 16,
     KMS_NAME = sizeof("kms-key/") + LIMIT_ACCOUNT + 80,
 };
 
-/* The last that happened to a name. */
+/* A note records a change to one named item. */
 struct note {
     char *name; /* owned */
     uint64_t place;
-    bool is_there;                    /* it was put; else deleted */
-    bool is_active;                   /* of what can be disabled */
-    bool is_new;                      /* a KMS key was made */
-    uint8_t permissions[PERMISSIONS]; /* a digest of what it may do */
+    bool is_there;                    /* the item was written rather than deleted */
+    bool is_active;                   /* false for a disabled access key */
+    bool is_new;                      /* the change created a KMS key */
+    uint8_t permissions[PERMISSIONS]; /* a digest of the item's permissions */
 };
 
 struct reading {
@@ -32,11 +32,9 @@ struct reading {
     size_t n, room;
     uint64_t place;
     int64_t after_ms;
-    bool is_later; /* the last entry that has a date was; few have none */
+    bool is_later; /* the last dated entry was after `after_ms`; undated entries follow suit */
     bool is_cut;
 };
-
-/* --- notes --- */
 
 static int by_name(const void *left, const void *right) {
     const struct note *a = left, *b = right;
@@ -45,7 +43,7 @@ static int by_name(const void *left, const void *right) {
     return order != 0 ? order : (a->place > b->place) - (a->place < b->place);
 }
 
-/* Of each name the last one stays; that it was made in this time stays, too. */
+/* Keeps only the last note of each name, and carries `is_new` over from the earlier notes. */
 static void condense(struct reading *reading) {
     size_t kept = 0;
 
@@ -95,8 +93,6 @@ static void add_note(struct reading *reading, const char *name, const struct not
     reading->notes[reading->n++].place = reading->place++;
 }
 
-/* --- what an entry of the directory may do --- */
-
 static void add_message(struct digest_stream *digest, const ProtobufCMessage *message) {
     const size_t len = message != NULL ? protobuf_c_message_get_packed_size(message) : 0;
     uint8_t *bytes = malloc(len + 1);
@@ -117,7 +113,7 @@ static void add_policy(struct digest_stream *digest, const Redoubt__ManagedPolic
     }
 }
 
-/* Nothing else of an entry counts: its tags and dates may have changed. */
+/* The digest covers only the permissions, so that changes to tags and dates are not reported. */
 static struct note note_of(const Redoubt__DirectoryEntry *entry) {
     struct digest_stream *digest = digest_stream_new();
     struct note note = {.is_there = true, .is_active = true};
@@ -219,7 +215,7 @@ static bool is_of_interest(uint16_t type) {
            type == COMMAND_ROTATION_END;
 }
 
-/* What this release does not know says nothing. */
+/* Commands that this release cannot decode are ignored. */
 static void note_entry(struct reading *reading, const struct core_entry *entry) {
     struct envelope envelope;
     size_t at = 0, used;
@@ -253,14 +249,13 @@ static size_t note_part(void *arg, const struct series_part *part) {
     return part->n;
 }
 
-/* --- the log --- */
-
 static bool take_first(void *arg, const char *name) {
     *(uint64_t *)arg = strtoull(name, NULL, 16);
     return false;
 }
 
-/* The rest of its series, and what came behind that: a gap, or an earlier restore. */
+/* Reads the rest of the restored series, and then all later series. A later series begins after a
+ * gap or after an earlier restore. */
 static enum errc read_log(const struct since_options *options, struct reading *reading,
                           struct err *err) {
     struct repository *repository = options->repository;
@@ -289,9 +284,9 @@ static enum errc read_log(const struct since_options *options, struct reading *r
     return code;
 }
 
-/* --- what it means for the state --- */
+/* --- comparing with the restored state --- */
 
-/* SINCE_KINDS: nothing. */
+/* Returns SINCE_KINDS if the change need not be reported. */
 static enum since_kind judge_entry(const struct view *view, const struct note *note) {
     const enum directory_kind kind = directory_kind_of(note->name);
     Redoubt__DirectoryEntry *entry = NULL;
@@ -317,7 +312,7 @@ static enum since_kind judge_entry(const struct view *view, const struct note *n
     return judged;
 }
 
-/* "KIND/ACCOUNT/REST" */
+/* Splits "KIND/ACCOUNT/REST" and returns REST. */
 static const char *split(const char *name, char ret_account[LIMIT_ACCOUNT + 1]) {
     const char *account = strchr(name, '/') + 1;
     const size_t len = strcspn(account, "/");

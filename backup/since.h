@@ -1,5 +1,5 @@
-/* What a region has done since a moment to which it goes back, and that matters when it is undone:
- * read from the log behind the moment, which is not applied. */
+/* Finds the security-relevant changes that a point-in-time restore undoes, by reading the log after
+ * that time. The comments on the kinds say what the restore's effect is. */
 #ifndef BACKUP_SINCE_H
 #define BACKUP_SINCE_H
 
@@ -10,38 +10,37 @@
 #include <stdint.h>
 
 enum since_kind {
-    SINCE_DELETED,     /* an access key, a user, a role or a policy: it is valid again */
-    SINCE_DISABLED,    /* an access key: it is valid again */
-    SINCE_CHANGED,     /* a user, a role or a policy: its permissions are those of before */
-    SINCE_SESSIONS,    /* a key of session tokens was replaced: what was issued under it is valid */
-    SINCE_KEY_DELETED, /* a KMS key: it is there again */
-    SINCE_KEY_MADE,    /* a KMS key: it is gone, with what was encrypted under it */
-    SINCE_ROTATED,     /* a secret: what it opens has a newer password */
+    SINCE_DELETED,     /* a deleted access key, user, role or policy is valid again */
+    SINCE_DISABLED,    /* a disabled access key is valid again */
+    SINCE_CHANGED,     /* a user, role or policy has its former permissions again */
+    SINCE_SESSIONS,    /* sessions that were ended are valid again */
+    SINCE_KEY_DELETED, /* a deleted KMS key exists again */
+    SINCE_KEY_MADE,    /* a new KMS key is lost, with everything that it encrypted */
+    SINCE_ROTATED,     /* a rotated secret has an outdated password */
     SINCE_KINDS
 };
 
 struct since_item {
     enum since_kind kind;
-    char *name; /* as in storage/directory.h: "access-key/AKIA..."; "kms-key/ACCOUNT/ID";
-                   "secret/ACCOUNT/NAME" */
+    char *name; /* a name of storage/directory.h, "kms-key/ACCOUNT/ID" or "secret/ACCOUNT/NAME" */
 };
 
 struct since {
-    struct since_item *items; /* owned: since_free; in order of kind and name */
+    struct since_item *items; /* owned; sorted by kind and name */
     size_t n;
-    bool is_cut; /* there is more than fits */
+    bool is_cut; /* the list is incomplete, because there were too many changes */
 };
 
 struct since_options {
-    struct repository *repository; /* all borrowed */
-    struct engine *engine;         /* with the state of the moment */
-    const char *series;            /* that its log is of */
-    uint64_t index;                /* of its last entry */
-    int64_t moment_ms;             /* what other series have from before is no news */
+    struct repository *repository; /* all pointers are borrowed */
+    struct engine *engine;         /* holds the restored state */
+    const char *series;            /* the series of the restored state */
+    uint64_t index;                /* the last applied entry of the restored state */
+    int64_t moment_ms;             /* earlier entries of later series are ignored */
 };
 
-/* *ret is to be freed in any case. An error says which part of the log cannot be read: what was
- * found in front of it is there nevertheless. */
+/* Call since_free on *ret, even after an error. If a part of the log is unreadable, *ret still
+ * holds the changes found before that part. */
 MUSTCHECK enum errc since_read(const struct since_options *options, struct since *ret,
                                struct err *err);
 void since_free(struct since *since);

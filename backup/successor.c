@@ -9,9 +9,10 @@
 
 struct junction {
     uint64_t index;
-    uint8_t digest[DIGEST_SIZE]; /* of the entry with this index */
+    uint8_t digest[DIGEST_SIZE]; /* digest of the entry at `index` */
     bool is_known;
-    /* Of the series that is looked at: it has that entry, and others behind it. */
+    /* Whether the candidate series has the same entry at `index`, and whether more entries follow.
+     */
     bool is_same, has_more;
 };
 
@@ -47,7 +48,8 @@ static size_t compare(void *arg, const struct series_part *part) {
     return 0;
 }
 
-/* One that is damaged behind the entry has more, too: who reads it is told. */
+/* A series that is damaged after the shared entry counts as a successor, so that the replay reports
+ * the damage. */
 static enum errc look_at(struct repository *repository, const char *series, bool is_older,
                          struct junction *junction, struct err *err) {
     uint64_t next;
@@ -72,7 +74,7 @@ enum errc series_successor(struct repository *repository, uint64_t index,
 
     *ret_is_there = false;
     if (!junction.is_known) {
-        /* The series begins behind it: no other one can be told from a stranger. */
+        /* Without the entry at `index`, no other series can be proven to have the same history. */
         return object_is_unreadable(code) ? OK : code;
     }
     if (code == OK) {

@@ -1,8 +1,8 @@
-/* Which series of the log goes on where another one ends.
+/* Finds the series that continues the log where another series ends.
  *
- * A leader that was none any more may have begun a series, and the newest backup with it, while its
- * successor went on with another one. A series that has the same entry is of the same history: what
- * follows there is what comes next. */
+ * A deposed leader may have begun a series, and taken the newest backup, while its successor wrote
+ * to another series. Two series that contain the same entry have the same history up to that entry,
+ * so a replay can switch between them. */
 #ifndef BACKUP_SUCCESSOR_H
 #define BACKUP_SUCCESSOR_H
 
@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* `series` ends with the entry `index`. Where another one goes on behind that entry, *ret_is_there
- * is true, and `series` becomes its name. Errors as of series_read. */
+/* `series` ends with the entry `index`. If another series continues after that entry, overwrites
+ * `series` with its name and sets *ret_is_there. Returns the errors of series_read. */
 MUSTCHECK enum errc series_successor(struct repository *repository, uint64_t index,
                                      char series[NUMBERED_NAME], bool *ret_is_there,
                                      struct err *err);

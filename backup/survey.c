@@ -9,12 +9,12 @@
 #include <string.h>
 
 enum {
-    NAMES_PER_REQUEST = 1000, /* of a listing in S3 */
-    AHEAD = 3,                /* objects that are fetched while another is checked */
+    NAMES_PER_REQUEST = 1000, /* the page size of a listing in S3 */
+    AHEAD = 3,                /* number of objects to prefetch */
     TAIL = 4,                 /* while leaders overlap, any of the last segments may grow */
     SETTLE_MS = 2 * LIMIT_SEGMENT_MS,
     CLOCK_SLACK_MS = 60 * 60 * 1000,
-    /* These objects are read again so many times as often as others. */
+    /* Recent and faulty objects are read this many times as often as other objects. */
     RECENT_WEIGHT = 8,
     FAULTY_WEIGHT = 64,
 };
@@ -102,7 +102,7 @@ static enum errc read_manifest(struct pass *pass, size_t at, struct err *err) {
                : OK;
 }
 
-/* Retention removes a backup only when a later one is older than the time that is kept. Any other
+/* Retention deletes a backup only when a later backup is older than the retention window. Any other
  * backup that has disappeared was lost, and stays in the inventory to be reported. */
 static void keep_lost_manifests(struct pass *pass) {
     const struct survey_options *options = pass->options;
@@ -149,7 +149,7 @@ static enum errc read_manifests(struct pass *pass, struct err *err) {
 struct folder_listing {
     struct inventory *inventory;
     const char *folder;
-    bool adds; /* a name that is not in the inventory is added, if it is a sealed root key's */
+    bool adds; /* add sealed root keys that are not in the inventory yet */
 };
 
 static bool note_name(void *arg, const char *name) {

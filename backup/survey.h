@@ -1,7 +1,6 @@
-/* One pass over a target: it reads every manifest, lists everything that the backups need, and
- * reads a bounded part of that. The results go into an inventory; coverage.h evaluates them.
- *
- * A survey writes nothing to the target. It waits for the target. One thread at a time. */
+/* A survey is one read-only pass over a target. It reads every manifest, lists all objects that the
+ * backups need, and reads a bounded number of these objects. The results go into an inventory,
+ * which coverage.h evaluates. A survey blocks. Use from one thread at a time. */
 #ifndef BACKUP_SURVEY_H
 #define BACKUP_SURVEY_H
 
@@ -16,56 +15,55 @@ struct read_budget {
 };
 
 struct survey_options {
-    struct repository *repository; /* all borrowed */
+    struct repository *repository; /* all pointers are borrowed */
     struct inventory *inventory;
     int64_t now_ms;
-    uint64_t keep_ms; /* tells a backup that retention removed from one that was lost */
-    /* For objects that must be read: those that were never read or last read before `stale_ms`, and
-     * segments that may have grown. The newest come first. */
+    uint64_t keep_ms; /* the retention window, to tell expired backups from lost backups */
+    /* The budget for objects that must be read: objects that were never read or last read before
+     * `stale_ms`, and segments that may have grown. The newest objects are read first. */
     struct read_budget required;
     int64_t stale_ms;
-    /* For reading other objects again, to find damage that has happened since. */
+    /* The budget for reading other objects again, to find damage since their last reading. */
     struct read_budget scrub;
     bool has_recovery_key; /* the sealed root keys are checked too */
     bool awaits_key;       /* the newest backup's root key may not have been written yet */
     const struct recovery_written *written; /* the expected sealed root keys; may be NULL */
-    /* The caller knows that this series had all entries up to `sent`; NULL: it knows of none. */
+    /* If not NULL, a series to which the caller has sent all entries up to `sent`. */
     const char *series;
     uint64_t sent;
-    const char *current;             /* the backup that counts as the newest; NULL: the last one */
+    const char *current;             /* the backup that counts as the newest; NULL: the last */
     const atomic_bool *is_cancelled; /* may be NULL */
 };
 
 struct surveyed_backup {
-    Redoubt__Backup *manifest; /* owned; NULL: it does not open */
-    enum errc code;            /* why it does not open, and the message, which is owned */
+    Redoubt__Backup *manifest; /* owned; NULL if the manifest is unreadable */
+    enum errc code;            /* the error of reading the manifest; `why` is its owned message */
     char *why;
-    char keys[INVENTORY_NAME]; /* the prefix of its root key's sealed objects; "": not known */
+    char keys[INVENTORY_NAME]; /* name prefix of the backup's sealed root keys, or "" */
 };
 
 struct survey {
     struct name_list names;
     struct surveyed_backup *backups; /* owned; one for each name */
-    size_t current;                  /* the position of the options' `current` */
-    uint64_t listings;               /* about so many requests listed folders */
-    uint64_t objects, read;          /* the listed objects, and those of them that were read */
+    size_t current;                  /* position of the backup `options->current` */
+    uint64_t listings;               /* estimated number of list requests */
+    uint64_t objects, read;          /* objects that were listed, and objects that were read */
     uint64_t backlog;                /* objects that must be read, but exceeded the budget */
     uint64_t unread;                 /* listed objects whose content is not known */
-    uint64_t segments;               /* that a restore of the latest state reads */
-    int64_t oldest_read_ms;          /* of the intact objects that were not read again; 0: none */
+    uint64_t segments;               /* segments that a restore of the latest state reads */
+    int64_t oldest_read_ms;          /* oldest `read_ms` of the intact objects not read now, or 0 */
 };
 
-/* *ret is owned in any case. Errors are those of the target itself; a missing or damaged object is
- * no error. */
+/* Call survey_fini on *ret, even after an error. A missing or damaged object is not an error. */
 MUSTCHECK enum errc survey_run(const struct survey_options *options, struct survey *ret,
                                struct err *err);
 void survey_fini(struct survey *survey);
-/* Sets *ret to whether the survey's first backup is gone by now. Retention, or the loss of the
- * whole target, may then explain the objects that the survey has missed. */
+/* Sets *ret if the survey's oldest backup has disappeared since. Retention, or the loss of the
+ * whole target, may then explain why the survey found objects missing. */
 MUSTCHECK enum errc survey_is_outdated(struct repository *repository, const struct survey *survey,
                                        bool *ret, struct err *err);
 
-/* Returns "" for a backup that stands alone or does not open. */
+/* Returns "" if the backup has no log or its manifest is unreadable. */
 const char *surveyed_series(const struct surveyed_backup *backup);
 
 #endif

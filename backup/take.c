@@ -12,21 +12,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ROW_DIGEST = 16 }; /* of a record's SHA-256 */
+enum { ROW_DIGEST = 16 }; /* a digest is the first 16 bytes of the record's SHA-256 */
 
 struct take {
     const struct take_options *options;
     struct repository *repository;
     struct view *view;
-    Redoubt__Backup *last; /* that this one builds on; NULL: none */
+    Redoubt__Backup *last; /* the backup to build on, or NULL */
     struct row_writer records, digests;
     char layer[NUMBERED_NAME];
     uint64_t number;
-    uint64_t hash; /* of the rows so far */
+    uint64_t hash; /* hash of the rows scanned so far */
     struct taken *ret;
 };
 
-/* --- what it builds on --- */
+/* --- the previous backup --- */
 
 static bool count_one(void *arg, const char *name) {
     (void)name;
@@ -34,7 +34,7 @@ static bool count_one(void *arg, const char *name) {
     return true;
 }
 
-/* Somebody may have taken something away: what is gone must not be built on. */
+/* Checks that no page of the previous backup has been deleted. */
 static enum errc check_layers(struct take *take, bool *ret_is_whole, struct err *err) {
     enum errc code = OK;
 
@@ -50,7 +50,8 @@ static enum errc check_layers(struct take *take, bool *ret_is_whole, struct err 
     return code;
 }
 
-/* As long as the changes are few: a restore reads them all. */
+/* An incremental backup is worthwhile only while the changes are small, because a restore reads all
+ * layers. */
 static bool is_worth_it(const Redoubt__Backup *last) {
     uint64_t changed = 0;
 
@@ -60,8 +61,8 @@ static bool is_worth_it(const Redoubt__Backup *last) {
     return last->n_layers < LIMIT_BACKUP_LAYERS && changed <= last->layers[0]->bytes / 2;
 }
 
-/* *ret_may: the last backup can be built on. It lies under the root key that is in force: a backup
- * opens with one root key. */
+/* Sets *ret_may if the new backup can build on the backup `name`. That backup must be encrypted
+ * with the current root key, because a restore must need only one root key. */
 static enum errc look_at_last(struct take *take, const char *name, bool *ret_may, struct err *err) {
     char object[TARGET_NAME];
     enum errc code;
@@ -90,7 +91,7 @@ static enum errc find_last(struct take *take, bool is_full, struct err *err) {
         code = look_at_last(take, list.names[list.n - 1], &may, err);
     }
     if (object_is_unreadable(code)) {
-        code = OK; /* a damaged one is no reason to have none */
+        code = OK; /* take a full backup instead */
         may = false;
     }
     if (!may || code != OK) {
@@ -113,14 +114,14 @@ static enum errc send_row(struct take *take, const struct row *row, const uint8_
     return code == OK ? row_writer_add(&take->digests, &short_row, err) : code;
 }
 
-/* What the target has of the state, in order of keys: `had` is the next row, NULL behind the last.
- */
+/* A cursor over the previous backup's digests. `had` is the next row, or NULL at the end. */
 struct known {
     struct row_merge *merge;
     const struct row *had;
 };
 
-/* The rows in front of `row` (NULL: all that are left) are no more. */
+/* Sends a deletion for each previous row that sorts before `row`, or for all remaining rows if
+ * `row` is NULL. */
 static enum errc send_gone(struct take *take, struct known *known, const struct row *row,
                            struct err *err) {
     enum errc code = OK;
@@ -206,16 +207,14 @@ static enum errc send_rows(struct take *take, struct err *err) {
     if (code == OK) {
         code = row_writer_end(&take->digests, err);
     }
-    /* Also behind a failure: nothing of this layer arrives any more. */
+    /* Wait for the uploads even after a failure, so that no page of this layer arrives later. */
     if (repository_end_sending(take->repository, &why) != OK && code == OK) {
         code = err_set(err, why.code, "%s", why.message);
     }
     return code;
 }
 
-/* --- what it says of itself --- */
-
-/* What the state says of itself; the last that is written. */
+/* The manifest is written last, which makes the backup visible only once it is complete. */
 static enum errc write_manifest(struct take *take, struct err *err) {
     Redoubt__BackupLayer layer = REDOUBT__BACKUP_LAYER__INIT;
     Redoubt__BackupLayer *layers[LIMIT_BACKUP_LAYERS];
@@ -243,7 +242,8 @@ static enum errc write_manifest(struct take *take, struct err *err) {
     backup.index = take->ret->index;
     backup.rows = take->ret->rows;
     backup.secrets = take->ret->secrets;
-    backup.series = (char *)(uintptr_t)take->options->series; /* only read */
+    /* packing does not modify the string */
+    backup.series = (char *)(uintptr_t)take->options->series;
     backup.release = (char *)(uintptr_t)REDOUBT_VERSION;
     code = log_store_vote(take->options->engine, &backup.term, &voted_for, err);
     if (code == OK) {
@@ -281,7 +281,8 @@ static enum errc take_one(const struct take_options *options, bool is_full, stru
     if (take.view == NULL) {
         code = err_default(err, ERR_NO_MEMORY);
     } else {
-        /* Behind the view: nothing in it is of a later date. */
+        /* Read the clock after creating the view, so that no change in the view has a later date.
+         */
         ret->made_ms = date_now(options);
         code = view_applied(take.view, &ret->index);
         code = code == OK ? OK : err_set(err, code, "cannot read the state");
@@ -303,8 +304,8 @@ static enum errc take_one(const struct take_options *options, bool is_full, stru
     return code;
 }
 
-/* Whether the root key has changed since `before` was in force: then what a backup rests on may lie
- * under the former one, and somebody who has only the new one could not open it. */
+/* If the root key changes during a backup, some layers may use the former key, and the new key
+ * alone could not restore the backup. */
 static bool has_root_changed(struct repository *repository, const uint8_t before[KEYRING_ROOT_ID]) {
     uint8_t now[KEYRING_ROOT_ID];
 

@@ -1,5 +1,4 @@
-/* Takes a backup of a node's state while the node works: all rows, or those that have changed since
- * the last backup in the target. */
+/* Takes a full or incremental backup of a running node's state. */
 #ifndef BACKUP_TAKE_H
 #define BACKUP_TAKE_H
 
@@ -11,28 +10,27 @@
 #include <stdbool.h>
 
 struct take_options {
-    struct repository *repository; /* all borrowed */
+    struct repository *repository; /* all pointers are borrowed */
     struct engine *engine;
-    const struct region_clock *clock; /* dates the state; NULL: the repository's world */
-    const char *series;               /* of the log that goes on from here, or NULL */
-    bool is_full;                     /* whatever the target has: it may be damaged */
+    const struct region_clock *clock; /* dates the backup; NULL: the repository's clock */
+    const char *series;               /* the log series that continues the backup, or NULL */
+    bool is_full;                     /* do not build on an earlier backup */
     const atomic_bool *is_cancelled;  /* may be NULL */
-    atomic_uint_fast64_t *rows;       /* that were looked at so far; may be NULL */
+    atomic_uint_fast64_t *rows;       /* counts the scanned rows; may be NULL */
 };
 
 struct taken {
     char name[NUMBERED_NAME];
     int64_t made_ms;
     uint64_t index;
-    bool is_full;           /* it rests on no backup before */
-    uint64_t rows, secrets; /* of the state */
-    uint64_t sent_rows;     /* that were not in the target yet */
+    bool is_full;           /* the backup does not build on an earlier backup */
+    uint64_t rows, secrets; /* totals of the whole state */
+    uint64_t sent_rows;     /* rows that had changed, and were uploaded */
     uint64_t sent_bytes;
 };
 
-/* Waits; not for a thread that others wait for. Where the last backup turns out to be damaged, or
- * the root key changes meanwhile, this one is full. What an attempt that failed has left in the
- * target is of no harm, and goes with retention.h. */
+/* Blocks for a long time. Takes a full backup if the previous backup turns out to be damaged, or if
+ * the root key changes meanwhile. Retention deletes the objects that a failed attempt leaves. */
 MUSTCHECK enum errc backup_take(const struct take_options *options, struct taken *ret,
                                 struct err *err);
 

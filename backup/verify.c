@@ -13,7 +13,6 @@ struct verify {
     const struct verify_options *options;
     struct view *view;
     struct proof *ret;
-    /* Where it stands. */
     const char *account;
     struct err *err;
     enum errc code;
@@ -65,7 +64,7 @@ static enum errc open_version(struct verify *verify, const Redoubt__Secret *secr
         return err_set(verify->err, code, "the value of a version cannot be read: %s",
                        errc_sentence(code));
     }
-    if (sealed != NULL) { /* a replica may wait for one that its primary has yet to send */
+    if (sealed != NULL) { /* a replica may not have received the value yet */
         code = open_value(verify, &place, sealed);
         redoubt__sealed__free_unpacked(sealed, NULL);
     }
@@ -115,7 +114,7 @@ static enum errc open_values(struct verify *verify, struct engine *engine) {
 
 /* --- the log --- */
 
-/* The backup before it in its series; "": there is none. */
+/* Finds the previous backup of the same series. `ret` is "" if there is none. */
 static enum errc find_before(const struct verify *verify, const Redoubt__Backup *backup,
                              char ret[NUMBERED_NAME], struct err *err) {
     struct repository *repository = verify->options->repository;
@@ -166,8 +165,7 @@ static enum errc compare(const Redoubt__Backup *backup, const char *before,
                          before);
 }
 
-/* Two ways to the same state: its own rows, and those of the backup before with all changes since.
- */
+/* Checks that the previous backup plus the log yields the same state as this backup. */
 static enum errc prove_log(struct verify *verify, const Redoubt__Backup *backup, struct err *err) {
     char before[NUMBERED_NAME];
     const struct rebuild_options options = {.repository = verify->options->repository,

@@ -1,4 +1,4 @@
-/* Proves a backup: it is restored into a scratch folder, and compared. */
+/* Verifies a backup by restoring it into a scratch folder and decrypting every value. */
 #ifndef BACKUP_VERIFY_H
 #define BACKUP_VERIFY_H
 
@@ -9,14 +9,14 @@
 #include <stdbool.h>
 
 struct verify_options {
-    struct repository *repository; /* all borrowed */
+    struct repository *repository; /* all pointers are borrowed */
     const char *region;
-    struct keyring *keyring; /* of the region, unsealed: values are opened, too */
-    const char *scratch;     /* a folder for the restored store; nothing is there, nor afterwards */
-    const char *backup;      /* NULL: the newest one */
+    struct keyring *keyring; /* the region's keyring, unsealed */
+    const char *scratch;     /* a folder that is created for the restored store, then removed */
+    const char *backup;      /* NULL: the newest backup */
     const atomic_bool *is_cancelled; /* may be NULL */
-    /* Gives the keyring the root keys of the restored state before its values are opened. NULL: the
-     * keyring has them. */
+    /* Adds the root keys of the restored state to the keyring before the values are decrypted. NULL
+     * if the keyring has these keys already. */
     enum errc (*hold_roots)(void *arg, struct engine *engine, struct err *err);
     void *hold_roots_arg;
 };
@@ -24,14 +24,16 @@ struct verify_options {
 struct proof {
     char backup[NUMBERED_NAME];
     int64_t made_ms;
-    uint64_t secrets, values; /* that were opened */
-    uint64_t closed;    /* values under KMS keys that are disabled, or gone: nobody can read them */
-    int64_t moment_ms;  /* of the last change that came back, from the log behind the backup */
-    bool is_log_proven; /* the backup before and the log since lead to the same state; false: there
-                           is none in this series whose root key is here */
+    uint64_t secrets, values; /* secrets that were read, and values that were decrypted */
+    /* values that cannot be decrypted because their KMS key is disabled or deleted */
+    uint64_t closed;
+    int64_t moment_ms; /* date of the last change that the log replay restored */
+    /* True if the previous backup and the log lead to the same state. False if the series has no
+     * previous backup whose root key is available. */
+    bool is_log_proven;
 };
 
-/* ERR_CORRUPT and others as of state_rebuild: it is no good, and the sentence says what. */
+/* Returns ERR_CORRUPT if a check fails, and the errors of state_rebuild. */
 MUSTCHECK enum errc backup_verify(const struct verify_options *options, struct proof *ret,
                                   struct err *err);
 

@@ -40,9 +40,7 @@ enum errc manager_open(struct backup_manager *manager, const char *target, struc
     return repository_open(&options, ret, err);
 }
 
-/* --- life --- */
-
-/* Nothing is sent yet: it only shows whether the target can be one. */
+/* Validates the target's syntax and credentials without writing to the target. */
 static enum errc check_target(struct backup_manager *manager, const char *target, struct err *err) {
     struct repository *repository = NULL;
     const enum errc code =
@@ -73,7 +71,7 @@ enum errc backup_manager_new(const struct backup_manager_options *options,
     return OK;
 }
 
-/* Of a region without a target there is nothing to show. */
+/* Only the leader reports backup metrics. */
 static void collect(void *arg) {
     struct backup_status status;
 
@@ -106,13 +104,14 @@ static void collect(void *arg) {
 }
 
 void backup_manager_start(struct backup_manager *manager) {
-    if (manager->options.target != NULL) { /* its lock is taken before the manager's */
+    if (manager->options.target != NULL) { /* lock order: the metrics' lock, then the manager's */
         metric_set(METRIC_BACKUP_INTERVAL, (int64_t)manager->options.interval_ms);
         metric_set(METRIC_BACKUP_VERIFY_INTERVAL, (int64_t)manager->options.verify_interval_ms);
         manager->is_shown = metrics_register_collector(collect, manager) == OK;
     }
     manager_lock(manager);
-    /* Without a target, too: an administrator may name one. */
+    /* This thread runs even without a configured target, because an administrator may name a
+     * target. */
     ticker_start(&manager->backups_ticker, "backups", 0, manager_keep_backups, manager);
     if (manager->options.target != NULL) {
         ticker_start(&manager->log_ticker, "backup-log", 0, manager_send_log, manager);
@@ -154,9 +153,7 @@ void backup_manager_free(struct backup_manager *manager) {
     free(manager);
 }
 
-/* --- jobs --- */
-
-/* The last that has ended makes room last. */
+/* Returns a free slot, or else the slot of the oldest finished job, or NULL. */
 static struct manager_job *find_room(struct backup_manager *manager) {
     struct manager_job *room = NULL;
 
@@ -177,7 +174,8 @@ uint64_t manager_add_job(struct backup_manager *manager, const char *target) {
         return 0;
     }
     *added = (struct manager_job){.number = ++manager->last_job};
-    do { /* random: after a restart nobody takes another job for theirs */
+    /* ids are random, so that a client cannot mistake another job for its own after a restart */
+    do {
         world_random(manager->options.world, &added->job.id, sizeof(added->job.id));
     } while (added->job.id == 0);
     (void)snprintf(added->job.target, sizeof(added->job.target), "%s", target);
@@ -219,7 +217,7 @@ static bool is_running(const struct manager_job *kept) {
     return kept->job.begun_ms != 0 && !kept->job.is_done;
 }
 
-/* Under the lock. */
+/* The caller holds the lock. */
 static void show_job(const struct backup_manager *manager, const struct manager_job *kept,
                      struct backup_job *ret) {
     *ret = kept->job;
@@ -242,8 +240,6 @@ bool backup_manager_job(struct backup_manager *manager, uint64_t id, struct back
     manager_unlock(manager);
     return is_known;
 }
-
-/* --- status --- */
 
 static void read_log_status(struct backup_manager *manager, struct backup_status *ret) {
     struct node_status node = {.applied = 0};

@@ -1,4 +1,4 @@
-/* Backups are taken when they are due or asked for: backup_manager.h's second thread. */
+/* The backup thread takes scheduled backups and deletes expired backups. */
 #include "backup/manager/manager_internal.h"
 #include "backup/retention.h"
 #include "base/log.h"
@@ -9,17 +9,15 @@
 
 enum {
     REST_MS = 1000,
-    IDLE_MS = 60 * 1000, /* without a target of the region's: a job wakes the thread */
-    /* What is dated later than this was made by a clock that was wrong. */
+    IDLE_MS = 60 * 1000, /* used when the region has no target; a new job wakes the thread */
+    /* A date that is further in the future than this came from a wrong clock. */
     AHEAD_MS = 10 * 60 * 1000,
-    GONE_PART = 4, /* of the backups in the target no more than a quarter goes at once */
+    GONE_PART = 4, /* one pass deletes at most a quarter of the backups */
 };
 
 static const char shared[] =
     "the target also gets backups of another history of this region: if the region was restored "
     "while its old nodes still run, stop those, and take a backup (redoubt backup create)";
-
-/* --- dates --- */
 
 int64_t manager_date_now(const struct backup_manager *manager) {
     return manager->options.clock != NULL ? region_clock_date_ms(manager->options.clock)
@@ -39,8 +37,6 @@ bool manager_is_due(const struct backup_manager *manager, int64_t last_ms, uint6
     return age_ms >= (int64_t)interval_ms || age_ms < -AHEAD_MS;
 }
 
-/* --- what the target holds --- */
-
 static enum errc open_own(struct backup_manager *manager, struct err *err) {
     struct manager_backups *backups = &manager->backups;
 
@@ -59,7 +55,7 @@ static bool holds(const struct name_list *list, const char *name) {
     return false;
 }
 
-/* Where the log goes on behind the newest backup. */
+/* Records `name` as the newest backup. `backup` is NULL if the manifest is unreadable. */
 static void rest_on(struct manager_backups *backups, const char *name,
                     const Redoubt__Backup *backup) {
     (void)snprintf(backups->newest, sizeof(backups->newest), "%s", name);
@@ -74,8 +70,8 @@ static void rest_on(struct manager_backups *backups, const char *name,
     }
 }
 
-/* Of another history of the region than the one that this node goes on with, and has a backup of.
- */
+/* Returns whether `backup` belongs to another history of the region: this node's series has a
+ * backup already, and `backup` names a different series. */
 static bool is_strange(struct backup_manager *manager, const Redoubt__Backup *backup) {
     const struct manager_backups *backups = &manager->backups;
     char series[NUMBERED_NAME];
@@ -98,7 +94,7 @@ static enum errc read_newest(struct backup_manager *manager, const char *name, s
         backup_object(object, name);
         code = repository_root(backups->repository, object, root, err);
     }
-    /* It does not open, or is gone again: another one is to be taken. */
+    /* An unreadable or vanished backup is not an error. Another backup will be due. */
     if (object_is_unreadable(code)) {
         code = OK;
     }
@@ -112,9 +108,9 @@ static enum errc read_newest(struct backup_manager *manager, const char *name, s
     return code;
 }
 
-/* A region that was restored while its old nodes still run has two histories, and both come here.
- * Neither takes backups because of the other's. For a moment it is only that of the next leader,
- * and this node leads no more. */
+/* If a region is restored while its old nodes still run, two histories write to one target. Neither
+ * side reacts to the other's backups by taking more. The error is logged only after a delay,
+ * because a deposed leader also sees its successor's backup for a short time. */
 static void look_at_strangers(struct backup_manager *manager, const char *newest) {
     struct manager_backups *backups = &manager->backups;
     const uint64_t now_ms = world_mono_ms(manager->options.world);
@@ -153,7 +149,7 @@ static void note_backups(struct backup_manager *manager, const struct name_list 
     manager_unlock(manager);
 }
 
-/* Somebody has removed what the region needs: the log and the backups begin anew. */
+/* Reports that the newest backup has disappeared, and requests a new log series. */
 static void tell_lost(struct backup_manager *manager, const char *what) {
     LOG_ERROR("backup.lost", F_STR("target", manager->options.target), F_STR("lost", what),
               F_STR("detail", "somebody has removed it: another series of the log begins, and a "
@@ -163,7 +159,8 @@ static void tell_lost(struct backup_manager *manager, const char *what) {
     manager_unlock(manager);
 }
 
-/* A clock that is a year ahead does not take away all at once. */
+/* Returns the date of the oldest backup that one retention pass must keep. This limit prevents a
+ * clock that is far ahead from expiring all backups at once. */
 static int64_t find_horizon(const struct name_list *list) {
     const size_t gone = (list->n + GONE_PART - 1) / GONE_PART;
 
@@ -193,8 +190,6 @@ static enum errc look(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* --- what is due --- */
-
 /* After a change of the root key, the latest state must be restorable with the new key alone. */
 static bool has_former_root(const struct manager_backups *backups) {
     uint8_t root[KEYRING_ROOT_ID];
@@ -211,13 +206,14 @@ static bool is_due(const struct backup_manager *manager, const char *series) {
            manager_is_due(manager, manager_date_of(backups->newest), manager->options.interval_ms);
 }
 
-/* By its date a backup is found. This node's own clock may be wrong, and a moment after its start
- * it knows no better. */
+/* A restore finds a backup by its date, so no backup is taken until the region's time is known.
+ * Just after a start, the node has only its own clock, which may be wrong. */
 static bool knows_time(const struct backup_manager *manager) {
     return manager->options.clock == NULL || region_clock_reaches(manager->options.clock, 0);
 }
 
-/* False: not before the log goes to the target, so that the backup can be played on from. */
+/* Returns false while no log series is being written. A backup must wait for a series, because a
+ * restore replays that series on top of the backup. */
 static bool read_series(struct backup_manager *manager, char ret[NUMBERED_NAME]) {
     bool is_known;
 
@@ -228,7 +224,8 @@ static bool read_series(struct backup_manager *manager, char ret[NUMBERED_NAME])
     return is_known;
 }
 
-/* What is removed is gone for good: by the region's time alone, and a part at a time. */
+/* Deletes expired backups. Deletion is irreversible, so it happens only when the region's clock
+ * confirms the current time, and never beyond `horizon_ms`. */
 static enum errc remove_old(struct backup_manager *manager, struct err *err) {
     const int64_t now_ms = manager_date_now(manager);
     int64_t from_ms = now_ms - (int64_t)manager->options.keep_ms;
@@ -247,7 +244,7 @@ static enum errc remove_old(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* As if an administrator had asked for it. */
+/* Takes a scheduled backup through the same queue as an administrator's request. */
 static enum errc take_own(struct backup_manager *manager, struct err *err) {
     struct backup_job job = {.code = OK};
 
@@ -284,7 +281,7 @@ static enum errc look_after(struct backup_manager *manager, struct err *err) {
         return knows_time(manager) ? take_own(manager, err) : OK;
     }
     manager_prove(manager);
-    if (backups->is_bad) { /* the proof has met damage: find out which objects have it */
+    if (backups->is_bad) { /* verification found damage, so read all objects again to locate it */
         backups->checks.stale_ms = manager_date_now(manager);
         backups->checks.next_ms = 0;
     }
@@ -313,7 +310,7 @@ static void settle(struct backup_manager *manager, enum errc code, const struct 
                        manager_pause(&backups->pause_ms, TARGET_PAUSE_MS, LIMIT_BACKUP_AGAIN_MS);
 }
 
-/* What this node knows of the target is old when it leads again. */
+/* Discards what this node knows about the target, which will be stale when the node leads again. */
 static void rest(struct backup_manager *manager) {
     struct manager_backups *backups = &manager->backups;
     struct err ignored;

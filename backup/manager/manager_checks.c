@@ -11,9 +11,9 @@
 
 enum {
     RETRY_MS = 60 * 1000,
-    /* Sealed root keys are written again within this time. */
+    /* The log thread rewrites the sealed root keys within this time. */
     KEYS_MS = 3 * LIMIT_TARGET_REWRITE_MS,
-    /* A target that damages each replacement gets the next one after a pause that doubles. */
+    /* The pause between repairs doubles, in case the target damages every replacement. */
     FIRST_HEAL_PAUSE_MS = 60 * 1000,
     LAST_HEAL_PAUSE_MS = 6 * 60 * 60 * 1000,
 };
@@ -29,8 +29,6 @@ void manager_share_keys(struct backup_manager *manager) {
     manager->keys = *recovery;
     manager_unlock(manager);
 }
-
-/* --- reporting --- */
 
 static bool was_reported(const struct inventory *inventory, uint32_t checksum) {
     for (size_t i = 0; i < inventory->n_reported; i++) {
@@ -112,8 +110,6 @@ static void publish(struct backup_manager *manager, const struct coverage *cover
     manager_unlock(manager);
 }
 
-/* --- healing --- */
-
 static void heal(struct backup_manager *manager, const struct coverage *coverage,
                  const char *series) {
     struct manager_backups *backups = &manager->backups;
@@ -129,8 +125,9 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
             now_ms + manager_pause(&checks->heal_pause_ms, FIRST_HEAL_PAUSE_MS, LAST_HEAL_PAUSE_MS);
         backups->is_bad = backups->is_bad || has_current(coverage, FINDING_BACKUP);
         manager_lock(manager);
-        /* A damaged backup ends its series too, so that no proof compares the new backup with it.
-         * If the log has another series already, that series' first backup is due anyway. */
+        /* A damaged backup ends its series too, so that no verification compares the new backup
+         * with the damaged one. If a new series has begun already, its first backup is due anyway.
+         */
         if (checks->has_hole && strcmp(backups->series, series) == 0) {
             manager->is_broken = true;
         }
@@ -143,9 +140,8 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
     checks->next_ms = checks->heal_ms < checks->next_ms ? checks->heal_ms : checks->next_ms;
 }
 
-/* --- one check --- */
-
-/* The log's thread replaces a sealed root key only some time after it has stopped sharing it. */
+/* A check is discarded if the log thread replaced a sealed root key meanwhile. The log thread
+ * withdraws a key from `manager->keys` some time before replacing it, so comparing is enough. */
 static bool have_keys_changed(struct backup_manager *manager,
                               const struct recovery_written *before) {
     bool has_changed;
@@ -210,8 +206,8 @@ static enum errc check(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* Findings and new backups are saved soon. Progress alone is saved rarely, since a bucket with
- * versions keeps every copy. */
+/* New findings and backups are saved promptly. Mere progress is saved rarely, because a versioned
+ * bucket keeps every copy. */
 static bool is_save_due(const struct manager_checks *checks, uint64_t now_ms) {
     return checks->is_unsaved &&
            now_ms >= checks->saved_ms + (checks->inventory.has_changed ? LIMIT_TARGET_REWRITE_MS

@@ -1,4 +1,4 @@
-/* What the files of backup_manager.h share. */
+/* Declarations that the files of the backup manager share. */
 #ifndef BACKUP_MANAGER_INTERNAL_H
 #define BACKUP_MANAGER_INTERNAL_H
 
@@ -9,57 +9,58 @@
 #include "backup/series.h"
 #include "base/ticker.h"
 
-/* The log's thread alone. */
+/* Only the log thread uses this struct. Times are monotonic. */
 struct manager_log {
-    struct repository *repository; /* NULL while this node does not lead, and after a failure */
+    struct repository *repository; /* NULL on a follower and after a failure */
     struct archive *archive;
     struct recovery recovery;
-    uint64_t recovery_ms; /* after a failure it is not tried before */
+    /* after a failure, the root keys are not written again before this time */
+    uint64_t recovery_ms;
     bool leads;
-    uint64_t pause_ms; /* after the last failure; 0: there was none */
-    uint64_t look_ms;  /* when a follower looks next how far the leader has come */
-    uint64_t known_ms; /* then the target was last seen to have the log, or this node led first */
+    uint64_t pause_ms; /* the pause after the last failure, or 0 */
+    uint64_t look_ms;  /* when a follower next polls the target for the leader's progress */
+    uint64_t known_ms; /* when the log was last seen in the target, or when this node first led */
 };
 
-/* The checks of the target belong to the thread of backups. Times are monotonic. */
+/* Only the backup thread uses this struct. Times are monotonic. */
 struct manager_checks {
     struct inventory inventory;
-    uint64_t next_ms;  /* 0: a check is due */
-    uint64_t pause_ms; /* after the last failure */
+    uint64_t next_ms;  /* when the next check is due */
+    uint64_t pause_ms; /* the pause after the last failure */
     uint64_t saved_ms;
     bool is_unsaved;
-    int64_t stale_ms; /* by the region's time: what was last read before then is read again */
+    int64_t stale_ms; /* region time; objects last read before this time are read again */
     bool has_hole;    /* the newest backup or its log is missing an object, or has a damaged one */
-    uint64_t heal_ms, heal_pause_ms; /* nothing is replaced again before heal_ms */
+    uint64_t heal_ms, heal_pause_ms; /* no repair is repeated before `heal_ms` */
 };
 
-/* The thread of backups alone. Times are monotonic. */
+/* Only the backup thread uses this struct. Times are monotonic. */
 struct manager_backups {
     struct repository *repository;
-    uint64_t pause_ms;          /* likewise */
-    uint64_t next_ms;           /* nothing is tried before */
-    uint64_t looked_ms;         /* when the target was last asked what it holds; 0: to be asked */
-    char newest[NUMBERED_NAME]; /* "": none */
-    int64_t horizon_ms;         /* nothing goes now that was made later */
-    /* Of another history of the region. */
-    char stranger[NUMBERED_NAME]; /* the last one that was seen */
-    uint64_t strange_ms;          /* since then the newest of all is one; 0: it is not */
-    bool is_shared;               /* and that is no matter of a moment */
-    /* Of the newest one. */
-    char series[NUMBERED_NAME]; /* "": none */
+    uint64_t pause_ms;          /* the pause after the last failure */
+    uint64_t next_ms;           /* the earliest time for the next attempt */
+    uint64_t looked_ms;         /* when the backups were last listed; 0 forces a listing */
+    char newest[NUMBERED_NAME]; /* "" if the target has no backup */
+    int64_t horizon_ms;         /* retention keeps all backups taken from this date on */
+    /* These members track backups that another history of the region writes to the same target. */
+    char stranger[NUMBERED_NAME]; /* the last such backup that was seen */
+    uint64_t strange_ms;          /* since when the newest backup has been such a backup, or 0 */
+    bool is_shared;               /* that has lasted for LIMIT_BACKUP_LOOK_MS or longer */
+    /* These members describe the newest backup. */
+    char series[NUMBERED_NAME]; /* "" if the backup has no log */
     uint64_t bytes;
-    uint8_t root[KEYRING_ROOT_ID]; /* the root key that it lies under */
-    uint64_t segments;             /* of the log after it, at the last check */
-    bool is_bad; /* a proof or a check has found it damaged: the next one is full */
+    uint8_t root[KEYRING_ROOT_ID]; /* the root key that encrypts the backup */
+    uint64_t segments;             /* log segments after the backup, at the last check */
+    bool is_bad;                   /* the backup is damaged, so the next backup must be full */
     struct manager_checks checks;
-    /* Proofs. */
-    bool is_proof_known; /* what the target says of the last one is in the status */
+    /* Verification. */
+    bool is_proof_known; /* the object `proven` has been read into the status */
     uint64_t proof_pause_ms, proof_next_ms;
 };
 
 struct manager_job {
     struct backup_job job;
-    uint64_t number;   /* what was asked for first has the lowest */
+    uint64_t number;   /* jobs run in the order of their numbers */
     uint64_t began_ms; /* monotonic */
 };
 
@@ -68,60 +69,61 @@ struct backup_manager {
     struct ticker log_ticker, backups_ticker;
     struct manager_log log;
     struct manager_backups backups;
-    bool is_shown;              /* among the metrics */
-    atomic_bool is_interrupted; /* the proof that runs makes room for something else */
-    atomic_uint_fast64_t rows;  /* of the job that runs */
+    bool is_shown;              /* the metrics collector is registered */
+    atomic_bool is_interrupted; /* cancels the running verification */
+    atomic_uint_fast64_t rows;  /* rows that the running job has scanned */
     pthread_mutex_t lock;
-    /* Under the lock. */
+    /* The lock protects the remaining members. */
     bool is_stopping;
-    bool is_broken;           /* what the target held is gone: the log begins another series */
-    uint64_t safe_ms;         /* monotonic: what was applied then would come back; 0: not known */
-    char base[NUMBERED_NAME]; /* the series of the newest backup: only its log can be played */
-    struct recovery keys;     /* a copy of the log thread's, for the checks */
-    bool has_bad_keys;        /* the log's thread is to write the sealed root keys again */
+    bool is_broken;   /* the target has lost data, so a new log series must begin */
+    uint64_t safe_ms; /* monotonic; writes applied before this time can be restored; 0: unknown */
+    char base[NUMBERED_NAME]; /* the newest backup's series, which a restore would replay */
+    struct recovery keys;     /* a copy of `log.recovery` for the checks */
+    bool has_bad_keys;        /* tells the log thread to write the sealed root keys again */
     struct backup_status status;
     struct manager_job jobs[LIMIT_BACKUP_JOBS];
-    uint64_t last_job; /* number of the last one */
+    uint64_t last_job; /* the number of the newest job */
 };
 
 void manager_lock(struct backup_manager *manager);
 void manager_unlock(struct backup_manager *manager);
-/* What is told later. */
+/* Copies the error's message for the status. */
 void manager_note(char out[BACKUP_ERROR], const struct err *err);
-/* A repository at `target`, whose waiting ends with the thread of `ticker`. */
+/* Opens a repository at `target`. Stopping `ticker` cancels the repository's operations. */
 MUSTCHECK enum errc manager_open(struct backup_manager *manager, const char *target,
                                  struct ticker *ticker, struct repository **ret, struct err *err);
-/* The wait after one more failure in a row, in *pause_ms: twice as long as the last one. */
+/* Exponential backoff: doubles *pause_ms within the two bounds, and returns the new value. */
 uint64_t manager_pause(uint64_t *pause_ms, uint64_t first_ms, uint64_t most_ms);
-enum { TARGET_PAUSE_MS = 500 }; /* the first, where a target has failed */
-/* Adds a job; 0: too many wait. Under the lock. */
+enum { TARGET_PAUSE_MS = 500 }; /* the first pause after the target has failed */
+/* Queues a job and returns its id, or 0 if the queue is full. The caller holds the lock. */
 uint64_t manager_add_job(struct backup_manager *manager, const char *target);
 
 /* Milliseconds since 1970, of a numbered name; 0: it is none. */
 int64_t manager_date_of(const char *name);
-/* By the region's time. */
+/* Returns the current date by the region's clock. */
 int64_t manager_date_now(const struct backup_manager *manager);
-/* Whether something is due again that was done at `last_ms`: also when that lies ahead, since then
- * a clock was wrong. */
+/* Returns whether a periodic task that last ran at `last_ms` is due. The task is also due if
+ * `last_ms` is well in the future, which means that a clock was wrong. */
 bool manager_is_due(const struct backup_manager *manager, int64_t last_ms, uint64_t interval_ms);
-/* Runs the job that waits for longest. False: there is none. */
+/* Runs the oldest queued job. Returns false if the queue is empty. */
 MUSTCHECK bool manager_run_job(struct backup_manager *manager, struct backup_job *ret);
-/* Sets `base` from the newest backup. The thread of backups, under the lock. */
+/* Sets `base` from the newest backup. Call on the backup thread, with the lock held. */
 void manager_note_base(struct backup_manager *manager);
-/* Checks the target if that is due. A failure is shown in the status, and holds up no backup. */
+/* Checks the target if a check is due. A failure appears in the status and does not delay backups.
+ */
 void manager_check(struct backup_manager *manager);
-/* Exchanges what the log's thread and the checks know of the sealed root keys. The log's thread. */
+/* Exchanges the state of the sealed root keys with the checks. Call on the log thread. */
 void manager_share_keys(struct backup_manager *manager);
-/* Proves the newest backup if that is due. */
+/* Verifies the newest backup if a verification is due. */
 void manager_prove(struct backup_manager *manager);
-/* Ends a proof when the disk gets full meanwhile. Any thread. */
+/* Cancels the running verification if the disk is nearly full or the node is sealed. Any thread. */
 void manager_watch_proof(struct backup_manager *manager);
-/* What a proof has left whose process was killed: it may be as large as the state. */
+/* Removes the scratch store that a killed verification left, which may be as large as the state. */
 MUSTCHECK enum errc manager_remove_proof(const struct backup_manager *manager, struct err *err);
 
-/* A turn of each thread. */
+/* Each function runs one iteration of its thread. */
 ticker_fn manager_send_log, manager_keep_backups;
-/* At the end of the threads. */
+/* Closes the log thread's archive and repository. */
 void manager_forget_log(struct backup_manager *manager);
 
 #endif

@@ -1,4 +1,4 @@
-/* One backup after the other: those that are due, and those that somebody has asked for. */
+/* Runs scheduled and requested backups, one at a time. */
 #include "backup/manager/manager_internal.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The next that waits becomes the one that runs. */
+/* Marks the oldest queued job as running. Returns false if the queue is empty. */
 static bool begin_job(struct backup_manager *manager, struct backup_job *ret) {
     struct manager_job *next = NULL;
 
@@ -47,7 +47,7 @@ static bool is_own(const struct backup_manager *manager, const struct backup_job
     return manager->options.target != NULL && strcmp(job->target, manager->options.target) == 0;
 }
 
-/* Where what the target has is damaged, the backup rests on none before. */
+/* If the region's target holds a damaged backup, the new backup is full instead of incremental. */
 static enum errc take_into(struct backup_manager *manager, struct repository *repository,
                            bool into_own, struct taken *ret, struct err *err) {
     char series[NUMBERED_NAME] = "";
@@ -59,19 +59,19 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
                                    .rows = &manager->rows};
     enum errc code = OK;
 
-    if (into_own) { /* the log of this series has all that comes behind the backup */
+    if (into_own) { /* the current series will hold all entries after the backup */
         manager_lock(manager);
         memcpy(series, manager->status.series, sizeof(series));
         manager_unlock(manager);
     }
-    if (into_own && series[0] == '\0') { /* another node sends it, or none yet */
+    if (into_own && series[0] == '\0') { /* this node is not sending the log */
         code = archive_find_series(repository, manager->options.engine, series, err);
     }
     options.series = series[0] != '\0' ? series : NULL;
     return code == OK ? backup_take(&options, ret, err) : code;
 }
 
-/* Replaces the sealed root keys that another target had already, as soon as that is allowed. */
+/* Replaces the sealed root keys that a one-off target already had, once a rewrite is allowed. */
 static enum errc renew_keys(struct backup_manager *manager, struct recovery *recovery,
                             struct err *err) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);
@@ -93,7 +93,7 @@ static enum errc take(struct backup_manager *manager, struct backup_job *job, st
     if (code != OK) {
         return code;
     }
-    if (!into_own) { /* there the log's thread sees to it */
+    if (!into_own) { /* the log thread writes the keys to the region's own target */
         code = recovery_keep(&recovery, err);
     }
     if (code == OK) {
@@ -131,7 +131,7 @@ bool manager_run_job(struct backup_manager *manager, struct backup_job *ret) {
         tell(ret);
         if (is_own(manager, ret)) {
             manager->backups.is_bad = false;
-            manager->backups.looked_ms = 0; /* the target has another one */
+            manager->backups.looked_ms = 0; /* list the backups again */
         }
     } else if (!atomic_load(&manager->backups_ticker.is_stopping)) {
         LOG_WARN("backup.failed", F_STR("target", ret->target), F_STR("error", ret->error));

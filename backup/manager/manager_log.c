@@ -1,4 +1,4 @@
-/* The log of the region goes to the target: backup_manager.h's first thread. */
+/* The log thread sends the region's log to the target. */
 #include "backup/manager/manager_internal.h"
 #include "backup/manifest.h"
 #include "base/log.h"
@@ -19,7 +19,7 @@ void manager_forget_log(struct backup_manager *manager) {
     log->repository = NULL;
 }
 
-/* `is_broken`: the target has lost what it had. */
+/* `is_broken` means that the target has lost data, so a new series must begin. */
 static enum errc open_archive(struct backup_manager *manager, bool is_broken, struct err *err) {
     struct manager_log *log = &manager->log;
     enum errc code = OK;
@@ -38,8 +38,8 @@ static enum errc open_archive(struct backup_manager *manager, bool is_broken, st
     return code;
 }
 
-/* What was applied at `began_ms` is in the target. It is safe there behind a backup of its series:
- * after a restore, for one, there is none yet. */
+/* Records that all entries applied before `began_ms` are in the target. They can be restored only
+ * once their series has a backup, which is not yet the case just after a restore, for example. */
 static void note_sent(struct backup_manager *manager, uint64_t began_ms, bool was_broken) {
     const struct archive *archive = manager->log.archive;
     struct backup_status *status = &manager->status;
@@ -58,7 +58,7 @@ static void note_sent(struct backup_manager *manager, uint64_t began_ms, bool wa
     node_hold_log(manager->options.node, archive_sent(archive));
     if (is_new) {
         atomic_store(&manager->is_interrupted, true);
-        ticker_wake(&manager->backups_ticker); /* it may have no backup yet */
+        ticker_wake(&manager->backups_ticker); /* a new series needs a backup */
     }
     if (manager->log.pause_ms > 0) {
         LOG_INFO("backup.log_resumed", F_STR("target", manager->options.target),
@@ -72,7 +72,7 @@ static uint64_t fail(struct backup_manager *manager, const struct err *err) {
 
     manager_forget_log(manager);
     manager_lock(manager);
-    if (manager->safe_ms == 0) { /* the target may have been away for longer than this node leads */
+    if (manager->safe_ms == 0) { /* the outage may have begun before this node became the leader */
         manager->safe_ms = manager->log.known_ms;
     }
     manager_note(manager->status.log_error, err);
@@ -85,10 +85,8 @@ static uint64_t fail(struct backup_manager *manager, const struct err *err) {
     return manager_pause(&manager->log.pause_ms, TARGET_PAUSE_MS, LIMIT_BACKUP_RETRY_MS);
 }
 
-/* --- a node that does not lead --- */
-
-/* The entry that the last piece in the target begins with: a follower that has the log from there
- * on can go on when it leads. Where that cannot be known, it keeps what it has. */
+/* Makes a follower keep its log from the start of the target's last segment, so that it can
+ * continue the series as the leader. If the target cannot be listed, the previous hold stays. */
 static void hold_log(struct backup_manager *manager) {
     struct repository *repository = NULL;
     uint64_t last = 0;
@@ -111,13 +109,15 @@ static void hold_log(struct backup_manager *manager) {
     repository_close(repository);
 }
 
-/* The next leader goes on, and this one looks anew when it leads again. */
+/* Runs on a follower. Discards the leader's state, which is read from the target again if this node
+ * becomes the leader. */
 static void rest(struct backup_manager *manager) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);
 
     manager_forget_log(manager);
     if (manager->log.leads || manager->log.look_ms == 0) {
-        manager->log.look_ms = now_ms + LIMIT_BACKUP_LOOK_MS; /* it may lead soon */
+        /* this node may become the leader soon */
+        manager->log.look_ms = now_ms + LIMIT_BACKUP_LOOK_MS;
     } else if (now_ms >= manager->log.look_ms) {
         hold_log(manager);
         manager->log.look_ms = now_ms + LIMIT_BACKUP_LOG_LOOK_MS;
@@ -133,9 +133,7 @@ static void rest(struct backup_manager *manager) {
     manager_unlock(manager);
 }
 
-/* --- the leader --- */
-
-/* Returns whether another series is to begin. */
+/* Returns whether a new series must begin. */
 static bool begin(struct backup_manager *manager, uint64_t now_ms) {
     bool is_broken;
 
@@ -143,7 +141,7 @@ static bool begin(struct backup_manager *manager, uint64_t now_ms) {
     is_broken = manager->is_broken;
     manager->status.leads = true;
     if (!manager->log.leads) {
-        manager->safe_ms = 0; /* nobody knows yet how far the leader before has come */
+        manager->safe_ms = 0; /* the previous leader's progress is not known yet */
     }
     manager_unlock(manager);
     manager->log.leads = true;
@@ -151,8 +149,8 @@ static bool begin(struct backup_manager *manager, uint64_t now_ms) {
     return is_broken;
 }
 
-/* Before anything is sent under a root key, it lies in the target itself. The log does not wait for
- * a recovery key that is none. */
+/* Writes the sealed root keys to the target before any data that they encrypt. A failure, such as
+ * an unusable recovery key, does not stop the log. */
 static void keep_roots(struct backup_manager *manager) {
     const struct backup_manager_options *options = &manager->options;
     struct manager_log *log = &manager->log;

@@ -1,4 +1,4 @@
-/* A backup counts when it has been restored: the newest one is, now and then. */
+/* Verifies the newest backup periodically by restoring it into a scratch folder. */
 #include "backup/manager/manager_internal.h"
 #include "backup/manager/proof_process.h"
 #include "backup/verify.h"
@@ -20,8 +20,6 @@ enum {
     LAST_PAUSE_MS = 24 * 60 * 60 * 1000,
 };
 
-/* --- what the target says of the last one, whoever led then --- */
-
 static enum errc read_proven(struct backup_manager *manager, struct err *err) {
     struct backup_status *status = &manager->status;
     Redoubt__Proven *proven = NULL;
@@ -40,7 +38,7 @@ static enum errc read_proven(struct backup_manager *manager, struct err *err) {
                    proven != NULL && proven->backup != NULL ? proven->backup : "");
     manager_unlock(manager);
     redoubt__proven__free_unpacked(proven, NULL);
-    /* None that can be read is as good as none. */
+    /* An unreadable record means that no backup counts as verified. */
     return object_is_unreadable(code) ? OK : code;
 }
 
@@ -59,9 +57,7 @@ static enum errc write_proven(struct backup_manager *manager, struct proof *proo
     return repository_put(manager->backups.repository, PROVEN_OBJECT, &record, err);
 }
 
-/* --- a proof --- */
-
-/* The restored state lies beside the node's, which needs its room more. */
+/* The scratch store shares a disk with the node's own store, so check for free space first. */
 static enum errc find_room(const struct backup_manager *manager, struct err *err) {
     struct node_status status = {.disk_free = UINT64_MAX};
     const uint64_t needed = 3 * manager->backups.bytes;
@@ -76,7 +72,7 @@ static enum errc find_room(const struct backup_manager *manager, struct err *err
                          manager->options.data, disk_mount_point(manager->options.data, mount));
 }
 
-/* A proof must not use up the node's reserve, nor keep keys that the node has forgotten. */
+/* A verification must not use up the node's disk reserve, or keep keys after the node is sealed. */
 void manager_watch_proof(struct backup_manager *manager) {
     struct node_status status = {.disk_free = UINT64_MAX};
 
@@ -87,7 +83,6 @@ void manager_watch_proof(struct backup_manager *manager) {
     }
 }
 
-/* The folder that it is restored into. */
 static enum errc find_scratch(const struct backup_manager *manager, char ret[SCRATCH],
                               struct err *err) {
     return snprintf(ret, SCRATCH, "%s/backup-proof", manager->options.data) < SCRATCH
@@ -102,8 +97,8 @@ enum errc manager_remove_proof(const struct backup_manager *manager, struct err 
     return code == OK ? folder_remove(scratch, err) : code;
 }
 
-/* The child has a copy of the keys. If the root key changes meanwhile, the child takes new objects
- * for damaged ones, so its failure does not count and the proof is repeated. */
+/* The child has a copy of the keys. If the root key changes meanwhile, new objects look damaged to
+ * the child, so its failure does not count and the verification is repeated. */
 static enum errc verify_in_child(struct backup_manager *manager,
                                  const struct verify_options *options, struct proof *ret,
                                  struct err *err) {
@@ -119,7 +114,7 @@ static enum errc verify_in_child(struct backup_manager *manager,
     if (memcmp(before, after, sizeof(before)) != 0) {
         atomic_store(&manager->is_interrupted, true);
     }
-    (void)!folder_remove(options->scratch, &ignored); /* a child that was killed leaves it */
+    (void)!folder_remove(options->scratch, &ignored); /* a killed child leaves this folder */
     return code;
 }
 
@@ -136,7 +131,7 @@ static enum errc prove(struct backup_manager *manager, struct proof *ret, struct
     enum errc code = find_scratch(manager, scratch, err);
 
     if (code == OK) {
-        code = folder_remove(scratch, err); /* of a process that was killed */
+        code = folder_remove(scratch, err); /* a killed process may have left this folder */
     }
     if (code == OK) {
         code = find_room(manager, err);
@@ -164,14 +159,14 @@ static void note(struct backup_manager *manager, const struct proof *proof, int6
     manager_unlock(manager);
 }
 
-/* The first time that a backup or its log is no good, another series with another backup takes its
- * place, and that is proven at once. What was good of the old one stays. */
+/* The first time that verification finds damage, a new series and a full backup are started, and
+ * that backup is verified at once. The intact parts of the old series stay in the target. */
 static void fail(struct backup_manager *manager, enum errc code, const struct err *err) {
     struct manager_backups *backups = &manager->backups;
     const bool is_bad = object_is_damaged(code);
 
     if (atomic_load(&manager->is_interrupted) || keyring_is_sealed(manager->options.keyring)) {
-        return; /* it says nothing of the backup, and is done again */
+        return; /* an interrupted verification says nothing about the backup, and is repeated */
     }
     LOG_ERROR("backup.proof_failed", F_STR("target", manager->options.target),
               F_STR("backup", backups->newest), F_STR("error", err->message));
@@ -195,7 +190,7 @@ static void succeed(struct backup_manager *manager, struct proof *proof) {
              F_U64("values", proof->values));
     metric_add_at(METRIC_BACKUP_PROOFS, METRIC_OUTCOME_OK, 1);
     CRASHPOINT(BACKUP_PROVEN);
-    /* Only the leader writes the record. Without it, the next leader proves the backup again. */
+    /* Only the leader writes the record. If the record is lost, the next leader verifies again. */
     if (node_is_current_leader(manager->options.node) &&
         write_proven(manager, proof, now_ms, &err) != OK) {
         LOG_WARN("backup.proof_unnoted", F_STR("error", err.message));
@@ -204,7 +199,7 @@ static void succeed(struct backup_manager *manager, struct proof *proof) {
         world_mono_ms(manager->options.world) + LIMIT_TARGET_REWRITE_MS;
 }
 
-/* False: a job has come that goes first. */
+/* Returns false if a backup job is queued, because jobs take priority over verification. */
 static bool begin(struct backup_manager *manager) {
     bool has_job = false;
 
@@ -234,13 +229,14 @@ void manager_prove(struct backup_manager *manager) {
             return;
         }
         backups->is_proof_known = true;
-        if (manager->status.proven_ms != 0) { /* the former leader may have just written it */
+        /* the former leader may have just written the record */
+        if (manager->status.proven_ms != 0) {
             backups->proof_next_ms =
                 world_mono_ms(manager->options.world) + LIMIT_TARGET_REWRITE_MS;
             return;
         }
     }
-    /* Nobody else writes it. */
+    /* Only this thread writes `proven_ms`, so reading it needs no lock. */
     if (!manager_is_due(manager, manager->status.proven_ms, manager->options.verify_interval_ms) ||
         !begin(manager)) {
         return;

@@ -154,8 +154,8 @@ int proof_child_run(void) {
     /* The whole request is in the pipe before the child starts. */
     has_request = read(STDIN_FILENO, request, sizeof(*request)) == (ssize_t)sizeof(*request);
     if (has_request) {
-        /* systemd signals every process of a service that it stops. The server ends its child
-         * itself, and then knows that the proof has not failed. */
+        /* systemd signals every process of a service that it stops. The child ignores the signal
+         * and lets the server end it, so that the server does not report a failed verification. */
         (void)signal(SIGTERM, SIG_IGN);
         proxy_follow_settings(request->proxy.proxy, request->proxy.no_proxy);
         credential_fetch_allow_prompts(false);

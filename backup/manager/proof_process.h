@@ -1,5 +1,5 @@
-/* Runs backup_verify in a child process, so that no failure of the scratch store can end the
- * server, and so that the memory of a proof goes back to the system afterwards.
+/* Runs backup_verify in a child process, so that a failure of the scratch store cannot end the
+ * server, and so that the memory goes back to the system afterwards.
  *
  * The child is this same program. It gets its keys on standard input and writes its result to
  * standard output. Both are pipes, so no key reaches a command line, the environment or a file. */
@@ -12,10 +12,10 @@
 /* The hidden subcommand that calls proof_child_run. */
 #define PROOF_CHILD "proof-child"
 
-/* Does what `verify` says, on a repository that the child opens at the target of `options`.
- * The result, including *ret after a failure, is that of backup_verify. ERR_UNAVAILABLE: the child
- * was cancelled or did not finish, which says nothing about the backup. The caller removes
- * the scratch folder in that case. Borrows all arguments. Any thread. */
+/* Runs backup_verify with the options `verify` in a child, which opens the target of `options`.
+ * Returns the result of backup_verify, or ERR_UNAVAILABLE if the child was cancelled or did not
+ * finish. That error says nothing about the backup, and the caller must then remove the scratch
+ * folder. Borrows all arguments. Any thread. */
 MUSTCHECK enum errc proof_process_run(const struct backup_manager_options *options,
                                       const struct verify_options *verify, struct proof *ret,
                                       struct err *err);

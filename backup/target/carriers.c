@@ -12,17 +12,17 @@ enum carrier_state {
     CARRIER_FREE,
     CARRIER_FETCHES,
     CARRIER_SENDS,
-    CARRIER_DONE, /* with fetching: `data` or `code` waits to be taken */
+    CARRIER_DONE, /* a fetch has ended, and its result waits for carriers_take */
 };
 
-/* One thread and its object. Everything but the target is under the lock; the object belongs to the
- * thread while it fetches or sends. */
+/* The lock protects these members. During a transfer, `name`, `data`, `code` and `err` belong to
+ * the carrier's thread. */
 struct carrier {
     struct carriers *all;
     pthread_t thread;
-    bool is_there; /* the thread */
+    bool is_there; /* the thread has been started */
     enum carrier_state state;
-    bool is_unwanted; /* what it fetches */
+    bool is_unwanted; /* discard the result of the running fetch */
     char name[TARGET_NAME];
     struct buf data;
     enum errc code;
@@ -31,12 +31,12 @@ struct carrier {
 
 struct carriers {
     struct target_options options;
-    char *place, *credentials; /* owned; of the options */
-    size_t senders;            /* so many threads send at a time */
+    char *place, *credentials; /* owned copies, to which `options` points */
+    size_t senders;            /* the maximum number of concurrent uploads */
     pthread_mutex_t lock;
     pthread_cond_t changed;
     bool is_ending;
-    enum errc code; /* of the first object that could not be sent */
+    enum errc code; /* the error of the first failed upload */
     struct err err;
     struct carrier each[LIMIT_BACKUP_CARRIERS];
 };
@@ -57,8 +57,8 @@ static void wait_for_change(struct carriers *carriers) {
     CHECK(pthread_cond_wait(&carriers->changed, &carriers->lock) == 0);
 }
 
-/* A disk takes one file after the other as fast as several at a time. The region's log may lie on
- * the same disk, and would wait for all of them when it is synced. */
+/* Parallel writes to a disk gain nothing. They would also delay the syncs of the Raft log, which
+ * may be on the same disk. */
 static size_t find_senders(const char *place) {
     const bool is_folder = strstr(place, "://") == NULL;
 
@@ -114,7 +114,7 @@ static bool has_work(const struct carrier *carrier) {
     return carrier->state == CARRIER_FETCHES || carrier->state == CARRIER_SENDS;
 }
 
-/* Without the lock. */
+/* Runs without the lock. */
 static void carry(struct carrier *carrier, struct target **target) {
     enum errc code = OK;
 
@@ -166,9 +166,9 @@ static void *run(void *arg) {
     return NULL;
 }
 
-/* --- who asks --- */
+/* --- the caller's side, whose static functions need the lock --- */
 
-/* NULL: all are busy. Under the lock. */
+/* Returns NULL if all carriers are busy. */
 static struct carrier *find_free(struct carriers *carriers) {
     for (size_t i = 0; i < ARRAY_LEN(carriers->each); i++) {
         struct carrier *carrier = &carriers->each[i];
@@ -179,7 +179,7 @@ static struct carrier *find_free(struct carriers *carriers) {
     return NULL;
 }
 
-/* False: the machine has no thread for it now. Under the lock. */
+/* Returns false if the thread cannot be created. */
 static bool begin(struct carrier *carrier, struct carriers *carriers, enum carrier_state state,
                   const char *name) {
     carrier->all = carriers;
@@ -209,7 +209,7 @@ static struct carrier *find_expected(struct carriers *carriers, const char *name
     return NULL;
 }
 
-/* The last one is left for what is sent: what was expected may never be taken. */
+/* One carrier is reserved for uploads, because a prefetched object may never be taken. */
 static bool may_expect(const struct carriers *carriers) {
     size_t n_expected = 0;
 
@@ -228,7 +228,7 @@ void carriers_expect(struct carriers *carriers, const char *name, size_t cap) {
         find_expected(carriers, name) == NULL && may_expect(carriers) ? find_free(carriers) : NULL;
     if (carrier != NULL) {
         buf_init(&carrier->data, cap);
-        (void)!begin(carrier, carriers, CARRIER_FETCHES, name); /* it is fetched when asked for */
+        (void)!begin(carrier, carriers, CARRIER_FETCHES, name); /* a prefetch is only a hint */
     }
     unlock(carriers);
 }
@@ -269,7 +269,7 @@ void carriers_forget(struct carriers *carriers) {
     unlock(carriers);
 }
 
-/* NULL: as many send as may. Under the lock. */
+/* Returns NULL if no further upload may start now. */
 static struct carrier *find_sender(struct carriers *carriers) {
     size_t n_sending = 0;
 
@@ -279,7 +279,6 @@ static struct carrier *find_sender(struct carriers *carriers) {
     return n_sending < carriers->senders ? find_free(carriers) : NULL;
 }
 
-/* Under the lock. */
 static enum errc take_failure(struct carriers *carriers, struct err *err) {
     const enum errc code = carriers->code;
 

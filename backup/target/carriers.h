@@ -1,8 +1,6 @@
-/* Objects on their way from and to a target while the caller works on: a few threads, each with the
- * target open for itself, hide how long each object takes.
- *
- * One thread at a time. Threads begin when there is something to carry, as urgent to the machine as
- * the one that asks. */
+/* Carriers are worker threads that upload and prefetch objects in the background, to hide the
+ * target's latency. Each carrier opens the target for itself. A carrier starts on demand and
+ * inherits the caller's priority. Use from one thread at a time. */
 #ifndef BACKUP_TARGET_CARRIERS_H
 #define BACKUP_TARGET_CARRIERS_H
 
@@ -10,27 +8,25 @@
 
 struct carriers;
 
-/* The options are copied, what they point at but is_cancelled too. Returns owned; NULL without
- * memory. */
+/* Copies the options and their strings. Returns owned, or NULL if memory runs out. */
 struct carriers *carriers_new(const struct target_options *options);
-/* Waits for what is on its way. Takes NULL too. */
+/* Waits for the running transfers. Accepts NULL. */
 void carriers_free(struct carriers *carriers);
 
-/* An object of at most `cap` bytes that will be wanted soon. A hint: where all threads are busy
- * nothing happens. */
+/* Starts to prefetch an object of at most `cap` bytes. Does nothing if all carriers are busy. */
 void carriers_expect(struct carriers *carriers, const char *name, size_t cap);
-/* False: it was not expected, and is to be fetched. Else as target_get, into `ret`, which is empty.
- */
+/* Waits for a prefetched object, moves it into the empty buffer `ret`, and sets *ret_code to the
+ * result of target_get. Returns false if the object was not prefetched. */
 MUSTCHECK bool carriers_take(struct carriers *carriers, const char *name, struct buf *ret,
                              enum errc *ret_code, struct err *err);
-/* Nothing that was expected is wanted any more. */
+/* Discards all prefetched objects. */
 void carriers_forget(struct carriers *carriers);
 
-/* Takes the content and leaves `data` empty. Waits until a thread may send it. Returns what became
- * of an object that was sent before, as target_put. */
+/* Waits for a free carrier and starts an upload. Takes the content of `data`. If an earlier upload
+ * has failed, returns that error instead. */
 MUSTCHECK enum errc carriers_send(struct carriers *carriers, const char *name, struct buf *data,
                                   struct err *err);
-/* Waits until all that was sent is there, or has failed. */
+/* Waits for all uploads, and returns the first error that was not reported yet. */
 MUSTCHECK enum errc carriers_end(struct carriers *carriers, struct err *err);
 
 #endif

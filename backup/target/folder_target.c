@@ -1,4 +1,4 @@
-/* Backups in a folder: an object is a file. */
+/* A target that is a folder. Each object is a file. */
 #include "backup/target/target.h"
 
 #include "backup/target/mounts.h"
@@ -33,7 +33,7 @@ static enum errc path_of(const struct target *target, const char *name, char out
                : err_set(err, ERR_INVALID_PARAMETER, "the path of the target is too long");
 }
 
-/* The folders that an object lies in, from the target's own on. */
+/* Creates the target's folder and the folders below it that lead to `path`. */
 static enum errc make_folders(const struct target *target, const char *path, struct err *err) {
     char folder[PATH_MAX];
     size_t at = strlen(root_of(target));
@@ -62,7 +62,7 @@ static enum errc folder_put(struct target *target, const char *name, const void 
     if (code == OK || access(parent, F_OK) == 0 || errno != ENOENT) {
         return code;
     }
-    /* It is the folder's first object. */
+    /* The object's folder does not exist yet. */
     code = mounts_check(root_of(target), err);
     if (code == OK) {
         code = make_folders(target, path, err);
@@ -94,11 +94,12 @@ static enum errc folder_get(struct target *target, const char *name, struct buf 
 static bool is_unfinished(const char *name) {
     const size_t len = strlen(name);
 
-    return len > 4 && strcmp(name + len - 4, ".new") == 0; /* crypto/key_file.c */
+    /* a temporary file of crypto/key_file.c */
+    return len > 4 && strcmp(name + len - 4, ".new") == 0;
 }
 
-/* A folder without objects goes. What a loss of power has left in it, half written, keeps it for a
- * day: by then nobody writes that any more. */
+/* Removes a folder if it is empty. First deletes the temporary files that a crash left in the
+ * folder, once they are a day old and so cannot be in use. */
 static void sweep(const char *path) {
     const int64_t long_ago_s = world_wall_ms(world_system()) / 1000 - 24 * 60 * 60;
     DIR *folder = opendir(path);
@@ -148,8 +149,8 @@ struct telling {
     bool is_over;
 };
 
-/* Of what cannot be looked at nobody knows whether it is there: a list without it would be wrong.
- */
+/* Reports one entry. A failed stat is an error, because skipping the entry would make an existing
+ * object look deleted. */
 static enum errc tell(struct telling *telling, const char *name, struct err *err) {
     char text[TARGET_NAME + 2], full[PATH_MAX];
     struct stat st;
@@ -159,7 +160,7 @@ static enum errc tell(struct telling *telling, const char *name, struct err *err
     }
     if (stat(full, &st) != 0) {
         return errno == ENOENT
-                   ? OK /* it has just gone */
+                   ? OK /* the file was deleted meanwhile */
                    : err_set(err, ERR_IO, "cannot look at %s: %s", full, strerrordesc_np(errno));
     }
     if (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) {
@@ -242,8 +243,8 @@ static const struct target_kind folder_kind = {.put = folder_put,
                                                .check = folder_check,
                                                .close = folder_close};
 
-/* What a shell or another program would understand is a folder's name to the system: one would be
- * made on this very disk, and the region's backups be lost with the region. */
+/* Refuses paths such as "~/backups" and "host:/backups". They would create a folder on the local
+ * disk, and the backups would be lost together with the node. */
 static enum errc check_parts(const char *path, struct err *err) {
     size_t len;
 
@@ -264,7 +265,7 @@ static enum errc check_parts(const char *path, struct err *err) {
     return OK;
 }
 
-/* Not for a server, whose start would wait for a file system that does not answer. */
+/* A server must not call this function at startup, because a hung mount would block the start. */
 static enum errc check_folder(const char *path, struct err *err) {
     struct stat st;
     enum errc code;

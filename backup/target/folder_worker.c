@@ -19,8 +19,8 @@ enum operation { OPERATION_PUT, OPERATION_GET, OPERATION_REMOVE, OPERATION_LIST,
 
 struct request {
     enum operation operation;
-    size_t len;       /* of the object that follows */
-    size_t reply_max; /* bytes that may follow the reply */
+    size_t len;       /* size of the object that follows */
+    size_t reply_max; /* the most bytes that may follow the reply */
     char name[4 * TARGET_NAME];
 };
 
@@ -203,7 +203,7 @@ static enum errc call(struct target *target, enum operation operation, const cha
     struct reply reply;
     enum errc code = OK;
 
-    memset(&request, 0, sizeof(request)); /* its padding is sent too */
+    memset(&request, 0, sizeof(request)); /* the struct's padding is sent too */
     request.operation = operation;
     request.len = len;
     request.reply_max = out != NULL ? out->cap - out->len : 0;
@@ -275,7 +275,7 @@ enum errc folder_worker_open(const struct target_options *options, struct target
                                             .close = worker_close};
     struct target *folder = NULL;
     struct folder_worker *worker;
-    const enum errc code = folder_target_open(options, &folder, err); /* it validates the path */
+    const enum errc code = folder_target_open(options, &folder, err); /* only validates the path */
 
     target_close(folder);
     if (code != OK) {

@@ -13,7 +13,7 @@
 
 #define FOLDER_WORKER "folder-worker"
 
-/* Like folder_target_open. */
+/* Opens a folder like folder_target_open, but accesses it through the child process. */
 MUSTCHECK enum errc folder_worker_open(const struct target_options *options, struct target **ret,
                                        struct err *err);
 /* The child's main function. It serves requests until its input ends, and returns the exit status.

@@ -9,7 +9,7 @@
 
 enum { MOUNT_LINE = 8192 };
 
-/* `path` is `folder`, or lies in it. */
+/* Returns whether `path` is `folder` or is inside `folder`. */
 static bool lies_in(const char *path, const char *folder) {
     const size_t len = strlen(folder);
 
@@ -20,7 +20,7 @@ static bool is_mounted(const char *folder) {
     FILE *mounts = setmntent("/proc/self/mounts", "re");
     struct mntent entry;
     char line[MOUNT_LINE];
-    bool is_found = mounts == NULL; /* nobody can tell */
+    bool is_found = mounts == NULL; /* without the mount table, assume that the folder is mounted */
 
     while (!is_found && getmntent_r(mounts, &entry, line, sizeof(line)) != NULL) {
         is_found = strcmp(entry.mnt_dir, folder) == 0;
@@ -40,7 +40,7 @@ enum errc mounts_check(const char *path, struct err *err) {
     if (table == NULL) {
         return OK;
     }
-    if (realpath(path, real) == NULL) { /* it is not there, perhaps for this very reason */
+    if (realpath(path, real) == NULL) { /* the path may be missing because its mount is absent */
         (void)snprintf(real, sizeof(real), "%s", path);
     }
     while (code == OK && getmntent_r(table, &entry, line, sizeof(line)) != NULL) {

@@ -1,11 +1,11 @@
-/* Whether what should be mounted is. Any thread. */
+/* Detects a file system that should be mounted and is not. Any thread. */
 #ifndef BACKUP_TARGET_MOUNTS_H
 #define BACKUP_TARGET_MOUNTS_H
 
 #include "base/errc.h"
 
-/* ERR_UNAVAILABLE: /etc/fstab has a file system for this path, or for a folder that it is in, and
- * none is mounted there. So the empty folder below is not taken for what is to be mounted on it. */
+/* Returns ERR_UNAVAILABLE if `path` is under a mount point of /etc/fstab at which nothing is
+ * mounted. The empty mount point would otherwise be mistaken for an empty target. */
 MUSTCHECK enum errc mounts_check(const char *path, struct err *err);
 
 #endif

@@ -14,15 +14,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { URL = 16 * 1024 }; /* a query has a token of the server's, of some 1 KB */
+enum { URL = 16 * 1024 }; /* a query may hold a continuation token of about 1 KB */
 
 struct s3_client {
     struct s3_place place;
-    struct buf ca;                   /* of place.ca */
-    char *credentials;               /* path of the key's file, owned; "": the environment */
+    struct buf ca;     /* the content of the file place.ca */
+    char *credentials; /* owned path of the credentials file; "": use the environment */
     const atomic_bool *is_cancelled; /* borrowed; may be NULL */
     CURL *easy;                      /* owned */
-    CURLM *connections;              /* owned; keeps the one */
+    CURLM *connections;              /* owned; keeps the connection open between calls */
     char error[CURL_ERROR_SIZE];
 };
 
@@ -86,10 +86,10 @@ struct attempt {
     struct s3_client *client;
     const struct s3_call *call;
     struct curl_slist *headers; /* owned */
-    struct buf refusal;         /* the body of any other answer than 2xx */
+    struct buf refusal;         /* the response body, if the status is not 2xx */
     long status;
     bool is_too_large;
-    bool passes; /* what stopped it, by itself */
+    bool passes; /* the failure is transient */
 };
 
 static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
@@ -99,8 +99,9 @@ static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
     long status = 0;
 
     (void)curl_easy_getinfo(attempt->client->easy, CURLINFO_RESPONSE_CODE, &status);
-    if (status / 100 != 2) { /* its beginning says why */
-        const size_t room = attempt->refusal.cap - attempt->refusal.len - 1; /* a zero follows */
+    if (status / 100 != 2) { /* keep only the start of an error response */
+        /* leave room for a NUL */
+        const size_t room = attempt->refusal.cap - attempt->refusal.len - 1;
         buf_append(&attempt->refusal, data, len < room ? len : room);
         return size * n;
     }
@@ -112,7 +113,7 @@ static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
     return out->failed ? 0 : len;
 }
 
-/* The object's place, and then the whole URL. */
+/* Writes the URL without its query, and points *ret_path at the path within the URL. */
 static bool write_url(const struct s3_client *client, const struct s3_call *call, char url[URL],
                       const char **ret_path) {
     const int begin = snprintf(url, URL, "%s", client->place.url);
@@ -150,8 +151,8 @@ static bool set_body(CURL *easy, const struct s3_call *call) {
            curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method) == CURLE_OK;
 }
 
-/* All of it anew each time: nothing of the call before is left but the connection. Before curl
- * sends more than 1 MiB it asks whether the server wants it, so that a refusal arrives. */
+/* Sets all options for each attempt, because only the connection is reused. For a body over 1 MiB,
+ * curl sends "Expect: 100-continue", so that a refusal arrives before the upload. */
 static bool set_call(struct attempt *attempt, const char *url) {
     struct s3_client *client = attempt->client;
     CURL *easy = client->easy;
@@ -168,7 +169,7 @@ static bool set_call(struct attempt *attempt, const char *url) {
            curl_easy_setopt(easy, CURLOPT_WRITEDATA, attempt) == CURLE_OK;
 }
 
-/* So many bytes at the lowest speed, and the wait for the first of them. */
+/* The timeout allows for the connection, the first byte, and a transfer at the minimum speed. */
 static unsigned patience_ms(const struct s3_call *call) {
     const size_t answer = call->answer != NULL ? call->answer->cap - call->answer->len : 0;
     const size_t seconds = LIMIT_TARGET_STALL_S + (call->len + answer) / LIMIT_TARGET_BYTES_S;
@@ -201,13 +202,11 @@ static CURLcode perform(struct attempt *attempt, const struct aws_key *key) {
                                       : CURLE_OUT_OF_MEMORY;
         (void)curl_easy_getinfo(client->easy, CURLINFO_RESPONSE_CODE, &attempt->status);
     }
-    curl_easy_reset(client->easy); /* it borrows the headers and the body */
+    curl_easy_reset(client->easy); /* the handle still points to the headers and the body */
     return code;
 }
 
-/* --- attempts --- */
-
-/* What curl says of a call that had no whole answer. */
+/* Turns curl's error for an incomplete request into our error. */
 static enum errc explain(struct attempt *attempt, CURLcode code, const char *what,
                          struct err *err) {
     const char *error = attempt->client->error;
@@ -231,7 +230,7 @@ static enum errc explain(struct attempt *attempt, CURLcode code, const char *wha
                    error[0] != '\0' ? error : curl_easy_strerror(code));
 }
 
-/* Any answer. */
+/* Turns the status of a complete response into our error. */
 static enum errc judge(struct attempt *attempt, const char *what, struct err *err) {
     struct s3_refusal refusal;
 
@@ -264,7 +263,7 @@ static enum errc try_once(struct s3_client *client, const struct s3_call *call, 
     aws_key_fini(&key);
     code = curl_code == CURLE_OK ? judge(&attempt, what, err)
                                  : explain(&attempt, curl_code, what, err);
-    if (code != OK && call->answer != NULL) { /* without the half of an answer */
+    if (code != OK && call->answer != NULL) { /* discard a partial response */
         call->answer->len = before;
         call->answer->failed = false;
     }
@@ -295,7 +294,7 @@ enum errc s3_client_call(struct s3_client *client, const struct s3_call *call, s
         }
         if (i > 0 && (is_cancelled(client) ||
                       world_mono_ms(world_system()) - begun_ms > LIMIT_TARGET_TRIES_MS)) {
-            return code; /* with the reason of the last attempt */
+            return code; /* `err` describes the last attempt */
         }
         if (i > 0 && call->retries != NULL) {
             ++*call->retries;

@@ -1,5 +1,5 @@
-/* Calls to one bucket: signed, on one kept connection, and tried again when what stopped them
- * passes by itself. They wait; one thread at a time. */
+/* Makes signed requests to one bucket over a persistent connection, and retries transient failures.
+ * Calls block. Use from one thread at a time. */
 #ifndef BACKUP_TARGET_S3_CLIENT_H
 #define BACKUP_TARGET_S3_CLIENT_H
 
@@ -10,22 +10,22 @@ struct s3_client;
 struct s3_call {
     const char *verb; /* for errors: "write", as in "cannot write s3://..." */
     const char *method;
-    const char *name;  /* of the object, without the prefix; "": the bucket */
-    const char *query; /* encoded; "" */
+    const char *name;  /* the object's name without the prefix, or "" for the bucket */
+    const char *query; /* URL-encoded; may be "" */
     const void *body;  /* borrowed */
     size_t len;
-    struct buf *answer; /* its body is appended, as much as the cap allows; NULL: not wanted */
+    struct buf *answer; /* the response body is appended, up to the cap; may be NULL */
     uint64_t *retries;  /* counts the attempts after the first; may be NULL */
 };
 
-/* Errors as of target_open. Returns owned. */
+/* The caller owns *ret. Returns the errors of target_open. */
 MUSTCHECK enum errc s3_client_new(const struct target_options *options, struct s3_client **ret,
                                   struct err *err);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void s3_client_free(struct s3_client *client);
-/* What stands before the names of all objects: "", or with '/' at its end. */
+/* Returns the prefix of all object names, which is empty or ends with '/'. */
 const char *s3_client_prefix(const struct s3_client *client);
-/* Errors as of target.h; a bucket that is not there is ERR_IO. */
+/* Returns the errors of target.h. A missing bucket is ERR_IO. */
 MUSTCHECK enum errc s3_client_call(struct s3_client *client, const struct s3_call *call,
                                    struct err *err);
 

@@ -57,7 +57,7 @@ static bool is_for(const struct shared_key *entry, const char *path, const struc
            strcmp(entry->place.ca, place->ca) == 0;
 }
 
-/* NULL: memory is out, or the table is full. */
+/* Returns NULL if memory runs out or the table is full. */
 static struct aws_credentials *find_shared(const char *path, const struct s3_place *place,
                                            const struct credential_options *options) {
     struct aws_credentials *found = NULL;
@@ -84,7 +84,7 @@ enum errc s3_key_read(const char *path, const struct s3_place *place,
     struct aws_credentials *unshared = NULL;
     enum errc code;
 
-    /* Each `backup create --to` may name another bucket. Those that do not fit are not cached. */
+    /* Each `backup create --to` may name another bucket. If the table is full, skip the cache. */
     if (credentials == NULL) {
         credentials = unshared = aws_credentials_new(&options, true);
     }

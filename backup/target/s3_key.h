@@ -10,8 +10,8 @@
 #include "backup/target/s3_place.h"
 #include "net/aws/aws_key.h"
 
-/* Checks that a source of keys is configured. It runs no program and calls nobody.
- * ERR_INVALID_PARAMETER, ERR_IO. */
+/* Checks that a source of keys is configured, without running a program or using the network.
+ * Returns ERR_INVALID_PARAMETER or ERR_IO. */
 MUSTCHECK enum errc s3_key_check(const char *path, const struct s3_place *place, struct err *err);
 /* May wait for STS or a helper program. Call aws_key_fini on *ret after OK. ERR_UNAVAILABLE: a
  * later attempt may succeed. */

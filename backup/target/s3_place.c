@@ -16,7 +16,7 @@ struct addressing {
     char style[S3_CHOICE + 1];  /* "path", "virtual", or "" for the endpoint's usual style */
 };
 
-/* Names are letters, digits, '.', '-' and '_' alone: keys and signatures need no encoding then. */
+/* Names may contain only letters, digits, '.', '-' and '_', so paths need no URL encoding. */
 static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret, struct err *err) {
     const size_t bucket_len = strcspn(text, "/?");
 
@@ -30,11 +30,11 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
     len -= bucket_len;
     while (len > 0) {
         size_t part_len;
-        text++; /* a '/' */
+        text++; /* skip the '/' */
         len--;
         part_len = strcspn(text, "/?");
         if (part_len == 0 && len == 0) {
-            break; /* it was the last character */
+            break; /* a trailing '/' is allowed */
         }
         if (!target_part_is_valid(text, part_len) ||
             strlen(ret->prefix) + part_len + 1 > TARGET_NAME) {
@@ -51,7 +51,7 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
     return OK;
 }
 
-/* Scheme, host and port, and nothing else. */
+/* An endpoint may consist only of a scheme, a host and a port. */
 static enum errc read_endpoint(const char *endpoint, bool is_virtual, struct s3_place *ret,
                                struct err *err) {
     CURLU *parts = curl_url();
@@ -69,7 +69,7 @@ static enum errc read_endpoint(const char *endpoint, bool is_virtual, struct s3_
         more = NULL;
     }
     is_good = is_good && strpbrk(endpoint, "?#") == NULL;
-    if (is_good) { /* the usual port is not in the header, and so not signed */
+    if (is_good) { /* the default port is left out of the Host header, and so of the signature */
         const bool has_port =
             curl_url_get(parts, CURLUPART_PORT, &port, CURLU_NO_DEFAULT_PORT) == CURLUE_OK;
         (void)snprintf(ret->host, sizeof(ret->host), "%s%s%s%s%s", is_virtual ? ret->bucket : "",
@@ -95,7 +95,7 @@ static enum errc read_endpoint(const char *endpoint, bool is_virtual, struct s3_
                              ret->bucket);
 }
 
-/* One parameter, decoded. */
+/* Parses and URL-decodes one NAME=VALUE parameter. */
 static enum errc read_parameter(const char *text, size_t len, struct addressing *addressing,
                                 struct s3_place *ret, struct err *err) {
     const struct {
@@ -131,7 +131,7 @@ static enum errc read_parameter(const char *text, size_t len, struct addressing 
                    text, ret->bucket, form);
 }
 
-/* Both values become header fields, so nothing but their known forms may pass. */
+/* Both values become header fields, so only their known forms are accepted. */
 static enum errc check_encryption(struct s3_place *place, struct err *err) {
     static const char key_characters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:/_-.";
@@ -199,7 +199,7 @@ enum errc s3_place_read(const char *place, struct s3_place *ret, struct err *err
     *ret = (struct s3_place){.region = "us-east-1"};
     code = read_bucket(text, query != NULL ? (size_t)(query - text) : strlen(text), ret, err);
     for (size_t len; code == OK && query != NULL && *query != '\0'; query += len) {
-        query++; /* '?' or '&' */
+        query++; /* skip the '?' or '&' */
         len = strcspn(query, "&");
         code = read_parameter(query, len, &addressing, ret, err);
     }

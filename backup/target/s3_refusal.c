@@ -7,7 +7,7 @@
 static const char elsewhere[] =
     "the bucket is in another region than the target says: correct region=NAME there";
 
-/* How codes are treated; all others by their status. `advice` follows S3's own message. */
+/* Other error codes are classified by their HTTP status. `advice` is appended to S3's message. */
 static const struct known {
     const char *code;
     enum errc errc;
@@ -35,7 +35,7 @@ static const struct known {
     {"AuthorizationHeaderMalformed", ERR_IO, false, elsewhere},
     {"PathStyleDomainForbidden", ERR_IO, false, "add addressing=virtual to the target"},
     {"SecondLevelDomainForbidden", ERR_IO, false, "add addressing=virtual to the target"},
-    {"BadDigest", ERR_UNAVAILABLE, true, ""}, /* the upload was damaged on its way */
+    {"BadDigest", ERR_UNAVAILABLE, true, ""}, /* the upload was corrupted in transit */
     {"QuotaExceeded", ERR_IO, false, "the bucket is full"},
     {"XMinioStorageFull", ERR_IO, false, "the server's disks are full"},
     {"RequestTimeout", ERR_UNAVAILABLE, true, ""},
@@ -67,7 +67,7 @@ void s3_refusal_read(long status, const char *text, struct s3_refusal *ret) {
 bool s3_refusal_passes(const struct s3_refusal *refusal) {
     const struct known *entry = find(refusal);
 
-    /* 501 and 505 to 599 say what the server never does. */
+    /* The statuses 501 and 505 to 599 are permanent errors. */
     return entry != NULL ? entry->passes
                          : refusal->status == 429 || refusal->status == 500 ||
                                (refusal->status >= 502 && refusal->status <= 504);

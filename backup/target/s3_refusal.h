@@ -1,4 +1,4 @@
-/* What an S3 server's refusal means: whether it passes, and what the operator can do. Pure. */
+/* Interprets an S3 error response: whether it is transient, and what the operator can do. Pure. */
 #ifndef BACKUP_TARGET_S3_REFUSAL_H
 #define BACKUP_TARGET_S3_REFUSAL_H
 
@@ -8,14 +8,14 @@
 
 struct s3_refusal {
     long status;
-    char code[64];     /* S3's own, as NoSuchBucket; "" when the answer has none */
-    char message[512]; /* S3's own */
-    char region[64];   /* where the bucket is; "" when the answer does not say */
+    char code[64];     /* S3's error code, such as NoSuchBucket, or "" */
+    char message[512]; /* S3's error message */
+    char region[64];   /* the bucket's region, if the response names it */
 };
 
 /* `text` is the answer's body, NUL-terminated. */
 void s3_refusal_read(long status, const char *text, struct s3_refusal *ret);
-/* The same call may do a little later. */
+/* Returns whether the error is transient, so that a retry may succeed. */
 bool s3_refusal_passes(const struct s3_refusal *refusal);
 /* `what` names the call, its object and the bucket. */
 MUSTCHECK enum errc s3_refusal_explain(const struct s3_refusal *refusal, const char *what,

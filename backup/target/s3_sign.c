@@ -30,7 +30,7 @@ static bool add_fields(struct curl_slist **headers, const struct sigv4_field *fi
     return is_good;
 }
 
-/* Writes the body's MD5 in base64. False: no memory. */
+/* Writes the body's MD5 in base64. Returns false if memory runs out. */
 static bool write_md5(const struct s3_signed_call *call, char out[MD5_TEXT]) {
     uint8_t md5[DIGEST_MD5_SIZE];
     struct buf text;
@@ -83,6 +83,6 @@ bool s3_sign(const struct s3_signed_call *call, const struct aws_key *key, int64
               add(headers, lines.authorization) &&
               add_fields(headers, signing.more, ARRAY_LEN(signing.more)) &&
               add(headers, lines.date) && (lines.token[0] == '\0' || add(headers, lines.token));
-    wipe(&lines, sizeof(lines)); /* a session's token is as good as a key */
+    wipe(&lines, sizeof(lines)); /* the lines may hold a session token, which is secret */
     return is_good;
 }

@@ -1,8 +1,7 @@
-/* The signature of a call to S3. Pure but for the memory it takes.
+/* Signs a request to S3 with crypto/sigv4. Pure.
  *
- * It is our own (crypto/sigv4), which AWS's vectors test. That of libcurl 7.88, which Debian 12
- * has, neither sorts the query nor encodes it as AWS does, so that a list can be refused, and
- * leaves the hash of a body that is put unsigned. */
+ * The signer of libcurl 7.88 (Debian 12) is not usable: it neither sorts nor encodes the query as
+ * AWS does, so listings can be refused, and it does not sign the hash of an uploaded body. */
 #ifndef BACKUP_TARGET_S3_SIGN_H
 #define BACKUP_TARGET_S3_SIGN_H
 
@@ -12,17 +11,17 @@
 #include <curl/curl.h>
 #include <stdint.h>
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct s3_signed_call {
     const struct s3_place *place;
     const char *method;
-    const char *path;  /* as it is sent, of a place's parts: nothing in it is encoded */
-    const char *query; /* as it is sent */
-    const void *body;  /* of an upload; otherwise NULL */
+    const char *path;  /* exactly as sent; contains nothing that needs encoding */
+    const char *query; /* exactly as sent */
+    const void *body;  /* NULL unless the request is an upload */
     size_t len;
 };
 
-/* Adds the signature and all header fields that it covers. False: no memory. */
+/* Adds the signature and all header fields that it covers. Returns false if memory runs out. */
 MUSTCHECK bool s3_sign(const struct s3_signed_call *call, const struct aws_key *key, int64_t now_ms,
                        struct curl_slist **headers);
 

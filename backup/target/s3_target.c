@@ -1,4 +1,4 @@
-/* Backups in a bucket: an object is an object. */
+/* A target that is an S3 bucket. */
 #include "backup/target/s3_client.h"
 #include "backup/target/s3_xml.h"
 #include "base/limits.h"
@@ -53,12 +53,13 @@ static enum errc s3_remove(struct target *target, const char *name, struct err *
 struct listing {
     struct s3_client *client;
     const char *folder;
-    struct buf names; /* each with its zero */
+    struct buf names; /* NUL-terminated names, one after another */
     size_t n;
-    char token[TOKEN]; /* of the next page; "": there is none */
+    char token[TOKEN]; /* the continuation token for the next page, or "" */
 };
 
-/* Of ours, without what stands before it; the rest belongs to somebody else. */
+/* Adds a key to the listing, without its prefix and folder. Skips names that Redoubt never writes.
+ */
 static void keep_name(struct listing *listing, const char *key) {
     const size_t begin = strlen(s3_client_prefix(listing->client)) + strlen(listing->folder);
     size_t len = strlen(key);
@@ -75,7 +76,7 @@ static void keep_name(struct listing *listing, const char *key) {
     }
 }
 
-/* All <outer> of a page, each with its <inner>. */
+/* Adds the text of the <inner> element of each <outer> element in the page. */
 static void keep_names(struct listing *listing, const char *page, const char *outer,
                        const char *inner) {
     char key[4 * TARGET_NAME];
@@ -88,7 +89,7 @@ static void keep_names(struct listing *listing, const char *page, const char *ou
     }
 }
 
-/* The parameters in the order of their names, as they are signed. */
+/* The parameters are sorted by name, which is the order in which they are signed. */
 static bool write_query(const struct listing *listing, char out[QUERY]) {
     char *prefix = NULL, *token = curl_easy_escape(NULL, listing->token, 0);
     char text[3 * TARGET_NAME];
@@ -141,7 +142,7 @@ static enum errc read_page(struct listing *listing, struct buf *page, struct err
     return OK;
 }
 
-/* A folder's '/' does not count. */
+/* A folder's trailing '/' is ignored in the comparison. */
 static int by_name(const void *left, const void *right) {
     const char *a = *(const char *const *)left, *b = *(const char *const *)right;
 
@@ -152,7 +153,8 @@ static int by_name(const void *left, const void *right) {
     return (*a == '/' ? 0 : (unsigned char)*a) - (*b == '/' ? 0 : (unsigned char)*b);
 }
 
-/* Not every server has them in order, and none has folders and objects together. */
+/* Sorts the names and reports them. Some servers return names unsorted, and all servers list
+ * folders separately from objects. */
 static enum errc tell(struct listing *listing, target_list_fn *each, void *arg, struct err *err) {
     const char **names = calloc(listing->n + 1, sizeof(*names));
     const char *at = (const char *)listing->names.data;
@@ -196,7 +198,8 @@ static bool stop_listing(void *arg, const char *name) {
     return false;
 }
 
-/* Only a write shows whether the bucket's policy, encryption rules and Object Lock accept ours. */
+/* Only a write shows whether the bucket's policy, encryption rules and Object Lock allow uploads.
+ */
 static enum errc s3_check(struct target *target, const char *folder, struct err *err) {
     static const char content[] =
         "Redoubt wrote this object to check its access. Delete it freely.\n";

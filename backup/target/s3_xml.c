@@ -29,7 +29,7 @@ const char *s3_xml_next(const char **at, const char *name, const char **ret_end)
     return content;
 }
 
-/* The character at *at, which moves behind it. Of a number only those of ASCII are asked for. */
+/* Decodes the character or entity at *at, and advances *at. A non-ASCII entity becomes '?'. */
 static char decode(const char **at, const char *end) {
     static const struct {
         const char *text;

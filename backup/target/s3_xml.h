@@ -1,4 +1,4 @@
-/* What is needed of the XML that S3 answers: the text of elements that hold nothing else. Pure. */
+/* A minimal reader for S3's XML responses, which extracts the text of leaf elements. Pure. */
 #ifndef BACKUP_TARGET_S3_XML_H
 #define BACKUP_TARGET_S3_XML_H
 
@@ -7,11 +7,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The text of the first <name> before `end`, decoded and NUL-terminated; "" when there is none, or
- * it does not fit. True: there is one, and it fits. */
+/* Writes the decoded, NUL-terminated text of the first <name> element before `end`. Writes "" and
+ * returns false if the element is missing or its text does not fit. */
 bool s3_xml_text(const char *xml, const char *end, const char *name, char *out, size_t size);
-/* The next <name> at or behind *at: *at moves behind it, and *ret_end is where its content ends.
- * NULL: there is no more. */
+/* Returns the content of the next <name> element from *at on, or NULL. Sets *ret_end to the end of
+ * the content, and advances *at past the element. */
 const char *s3_xml_next(const char **at, const char *name, const char **ret_end);
 
 #endif

@@ -1,7 +1,6 @@
-/* Where backups lie: a folder, or a bucket of a server that speaks S3.
- *
- * An object has a name, parts with '/' between them, and is put as a whole: a reader finds what was
- * there before, or all of the new one. Functions wait; one thread at a time. */
+/* A target stores backups in a folder or an S3 bucket. An object's name consists of parts that are
+ * separated by '/'. Writes are atomic: a reader sees either the old or the new content. All
+ * functions block. Use from one thread at a time. */
 #ifndef BACKUP_TARGET_TARGET_H
 #define BACKUP_TARGET_TARGET_H
 
@@ -13,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Letters, digits, '.', '-' and '_' in each part. */
+/* Each part of a name consists of letters, digits, '.', '-' and '_'. */
 enum { TARGET_NAME = 255 };
 
 struct target;
@@ -21,34 +20,34 @@ struct target;
 struct target_options {
     /* A folder, or s3://BUCKET[/PREFIX][?PARAMETERS] (s3_place.h). */
     const char *place;
-    const char *credentials; /* file of the key for S3; NULL or "": the environment has it */
-    const atomic_bool *is_cancelled; /* ends what waits, soon; may be NULL. Borrowed */
-    bool must_exist;                 /* for reading: a folder that is not there is an error */
+    const char *credentials; /* path of the S3 credentials; NULL or "": use the environment */
+    const atomic_bool *is_cancelled; /* borrowed; cancels blocking calls; may be NULL */
+    bool must_exist;                 /* opening fails if the folder does not exist */
     bool uses_worker;                /* a folder is accessed by a child process (folder_worker.h) */
 };
 
-/* Nothing is written yet, and a folder need not be there but for `must_exist`. Returns owned.
- * ERR_INVALID_PARAMETER says what is wrong with the place or the credentials. */
+/* Writes nothing to the target. The caller owns *ret. Returns ERR_INVALID_PARAMETER if the location
+ * or the credentials are invalid. */
 MUSTCHECK enum errc target_open(const struct target_options *options, struct target **ret,
                                 struct err *err);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void target_close(struct target *target);
 
-/* All fail with ERR_UNAVAILABLE, ERR_ACCESS_DENIED or ERR_IO, and a sentence that names the place.
- * What passes by itself was tried again before. */
+/* The functions below retry transient failures. They fail with ERR_UNAVAILABLE, ERR_ACCESS_DENIED
+ * or ERR_IO, and a message that names the target. */
 MUSTCHECK enum errc target_put(struct target *target, const char *name, const void *data,
                                size_t len, struct err *err);
-/* Appends to `ret`, whose cap says how much is taken. ERR_RESOURCE_NOT_FOUND: there is none;
- * ERR_CORRUPT: it is larger. */
+/* Appends the object to `ret`. Returns ERR_RESOURCE_NOT_FOUND if the object does not exist, and
+ * ERR_CORRUPT if the object exceeds the buffer's cap. */
 MUSTCHECK enum errc target_get(struct target *target, const char *name, struct buf *ret,
                                struct err *err);
-/* One that is not there is fine. */
+/* Removing an object that does not exist succeeds. */
 MUSTCHECK enum errc target_remove(struct target *target, const char *name, struct err *err);
 
-/* What lies directly in `folder` ("" or a name with '/' at its end), in order of name: objects, and
- * folders with '/' behind their name. Names that no object of ours can have are passed over. Until
- * the callback, which borrows, says false. A folder that is not there is empty, and one that is
- * empty may be listed for a while, or not. */
+/* Lists the direct children of `folder`, which is "" or ends with '/', in order of name. The names
+ * of subfolders end with '/', and empty subfolders may or may not appear. Invalid names are
+ * skipped. A missing folder counts as empty. The callback borrows the name and returns false to
+ * stop. */
 typedef bool target_list_fn(void *arg, const char *name);
 MUSTCHECK enum errc target_list(struct target *target, const char *folder, target_list_fn *each,
                                 void *arg, struct err *err);
@@ -57,7 +56,8 @@ MUSTCHECK enum errc target_list(struct target *target, const char *folder, targe
  * changed. In a bucket, a small object is written, read and removed again. */
 MUSTCHECK enum errc target_check(struct target *target, const char *folder, struct err *err);
 
-/* What the files of a kind of place define; not for other folders. */
+/* Each kind of target implements these operations. The rest of this header is for backup/target/.
+ */
 struct target_kind {
     enum errc (*put)(struct target *target, const char *name, const void *data, size_t len,
                      struct err *err);
@@ -70,13 +70,13 @@ struct target_kind {
 };
 struct target {
     const struct target_kind *kind;
-    uint64_t put_retries; /* how often a put was attempted again */
+    uint64_t put_retries; /* how often a put was retried */
 };
 enum errc folder_target_open(const struct target_options *options, struct target **ret,
                              struct err *err);
 enum errc s3_target_open(const struct target_options *options, struct target **ret,
                          struct err *err);
-/* A part of a name. */
+/* Returns whether `part` is valid as one part of an object's name. */
 MUSTCHECK bool target_part_is_valid(const char *part, size_t len);
 
 #endif
