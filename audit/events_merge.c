@@ -84,7 +84,7 @@ static void check_part(struct events_source *source) {
     }
 }
 
-/* The time of the newest record that the source may still have; NULL if it has none. */
+/* Returns the time of the newest record that the source may still have, or NULL if it has none. */
 static const char *newest_left(const struct events_source *source) {
     const struct events_part *part = &source->part;
 
@@ -94,7 +94,7 @@ static const char *newest_left(const struct events_source *source) {
     return part->next[0] != '\0' ? part->reached : NULL;
 }
 
-/* Among sources with the same time, one that has an event at hand is preferred. */
+/* If two sources have the same time, the source that has already delivered an event wins. */
 static struct events_source *newest_source(struct events_source *sources, size_t n) {
     struct events_source *newest = NULL;
 
@@ -149,7 +149,7 @@ static const char *next_cursor(const struct events_source *source, char out[EVEN
     if (source->cursor[0] != '\0') {
         return source->cursor;
     }
-    /* "z" sorts after every id, so the node's newest event comes again, and no later one. */
+    /* "z" sorts after every id, so the next page starts exactly at the node's newest event. */
     (void)snprintf(out, EVENTS_CURSOR, "%s z", part->events[0].time);
     return out;
 }

@@ -1,8 +1,8 @@
-/* Merges the parts of a region's nodes into a page of LookupEvents. Pure but for memory.
+/* Merges the parts that a region's nodes contribute into one page of LookupEvents. Does no I/O.
  *
  * The page's "next" is "TIME~NODE=CURSOR,NODE=CURSOR,...", with an entry for each node whose trail
- * was not read to its beginning. A "!" before the cursor says that records of the node were left
- * out, so that every later page names the node too. With nothing but the "!", the node is not asked
+ * was not read to its beginning. A "!" before the cursor means that records of the node were left
+ * out, so every later page reports the node too. A node whose cursor is only "!" is not queried
  * again. TIME lets a release up to 0.2.0 continue from the same text. */
 #ifndef AUDIT_EVENTS_MERGE_H
 #define AUDIT_EVENTS_MERGE_H
@@ -13,17 +13,18 @@ struct events_source {
     uint64_t node;
     bool is_asked; /* false if an earlier page has given up on the node */
     char cursor[EVENTS_CURSOR];
-    struct events_part part;  /* the caller fills it, and owns its events */
+    struct events_part part;  /* the caller fills the part, and owns its events */
     char missing[EVENTS_WHY]; /* why records of the node are left out; "" if none are */
     size_t n_taken;
 };
 
-/* Fills `ret` with the nodes that the page after `after` is made of. A first page has all `nodes`.
- * Returns false if `after` is malformed. */
+/* Parses the cursor `after` into the nodes to query for the next page. The first page queries all
+ * `nodes`. Returns false if `after` is malformed. */
 MUSTCHECK bool events_sources_read(const char *after, const uint64_t *nodes, size_t n_nodes,
                                    struct events_source ret[LIMIT_PEERS], size_t *ret_n);
 
-/* Moves records from the sources into *ret, whose events the caller owns. ERR_NO_MEMORY. */
+/* Moves records from the sources into *ret, whose events the caller owns. Fails only with
+ * ERR_NO_MEMORY. */
 MUSTCHECK enum errc events_merge(struct events_source *sources, size_t n, struct events_page *ret);
 
 #endif

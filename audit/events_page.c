@@ -15,7 +15,7 @@ static const struct json_member event_members[] = {
     {"cursor", MEMBER_TEXT, AT(cursor)},
 };
 static const struct json_struct part_event_json = JSON_STRUCT(event_members);
-/* Clients do not get the last member. */
+/* Clients do not get the last member, "cursor". */
 static const struct json_struct event_json = {sizeof(SELF), event_members,
                                               ARRAY_LEN(event_members) - 1};
 #undef SELF

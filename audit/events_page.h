@@ -1,5 +1,5 @@
-/* The pages of LookupEvents, and the parts that the nodes of a region contribute to a page. Pure
- * but for memory; any thread. */
+/* The pages of LookupEvents, and the parts that a region's nodes contribute to a page. Does no I/O.
+ * Any thread. */
 #ifndef AUDIT_EVENTS_PAGE_H
 #define AUDIT_EVENTS_PAGE_H
 
@@ -9,8 +9,8 @@
 #include "model/json_struct.h"
 
 enum {
-    EVENTS_MAX = 100,                         /* in a page or a part */
-    EVENTS_BYTES = 768 * 1024,                /* of their records; one record fits in any case */
+    EVENTS_MAX = 100,          /* events in a page or a part */
+    EVENTS_BYTES = 768 * 1024, /* size limit of a page; a single record may exceed it */
     EVENTS_CURSOR = ISO_TIME + UUID_TEXT + 1, /* the size of a cursor into one node's trail */
     EVENTS_WHY = 160,
 };
@@ -24,18 +24,18 @@ struct event {
     char time[ISO_TIME];
     char id[UUID_TEXT];
     char *record;               /* owned: JSON, as it was written */
-    char cursor[EVENTS_CURSOR]; /* in a part: the position from which this event comes first */
+    char cursor[EVENTS_CURSOR]; /* in a part, the cursor that resumes at this event */
 };
 
 struct events_part {
     struct event *events; /* owned: the newest first */
     size_t n;
     char next[EVENTS_CURSOR]; /* "" if the trail was read to its beginning */
-    char reached[ISO_TIME];   /* with a position in `next`: the time of the last record read */
+    char reached[ISO_TIME];   /* time of the last record read, if `next` is a position */
     char failure[EVENTS_WHY]; /* why records are left out; "" if none are */
 };
 
-/* A node whose records are not, or not all, in the result. */
+/* A node whose records are partly or wholly missing from the result. */
 struct events_gap {
     uint64_t node;
     char why[EVENTS_WHY];
@@ -52,7 +52,7 @@ struct events_page {
 
 extern const struct json_struct events_part_json, events_page_json;
 
-/* Takes the array and its records. Takes NULL too. */
+/* Frees the array and its records. Accepts NULL. */
 void events_free(struct event *events, size_t n);
 /* Writes the event's cursor of the form "TIME ID". Returns `out`. */
 const char *event_time_cursor(const struct event *event, char out[EVENTS_CURSOR]);

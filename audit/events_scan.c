@@ -12,12 +12,12 @@
 enum {
     TURN_LINES = 2000,
     TURN_US = 3000,
-    OLDER_LINES = 500, /* by time: after so many older lines in a row, no newer one is expected */
+    OLDER_LINES = 500, /* a scan by time stops after this many older lines in a row */
 };
 
 struct events_scan {
     struct events_scan_options options;
-    struct audit_recent *recent; /* owned; NULL if the cursor leads nowhere */
+    struct audit_recent *recent; /* owned; NULL if the cursor's file no longer exists */
     struct events_part part;
     size_t bytes;
     bool is_full;
@@ -57,7 +57,7 @@ static bool find_text(const struct audit_line *line, const char *mark, char *out
     return end != NULL && snprintf(out, size, "%.*s", (int)(end - text), text) < (int)size;
 }
 
-/* Returns false if the line is no record that the search wants, or if there is no memory. */
+/* Returns false if the line does not match the search, or if memory runs out. */
 static bool copy_if_wanted(struct events_scan *scan, const struct audit_line *line,
                            struct event *ret) {
     struct search_row row;
@@ -118,8 +118,8 @@ static bool is_beyond_cursor(const struct events_scan *scan, const struct event 
            strcmp(event_time_cursor(event, place), scan->options.cursor) < 0;
 }
 
-/* An event that sorts after all records of the second in which the scan stands. Ids are random, so
- * a part that ends early must leave that whole second to the next page. */
+/* Returns an event that sorts after all records of the second that the scan has reached. Ids are
+ * random, so a part that ends early must leave that whole second to the next page. */
 static struct event end_of_second(const struct events_scan *scan) {
     struct event end = {.id = "z"};
 
@@ -127,15 +127,15 @@ static struct event end_of_second(const struct events_scan *scan) {
     return end;
 }
 
-/* Whether the scan has passed its starting cursor. If it stopped earlier, the client would request
- * the same page forever. */
+/* Returns whether the scan has passed its starting cursor. If the scan stopped earlier, the client
+ * would request the same page forever. */
 static bool has_advanced(const struct events_scan *scan) {
     const struct event end = end_of_second(scan);
 
     return !scan->options.by_time || (end.time[0] != '\0' && is_beyond_cursor(scan, &end));
 }
 
-/* If the part has too many events, the oldest one goes. */
+/* Inserts the event in order. If the part overflows, its oldest event is dropped. */
 static void insert(struct events_scan *scan, const struct audit_line *line) {
     struct events_part *part = &scan->part;
     size_t at = part->n;

@@ -14,19 +14,19 @@
 struct events_scan;
 
 struct events_scan_options {
-    const char *path; /* of the newest file */
+    const char *path; /* path of the newest audit file */
     unsigned files;
-    struct search_terms terms; /* the texts are borrowed for the scan's life, as is the cursor */
+    struct search_terms terms; /* the strings, and `cursor`, are borrowed until the scan is freed */
     const char *cursor;
     bool by_time;
 };
 
-/* Returns owned, or NULL without memory. */
+/* Returns owned, or NULL if memory runs out. */
 struct events_scan *events_scan_new(const struct events_scan_options *options);
-void events_scan_free(struct events_scan *scan); /* takes NULL too */
+void events_scan_free(struct events_scan *scan); /* accepts NULL */
 
-/* Reads for a few milliseconds. Returns true when the part is complete. With `is_late` the part
- * ends after this turn, provided that its cursor has moved on. */
+/* Reads for a few milliseconds, and returns true when the part is complete. If `is_late` is set,
+ * the part ends after this turn, provided that its cursor has advanced. */
 MUSTCHECK bool events_scan_turn(struct events_scan *scan, bool is_late);
 /* Moves the complete part to *ret, whose events the caller then owns. */
 void events_scan_take(struct events_scan *scan, struct events_part *ret);

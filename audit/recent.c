@@ -14,19 +14,19 @@
 
 enum {
     PIECE = 256 * 1024,
-    MOST = 64 * PIECE, /* no line is longer */
+    MOST = 64 * PIECE, /* the maximum length of a line */
 };
 
 struct audit_recent {
     char path[AUDIT_PATH];
-    char name[AUDIT_PATH]; /* of the file that is being read */
+    char name[AUDIT_PATH]; /* path of the open file */
     unsigned n, files;
-    int fd; /* -1: none is open */
+    int fd; /* -1 if no file is open */
     ino_t last;
-    uint32_t identity; /* of the open file, as in struct audit_position */
+    uint32_t identity; /* the open file's audit_position.file */
     bool has_failed;
-    off_t start; /* of `text` in the file */
-    char *text;  /* owned: what was read and not given yet */
+    off_t start; /* the file offset of `text` */
+    char *text;  /* owned; bytes that were read but not returned yet */
     size_t len, room;
 };
 
@@ -52,7 +52,7 @@ void audit_recent_free(struct audit_recent *recent) {
     free(recent);
 }
 
-/* The inode alone is not enough, because a new file can get that of a deleted one. */
+/* The inode alone is not enough, because a new file can reuse the inode of a deleted file. */
 static uint32_t identity_of(int fd, ino_t inode) {
     uint8_t first[4096];
     uint8_t digest[DIGEST_SIZE];
@@ -64,7 +64,8 @@ static uint32_t identity_of(int fd, ino_t inode) {
     return (uint32_t)(get_le64(digest) ^ inode);
 }
 
-/* The next older file. One that was put aside meanwhile is met again, and passed over. */
+/* Opens the next older file. After a rotation, the file that was just read reappears under the next
+ * name, and is skipped. */
 static bool open_next(struct audit_recent *recent) {
     for (; recent->n < recent->files; recent->n++) {
         struct stat st;
@@ -90,7 +91,7 @@ static bool open_next(struct audit_recent *recent) {
     return false;
 }
 
-/* The piece before what is there. */
+/* Prepends the preceding chunk of the file to `text`. */
 static bool read_back(struct audit_recent *recent) {
     const size_t len = recent->start < PIECE ? (size_t)recent->start : PIECE;
     size_t got = 0;
@@ -160,7 +161,7 @@ bool audit_recent_seek(struct audit_recent *recent, struct audit_position positi
     while (open_next(recent)) {
         if (recent->identity == position.file && position.offset <= (uint64_t)recent->start) {
             recent->start = (off_t)position.offset;
-            recent->has_failed = false; /* newer files do not matter any more */
+            recent->has_failed = false; /* errors in newer files do not affect this position */
             return true;
         }
         (void)close(recent->fd);

@@ -1,4 +1,4 @@
-/* Reads the lines of a trail's files from the newest back. One thread. */
+/* Reads the lines of the audit files backwards, newest first. Use from one thread. */
 #ifndef AUDIT_RECENT_H
 #define AUDIT_RECENT_H
 
@@ -6,14 +6,13 @@
 
 struct audit_recent;
 
-/* Of what a server keeps at `path`, `files` at most; it may put one aside meanwhile. Returns owned;
- * NULL without memory. */
+/* Reads the audit file `path` and its rotated predecessors, at most `files` in all. The server may
+ * rotate the files meanwhile. Returns owned, or NULL if memory runs out. */
 struct audit_recent *audit_recent_new(const char *path, unsigned files);
-void audit_recent_free(struct audit_recent *recent); /* takes NULL too */
-/* The line before the last one that was given, borrowed until the next call. False: that was the
- * first of all. */
+void audit_recent_free(struct audit_recent *recent); /* accepts NULL */
+/* Gets the next older line, which is valid until the next call. Returns false after the oldest. */
 MUSTCHECK bool audit_recent_line(struct audit_recent *recent, struct audit_line *ret);
-/* Whether lines were left out, because a file could not be read. */
+/* Returns whether lines were left out because a file could not be read. */
 bool audit_recent_has_failed(const struct audit_recent *recent);
 
 /* A position in the audit trail. It stays valid when log rotation renames the file. */
@@ -23,8 +22,8 @@ struct audit_position {
 };
 /* Returns the position of the start of the line that audit_recent_line returned last. */
 struct audit_position audit_recent_position(const struct audit_recent *recent);
-/* Makes the next line the one that ends at or before the position. Call it before the first line.
- * Returns false if the trail has no such file any more. */
+/* Makes the reading continue with the line that ends at or before `position`. Call this before
+ * reading any line. Returns false if the position's file no longer exists. */
 MUSTCHECK bool audit_recent_seek(struct audit_recent *recent, struct audit_position position);
 
 #endif

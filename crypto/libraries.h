@@ -1,4 +1,4 @@
-/* The versions of the libraries that this folder uses, as they are loaded. Any thread. */
+/* Reports the versions of the loaded cryptographic libraries. Any thread. */
 #ifndef CRYPTO_LIBRARIES_H
 #define CRYPTO_LIBRARIES_H
 

@@ -14,7 +14,7 @@ static bool is_access_key(const Redoubt__DirectoryEntry *entry) {
     return entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
 }
 
-/* Returns false if the text does not fit, which no valid key causes. */
+/* Returns false if the text does not fit, which cannot happen for a valid key. */
 static bool write_owner(const Redoubt__AccessKey *key, char out[OWNER_TEXT]) {
     return key->id != NULL && key->account != NULL &&
            snprintf(out, OWNER_TEXT, "%s/%s/%s%s", key->id, key->account,

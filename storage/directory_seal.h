@@ -1,10 +1,10 @@
-/* Encrypts and decrypts the secrets of directory entries under the region's root key.
+/* Encrypts and decrypts the secrets of directory entries under the region's root key. Any thread.
  *
  * From LEVEL_OF_OWNED_KEYS on, the ciphertext of an access key is bound to its account and user, so
- * a key whose owner was changed in the store does not decrypt. Below that level it is bound to the
- * key's id alone, because nodes of former releases must decrypt it. Both forms have the same length
- * and decrypt at every level. Secrets travel between regions in clear, and each region encrypts
- * them in the form of its own level. Any thread. */
+ * a key whose owner was changed in the store does not decrypt. Below that level the ciphertext is
+ * bound to the key's id alone, because nodes of former releases must decrypt it. Both forms have
+ * the same length and decrypt at every level. Each region encrypts the secrets that it receives in
+ * the form of its own level. */
 #ifndef STORAGE_DIRECTORY_SEAL_H
 #define STORAGE_DIRECTORY_SEAL_H
 
@@ -21,7 +21,7 @@ MUSTCHECK enum errc directory_secret_seal(struct keyring *keyring, unsigned leve
  * the ciphertext does not belong to this entry, or the keyring lacks its root key. */
 MUSTCHECK enum errc directory_secret_open(struct keyring *keyring,
                                           const Redoubt__DirectoryEntry *entry, struct secret *ret);
-/* Appends the entry's secret, encrypted under the root key in force and in the form of `level`.
+/* Appends the entry's secret, encrypted under the current root key and in the form of `level`.
  * Appends nothing if the secret is stored that way already, or if the entry has no secret. */
 MUSTCHECK enum errc directory_secret_renew(struct keyring *keyring, unsigned level,
                                            const Redoubt__DirectoryEntry *entry, struct buf *out);

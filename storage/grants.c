@@ -43,7 +43,7 @@ bool grant_who(const struct policy_principal *principal, struct grant_who *ret) 
     return false;
 }
 
-/* The role of a session, or the user who vouches for somebody. */
+/* Finds the role of an assumed-role session, or the user who issued a federation token. */
 static bool who_is_behind(const struct policy_principal *caller, struct grant_who *ret) {
     struct policy_principal issuer;
     const char *role;
@@ -91,7 +91,7 @@ bool grant_has_operation(const Redoubt__Grant *grant, const char *name) {
 
 /* --- Keys of the state ---------------------------------------------------------------------- */
 
-/* `len` bytes; false: there is no room, so nothing of that name can be stored. */
+/* Appends to the key. Returns false if the key would be too long to be stored. */
 static bool add(struct key *key, const void *data, size_t len) {
     if (len > KEY_MAX - key->len) {
         return false;
@@ -101,7 +101,7 @@ static bool add(struct key *key, const void *data, size_t len) {
     return true;
 }
 
-/* As the key's own, with another letter, then a zero byte and what the id begins with. */
+/* A grant's key is its KMS key's key with another prefix, followed by a zero byte and `begin`. */
 static bool key_grants(struct key *out, const char *account, const char *key_id,
                        const char *begin) {
     if (!key_kms(out, account, key_id)) {
@@ -123,7 +123,7 @@ static bool key_retiring(struct key *out, const struct grant_who *who,
            add(out, place->grant_id, strlen(place->grant_id));
 }
 
-/* What stands behind the retiring principal. */
+/* Parses the part of a KEY_SPACE_RETIRING key that follows the principal. */
 static bool read_place(const uint8_t *data, size_t len, struct grant_place *ret) {
     const uint8_t *key_id = data + LIMIT_ACCOUNT;
     const uint8_t *zero = len > LIMIT_ACCOUNT ? memchr(key_id, 0, len - LIMIT_ACCOUNT) : NULL;
@@ -210,7 +210,7 @@ static void put(struct txn *txn, const struct key *key) {
     txn_change_put(txn, FAMILY_STATE, key, txn->record.data, txn->record.len);
 }
 
-/* False: nobody is named to retire it. */
+/* Returns false if the grant has no retiring principal. */
 static bool retiring_key(const char *account, const char *key_id, const Redoubt__Grant *grant,
                          struct key *ret) {
     struct policy_principal principal;

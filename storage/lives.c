@@ -58,7 +58,7 @@ enum errc view_is_confirmed(const struct view *view, const char *region, bool *r
     unsigned level = 0;
     enum errc code = view_level(view, &level);
 
-    /* Before the region's first command a life begins, whatever level that command brings. */
+    /* A new region reads level 0 here. Its first life begins before its first command anyway. */
     if (code == OK && level < LEVEL_OF_LIVES) {
         *ret = true;
         return OK;
@@ -91,8 +91,6 @@ enum link_status view_link_status(const struct view *view, const Redoubt__Secret
     return status;
 }
 
-/* ---- What is told ---- */
-
 static Redoubt__Life *life_new(uint64_t id, uint64_t since) {
     Redoubt__Life *life = malloc(sizeof(*life));
 
@@ -106,7 +104,7 @@ static Redoubt__Life *life_new(uint64_t id, uint64_t since) {
     return life;
 }
 
-/* A region that never began a new one is in life 0. */
+/* A region that has no recorded life reports the single life 0. */
 static bool tell_lives(Redoubt__Standing *standing, const Redoubt__Lives *lives) {
     size_t n = lives == NULL ? 0 : lives->n_items;
 
@@ -142,7 +140,7 @@ static enum errc standing_make(const struct view *view, const char *region,
         code = ERR_NO_MEMORY;
     }
     if (code == OK && contact != NULL) {
-        standing->seen = contact->seen; /* handed over */
+        standing->seen = contact->seen; /* moves ownership */
         standing->lost = contact->lost;
         contact->seen = NULL;
         contact->lost = NULL;

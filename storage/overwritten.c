@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* The second byte of a key. These numbers are on disk. */
+/* The second byte of a key. These numbers are stored, and must never change. */
 enum row_kind { ROW_COUNT = 0, ROW_ENTRY = 1, ROW_VALUE = 2 };
 
 static void key_of_kind(struct key *out, enum row_kind kind) {

@@ -1,7 +1,6 @@
-/* Overwritten secrets in the state (record.proto, Overwritten), with their values.
- *
- * They have no name in the state, so no operation of the API finds them. Getters and their errors
- * are as in view.h, and changes as in txn.h. */
+/* Stores overwritten secrets (Overwritten in record.proto) and their values. They are stored by id
+ * instead of by name, so no Secrets Manager operation finds them. Reads follow the conventions of
+ * view.h, and writes those of txn.h. */
 #ifndef STORAGE_OVERWRITTEN_H
 #define STORAGE_OVERWRITTEN_H
 
@@ -30,7 +29,7 @@ void txn_put_overwritten_value(struct txn *txn, uint64_t id, const char *version
 /* Deletes an entry that exists, with the values of its versions. */
 void txn_delete_overwritten(struct txn *txn, const Redoubt__Overwritten *entry);
 
-/* For AUTO(). NULL is fine. */
+/* The cleanup function for AUTO(). *entry may be NULL. */
 void overwritten_release(Redoubt__Overwritten **entry);
 
 #endif

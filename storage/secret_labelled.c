@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Of record.proto, where they are for ever. */
+/* The field numbers of Secret.versions and Version.stages in record.proto. */
 enum { FIELD_VERSIONS = 11, FIELD_STAGES = 2 };
 enum { WIRE_VARINT = 0, WIRE_BYTES = 2, WIRE_BITS = 3, VARINT_BITS = 7, VARINT_MORE = 0x80 };
 
@@ -25,8 +25,8 @@ static bool take_varint(struct packed *packed, uint64_t *ret) {
     return false;
 }
 
-/* The next field; *ret_inside is empty for a number. False at the end, and at anything that is
- * neither a number nor bytes: nothing is taken then. */
+/* Consumes the next protobuf field. *ret_inside is the content of a length-delimited field, and
+ * empty for a varint. Returns false, consuming nothing, at the end or at any other wire type. */
 static bool take_field(struct packed *packed, uint64_t *ret_number, struct packed *ret_inside) {
     struct packed rest = *packed;
     uint64_t tag, len;
@@ -46,7 +46,7 @@ static bool take_field(struct packed *packed, uint64_t *ret_number, struct packe
     return true;
 }
 
-/* A version that cannot be read to its end stays, for the library to judge. */
+/* A malformed version is kept, so that protobuf-c reports the error. */
 static bool lacks_label(struct packed version) {
     struct packed inside;
     uint64_t number;
@@ -61,7 +61,7 @@ static bool lacks_label(struct packed version) {
 
 enum errc secret_unpack_labelled(const uint8_t *data, size_t len, Redoubt__Secret **ret) {
     struct packed rest = {data + (len < RECORD_HEAD ? len : RECORD_HEAD), data + len}, inside;
-    const uint8_t *from = data; /* of the run that stays */
+    const uint8_t *from = data; /* start of the bytes that are still to be copied */
     uint8_t *kept = malloc(len + 1), *end = kept;
     ProtobufCMessage *message = NULL;
     uint64_t number;

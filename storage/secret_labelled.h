@@ -1,7 +1,6 @@
-/* A secret's record without the versions that have no label.
- *
- * A secret that is rotated soon has a hundred of them, and most requests look at none. They are cut
- * out of the packed record, which costs a small part of what unpacking them would. Pure. */
+/* Unpacks a secret's record without its unlabelled versions. A rotated secret soon has a hundred
+ * such versions, and most requests need none of them. Cutting them out of the packed record is much
+ * cheaper than unpacking them. Pure. */
 #ifndef STORAGE_SECRET_LABELLED_H
 #define STORAGE_SECRET_LABELLED_H
 
@@ -11,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* As record_unpack. *ret is owned, and must never be written back. */
+/* Works like record_unpack. The caller owns *ret, which is incomplete and must never be stored. */
 MUSTCHECK enum errc secret_unpack_labelled(const uint8_t *data, size_t len, Redoubt__Secret **ret);
 
 #endif

@@ -8,13 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* --- their hash --- */
-
-/* FNV-1a, 64 bits: to compare two nodes that do not try to deceive each other. */
+/* 64-bit FNV-1a detects accidental differences between nodes. It does not resist an attacker. */
 static uint64_t hash_bytes(uint64_t hash, const uint8_t *data, size_t len) {
     uint8_t length[4];
 
-    put_le32(length, (uint32_t)len); /* so that key and value cannot trade bytes */
+    put_le32(length, (uint32_t)len); /* the length fixes the boundary between key and value */
     for (size_t i = 0; i < sizeof(length); i++) {
         hash = (hash ^ length[i]) * 0x100000001b3U;
     }
@@ -24,7 +22,7 @@ static uint64_t hash_bytes(uint64_t hash, const uint8_t *data, size_t len) {
     return hash;
 }
 
-/* Without the applied index. */
+/* The applied index is not part of the hash. */
 uint64_t state_hash_add(uint64_t hash, const uint8_t *key, size_t key_len, const uint8_t *value,
                         size_t len) {
     return key_len == 1 && key[0] == KEY_SPACE_APPLIED
@@ -32,7 +30,7 @@ uint64_t state_hash_add(uint64_t hash, const uint8_t *key, size_t key_len, const
                : hash_bytes(hash_bytes(hash, key, key_len), value, len);
 }
 
-/* --- out --- */
+/* --- exporting --- */
 
 enum { READ_AHEAD = 1024 * 1024 };
 
@@ -81,15 +79,15 @@ enum errc state_rows_free(struct state_rows *rows, struct err *err) {
     return rocks_result(message, "cannot read the state", err);
 }
 
-/* --- in --- */
+/* --- loading --- */
 
-/* Rows come in order, so they go into tables as they will stay: nothing is sorted, logged or merged
- * behind it. */
+/* The rows arrive sorted, so they are written directly into SST files. That avoids the write-ahead
+ * log and later compactions. */
 enum { TABLE_BYTES = 64 * 1024 * 1024, SYNC_BYTES = 1024 * 1024 };
 
 struct state_loader {
     struct engine *engine;
-    char table[PATH_MAX]; /* that is being written; the store takes it over */
+    char table[PATH_MAX]; /* path of the SST file that is being written */
     rocksdb_options_t *options;
     rocksdb_envoptions_t *env;
     rocksdb_sstfilewriter_t *writer;
@@ -122,7 +120,7 @@ static enum errc open_table(struct state_loader *loader, struct err *err) {
     return rocks_result(message, "cannot write the state", err);
 }
 
-/* Synced; the store has it then. */
+/* Syncs the SST file and moves it into the store. */
 static enum errc end_table(struct state_loader *loader, struct err *err) {
     rocksdb_ingestexternalfileoptions_t *options;
     const char *const tables[] = {loader->table};

@@ -1,4 +1,4 @@
-/* The state as rows of bytes, for backups: all of them in order, and into a new store. */
+/* Exports the state as raw rows for a backup, and loads such rows into a new store. */
 #ifndef STORAGE_STATE_ROWS_H
 #define STORAGE_STATE_ROWS_H
 
@@ -6,31 +6,32 @@
 
 #include <stdint.h>
 
-/* What view_state_hash says, made row by row, in order. */
+/* Adding all rows in key order to STATE_HASH_EMPTY yields the result of view_state_hash. */
 #define STATE_HASH_EMPTY 0xcbf29ce484222325U
 uint64_t state_hash_add(uint64_t hash, const uint8_t *key, size_t key_len, const uint8_t *value,
                         size_t len);
 
-/* Returns owned; NULL without memory. Borrows the view. What it reads does not stay in the cache.
- */
+/* Iterates over the view's rows without filling the block cache. Borrows the view. Returns owned,
+ * or NULL if memory runs out. */
 struct state_rows;
 struct state_rows *state_rows_new(const struct view *view);
-/* The next row, borrowed until the next call. False: there is no more, or state_rows_free says why.
- */
+/* Gets the next row, which is valid until the next call. Returns false at the end or after an
+ * error. state_rows_free returns that error. */
 MUSTCHECK bool state_rows_next(struct state_rows *rows, const uint8_t **ret_key,
                                size_t *ret_key_len, const uint8_t **ret_value, size_t *ret_len);
 MUSTCHECK enum errc state_rows_free(struct state_rows *rows, struct err *err);
 
-/* Into a store that is new, and that nobody else uses: it has no index afterwards, is to be closed,
- * and gets its index when it is opened again (storage/open.h). Rows come in order, and are there
- * once state_loader_end says so. `path` is the store's folder; borrowed, as the engine. Returns
- * owned; NULL without memory. */
+/* Loads rows, in key order, into a new store that nothing else uses. The rows are stored once
+ * state_loader_end succeeds. The caller must then close and reopen the store, which builds its
+ * index (storage/open.h).
+ *
+ * Borrows the engine. `path` is the store's folder. Returns owned, or NULL if memory runs out. */
 struct state_loader;
 struct state_loader *state_loader_new(struct engine *engine, const char *path);
 MUSTCHECK enum errc state_loader_put(struct state_loader *loader, const uint8_t *key,
                                      size_t key_len, const uint8_t *value, size_t len,
                                      struct err *err);
-/* *ret_hash: of all rows, as view_state_hash has it. */
+/* *ret_hash is the hash of all loaded rows, as view_state_hash computes it. */
 MUSTCHECK enum errc state_loader_end(struct state_loader *loader, uint64_t *ret_hash,
                                      struct err *err);
 void state_loader_free(struct state_loader *loader);

@@ -1,4 +1,3 @@
-/* Reads the successors of a secret. */
 #include "storage/successors.h"
 
 #include "base/check.h"

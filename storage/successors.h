@@ -1,7 +1,7 @@
-/* The regions that have promoted their replicas of a primary, as long as nobody has decided what
- * becomes of the primary (replication/PROTOCOL.md, "Successors"). Pure; any thread.
- *
- * Secret.successor is the first successor, and its `others` are the rest. */
+/* A successor is a region that has promoted its replica of a primary. The primary lists its
+ * successors until an administrator resolves the conflict ("Successors" in
+ * replication/PROTOCOL.md). Secret.successor is the first successor, and its `others` are the rest.
+ * Pure; any thread. */
 #ifndef STORAGE_SUCCESSORS_H
 #define STORAGE_SUCCESSORS_H
 
@@ -18,11 +18,11 @@ enum {
 };
 
 size_t successors_count(const Redoubt__Secret *secret);
-/* `at` is less than the count. The result is borrowed from the secret. */
+/* `at` must be less than successors_count. The result is borrowed from the secret. */
 Redoubt__Successor *successors_at(const Redoubt__Secret *secret, size_t at);
 /* The result is borrowed from the secret. NULL: `region` is not a successor. */
 Redoubt__Successor *successors_find(const Redoubt__Secret *secret, const char *region);
-/* Writes the regions' names for a message: "a, b and 3 more". The text is empty without any. */
+/* Writes the successors' region names for a message, such as "a, b and 3 more", or "" for none. */
 void successors_write(const Redoubt__Secret *secret, char out[SUCCESSORS_TEXT]);
 
 #endif

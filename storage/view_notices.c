@@ -1,10 +1,10 @@
-/* The quick look of view.h for notices in an outbox. Each answered notice leaves the mark of a
- * deletion until a merge drops it, and an exact answer would step over all of these marks. */
+/* A bounded check for notices in an outbox (view.h). Each acknowledged notice leaves a tombstone
+ * until the next compaction, and an exact check would have to step over all these tombstones. */
 #include "base/limits.h"
 #include "storage/view.h"
 #include "storage/view_inner.h"
 
-/* False: no key begins with the prefix. */
+/* Returns false only if it is certain that no key begins with the prefix. */
 static bool may_have_key(const struct view *view, const struct key *prefix) {
     rocksdb_readoptions_t *options = rocksdb_readoptions_create();
     rocksdb_iterator_t *it;
@@ -19,7 +19,7 @@ static bool may_have_key(const struct view *view, const struct key *prefix) {
     it =
         rocksdb_create_iterator_cf(view->engine->db, options, view->engine->families[FAMILY_STATE]);
     rocksdb_iter_seek(it, (const char *)prefix->data, prefix->len);
-    rocksdb_iter_get_error(it, &message); /* also when it has given up */
+    rocksdb_iter_get_error(it, &message); /* reaching the step limit is an error too */
     may_have = message != NULL || rocksdb_iter_valid(it);
     rocksdb_free(message);
     rocksdb_iter_destroy(it);

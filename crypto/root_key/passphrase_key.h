@@ -1,6 +1,6 @@
-/* A key from a passphrase, by a line that can lie beside what the key seals: parameters and salt of
- * scrypt, and a check. root_passphrase_line makes such a line. Any thread; takes some tenths of a
- * second. */
+/* Derives a key from a passphrase. A "line" holds the scrypt parameters, the salt and a check
+ * value, and can be stored with the encrypted data. Each call takes some tenths of a second. Any
+ * thread. */
 #ifndef CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 #define CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 
@@ -14,11 +14,12 @@
 
 enum { PASSPHRASE_LINE = 256 };
 
-/* A new line with its newline, appended. ERR_INVALID_PARAMETER: the passphrase is too short. */
+/* Appends a new line, including its newline. Returns ERR_INVALID_PARAMETER if the passphrase is too
+ * short. */
 MUSTCHECK enum errc root_passphrase_line(const struct secret *passphrase, const struct world *world,
                                          struct buf *out, struct err *err);
-/* `out` is to be wiped. ERR_INVALID_PARAMETER: it is another passphrase; ERR_CORRUPT: no such
- * line. */
+/* Derives the key into `out`, which the caller wipes. Returns ERR_INVALID_PARAMETER if the
+ * passphrase is wrong, and ERR_CORRUPT if the line is malformed. */
 MUSTCHECK enum errc passphrase_key_open(const char *line, const struct secret *passphrase,
                                         uint8_t out[KEYRING_KEY], struct err *err);
 

@@ -71,7 +71,7 @@ void recovery_key_id(const struct recovery_key *key, uint8_t out[RECOVERY_KEY_ID
     memcpy(out, key->id, RECOVERY_KEY_ID);
 }
 
-/* OAEP's label binds what is sealed to the region. */
+/* The OAEP label binds the ciphertext to the region. */
 static bool set_padding(EVP_PKEY_CTX *ctx, const char *region) {
     const size_t len = strlen(LABEL) + strlen(region);
     char *label = OPENSSL_malloc(len + 1);
@@ -87,7 +87,7 @@ static bool set_padding(EVP_PKEY_CTX *ctx, const char *region) {
         OPENSSL_free(label);
         return false;
     }
-    return true; /* the context has the label now */
+    return true; /* the context now owns the label */
 }
 
 enum errc recovery_key_seal(const struct recovery_key *key, const char *region,

@@ -1,7 +1,6 @@
-/* The recovery key: an RSA key pair whose private half lies in a safe. Root keys that are sealed to
- * its public half can lie beside what they open: whoever finds both opens nothing.
- *
- * RSA-OAEP with SHA-256, as `openssl genpkey -algorithm RSA` makes keys for. Any thread. */
+/* The recovery key is an RSA key pair whose private key is kept offline. Root keys are sealed to
+ * the public key with RSA-OAEP and SHA-256, so they can safely be stored beside the backups that
+ * they decrypt. Any thread. */
 #ifndef CRYPTO_ROOT_KEY_RECOVERY_KEY_H
 #define CRYPTO_ROOT_KEY_RECOVERY_KEY_H
 
@@ -14,25 +13,26 @@
 #include <stdint.h>
 
 enum {
-    RECOVERY_KEY_ID = 8,       /* bytes of the SHA-256 of the public key */
-    RECOVERY_SEALED_MAX = 2048 /* an RSA key of 16384 bits, the largest that OpenSSL makes */
+    RECOVERY_KEY_ID = 8,       /* the id is this many bytes of the public key's SHA-256 */
+    RECOVERY_SEALED_MAX = 2048 /* fits a 16384-bit key, the largest that OpenSSL generates */
 };
 
 struct recovery_key;
 
-/* The public half in a PEM file, or the private one in a file that nobody else can read. Returns
- * owned. ERR_CRYPTO: there is none, or it is no RSA key of at least 2048 bits. */
+/* Reads a public or private key from a PEM file. Other users must not be able to read a private
+ * key's file. The caller owns *ret. Returns ERR_CRYPTO unless the file holds an RSA key of at least
+ * 2048 bits. */
 MUSTCHECK enum errc recovery_key_open(const char *path, bool is_private, struct recovery_key **ret,
                                       struct err *err);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void recovery_key_free(struct recovery_key *key);
-/* The same for both halves. */
+/* The public and the private key have the same id. */
 void recovery_key_id(const struct recovery_key *key, uint8_t out[RECOVERY_KEY_ID]);
-/* A region's root key, appended. Aborts only without memory. */
+/* Encrypts a region's root key and appends the ciphertext to `out`. */
 MUSTCHECK enum errc recovery_key_seal(const struct recovery_key *key, const char *region,
                                       const uint8_t root[KEYRING_KEY], struct buf *out);
-/* With the private half; `out` is to be wiped. ERR_CRYPTO: it was sealed to another key, is another
- * region's, or damaged. */
+/* Decrypts a root key into `out`, which the caller wipes. Needs the private key. Returns ERR_CRYPTO
+ * if the ciphertext is damaged, or belongs to another recovery key or region. */
 MUSTCHECK enum errc recovery_key_unseal(const struct recovery_key *key, const char *region,
                                         const uint8_t *sealed, size_t len,
                                         uint8_t out[KEYRING_KEY]);

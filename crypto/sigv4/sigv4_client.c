@@ -19,12 +19,12 @@ static int by_name(const void *a, const void *b) {
     return strcmp(((const struct sigv4_header *)a)->name, ((const struct sigv4_header *)b)->name);
 }
 
-/* A line's value. */
+/* Returns the value in a "Name: value" line. */
 static const char *behind(const char *line) {
     return line + strcspn(line, " ") + 1;
 }
 
-/* In the order that a signature has them in. Returns their number. */
+/* Collects the headers to sign, sorted by name, and returns their number. */
 static size_t gather(const struct sigv4_call *call, const struct sigv4_claim *claim,
                      const struct sigv4_lines *lines, struct sigv4_header out[HEADERS]) {
     const struct sigv4_field common[] = {

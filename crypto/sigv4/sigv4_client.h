@@ -1,17 +1,17 @@
-/* Requests of ours to services that want AWS's signature. Pure but for the memory it takes. */
+/* Signs outgoing requests with AWS Signature Version 4. Does no I/O. */
 #ifndef CRYPTO_SIGV4_SIGV4_CLIENT_H
 #define CRYPTO_SIGV4_SIGV4_CLIENT_H
 
 #include "crypto/sigv4/credentials.h"
 #include "crypto/sigv4/sigv4.h"
 
-/* Whose signature it is. All borrowed. */
+/* The credentials to sign with. All pointers are borrowed. */
 struct sigv4_signer {
     const char *id;
     const struct secret *key;
-    const struct secret *token; /* of a session; NULL: none */
+    const struct secret *token; /* the session token, or NULL */
 };
-/* The first key of `credentials`. */
+/* Returns a signer for the first key in `credentials`. */
 struct sigv4_signer sigv4_signer_of(const struct credentials *credentials);
 
 struct sigv4_field {
@@ -20,30 +20,31 @@ struct sigv4_field {
 
 enum { SIGV4_MORE_MAX = 5 };
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct sigv4_call {
     const char *method;
-    const char *host; /* as the header has it */
-    const char *path; /* as it is sent */
+    const char *host; /* the value of the Host header */
+    const char *path; /* exactly as sent */
     const char *query;
-    /* Further headers that are signed, with names in lower case. A NULL value leaves one out. */
+    /* Further headers to sign, with lower-case names. A header with a NULL value is skipped. */
     struct sigv4_field more[SIGV4_MORE_MAX];
     const void *body;
     size_t len;
-    const char *body_sha256; /* hexadecimal; NULL: computed */
+    const char *body_sha256; /* hexadecimal; NULL: computed from `body` */
     const char *region;
     const char *service;
     int64_t now_ms;
 };
 
-/* Lines "Name: value" for the request; to be wiped, since a token is as good as a key. */
+/* The "Name: value" header lines to send. Wipe this struct after use, because the token is secret.
+ */
 struct sigv4_lines {
     char date[64];
     char authorization[1024];
     char token[SIGV4_TOKEN_MAX + 64]; /* "" for a long-term key */
 };
 
-/* False: no memory, or a part that is too long. */
+/* Returns false if memory runs out or a part of the request is too long. */
 MUSTCHECK bool sigv4_call_sign(const struct sigv4_signer *signer, const struct sigv4_call *call,
                                struct sigv4_lines *ret);
 

@@ -5,16 +5,16 @@
 
 #include <string.h>
 
-/* Of the message; the sentence, the headings and the string to sign take the rest. */
+/* The canonical request may fill this much of the message. The other parts need the rest. */
 enum { CANONICAL_SHOWN = ERR_MESSAGE_MAX - 800 };
 
-/* The token as a signed header, and in the query: what begins it and what ends it. */
+/* The delimiters of a session token in a signed header, and in the query. */
 static const struct {
     const char *begin;
     char end;
 } tokens[] = {{"\nx-amz-security-token:", '\n'}, {"X-Amz-Security-Token=", '&'}};
 
-/* Copies what does not belong to a token. */
+/* Appends the text with all session tokens redacted. */
 static void append_shown(struct buf *out, const char *text, const char *end) {
     while (text < end) {
         size_t skip = 0;
@@ -37,7 +37,7 @@ static void append_shown(struct buf *out, const char *text, const char *end) {
     }
 }
 
-/* A signed header that did not arrive; NULL: all did. */
+/* Returns the name of a signed header that the request lacks, or NULL. */
 static const char *find_missing(const struct sigv4_request *request,
                                 const struct sigv4_claim *claim, size_t *ret_len) {
     const char *name = claim->query_form ? claim->signed_headers_text : claim->signed_headers;

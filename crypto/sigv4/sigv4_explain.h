@@ -1,14 +1,14 @@
-/* What a client gets to see when its signature does not match: the request as it arrived. A proxy
- * that changed the Host, the path or a signed header is found by comparing it with what was signed.
- * Internal to crypto/. Pure. */
+/* Builds the error for a signature mismatch. The message shows the request as it arrived, so that
+ * the client can detect a proxy that changed the host, the path or a signed header. Internal to
+ * crypto/. Pure. */
 #ifndef CRYPTO_SIGV4_SIGV4_EXPLAIN_H
 #define CRYPTO_SIGV4_SIGV4_EXPLAIN_H
 
 #include "crypto/sigv4/sigv4_canonical.h"
 
-/* Sets ERR_INVALID_SIGNATURE and returns it. The first line is the service's sentence, the same for
- * every request; the rest is for the client alone and belongs in no record. `canonical` is what
- * sigv4_canonical_request wrote; NULL: the request has none. A session's token is left out. */
+/* Sets and returns ERR_INVALID_SIGNATURE. The message's first line is AWS's fixed text. The other
+ * lines are for the client only, and must not be logged or audited. `canonical` is the output of
+ * sigv4_canonical_request, or NULL if that failed. Session tokens are redacted. */
 enum errc sigv4_explain(const struct sigv4_request *request, const struct sigv4_claim *claim,
                         const struct buf *canonical, struct err *err);
 

@@ -32,14 +32,14 @@ enum errc tls_pem_failed(struct err *err, const char *what, const char *path) {
     return ERR_CRYPTO;
 }
 
-/* OpenSSL would ask on the terminal. */
+/* Without this callback, OpenSSL would prompt for a passphrase on the terminal. */
 static int no_passphrase(char *out, int size, int writing, void *arg) {
     (void)out, (void)size, (void)writing, (void)arg;
     return -1;
 }
 
-/* A line begins where its text does: OpenSSL passes over a certificate that is indented, as in the
- * document that it was copied from. */
+/* Removes leading blanks from each line. OpenSSL ignores an indented certificate, which is what
+ * pasting from a document often produces. */
 static void drop_indents(struct secret *text) {
     bool is_begin = true;
     size_t to = 0;
@@ -67,7 +67,7 @@ enum errc tls_pem_read_text(const char *path, bool is_private, struct secret *re
     return code;
 }
 
-/* A BIO over a file's content, which must outlive it. */
+/* Reads a file into *ret_text and opens a BIO on that text. The text must outlive the BIO. */
 static enum errc open_pem(const char *path, bool is_private, struct secret *ret_text, BIO **ret,
                           struct err *err) {
     struct secret text = {NULL, 0};
@@ -130,7 +130,7 @@ enum errc tls_pem_read_cert(const char *path, X509 **ret, struct err *err) {
     return *ret != NULL ? OK : tls_pem_failed(err, "no certificate in", path);
 }
 
-/* All that are there, and that there are no more. */
+/* Reads all certificates. Returns false if there is none, or if one is malformed. */
 static bool read_certs(BIO *bio, STACK_OF(X509) * certs) {
     X509 *cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL);
     unsigned long reason;
@@ -207,7 +207,7 @@ enum errc tls_pem_write_pair(const char *cert_path, X509 *cert, const char *key_
     }
     errc = write_bio(cert_path, KEY_FILE_PUBLIC, bio, err);
     if (errc != OK) {
-        (void)unlink(key_path); /* ours: it was created just now */
+        (void)unlink(key_path); /* this call has just created the file */
     }
 out:
     (void)BIO_free(bio);

@@ -5,7 +5,7 @@
 #include <openssl/err.h>
 #include <openssl/x509_vfy.h>
 
-/* OpenSSL's X509_V_... */
+/* Returns one of OpenSSL's X509_V_ codes. */
 static int verdict_of(STACK_OF(X509) * authorities, STACK_OF(X509) * chain) {
     X509_STORE_CTX *context = X509_STORE_CTX_new();
     int verdict = X509_V_ERR_OUT_OF_MEM;

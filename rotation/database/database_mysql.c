@@ -1,6 +1,5 @@
-/* MySQL and MariaDB, by MariaDB's client library, which speaks with both. This file has the
- * connection; mysql_password.c and mysql_clone.c have the statements that change accounts. An
- * account is a name at a host. */
+/* Connects to MySQL and MariaDB, both through MariaDB's client library. mysql_password.c and
+ * mysql_clone.c have the statements that change accounts. An account is a user name and a host. */
 #include "base/buf.h"
 #include "rotation/database/mysql_clone.h"
 #include "rotation/database/mysql_password.h"
@@ -13,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* It needs what mysql.h declares. */
+/* This header depends on the declarations of mysql.h. */
 #include <ma_pvio.h>
 
 #define FUNCTIONS(X)                                                                               \
@@ -32,7 +31,7 @@
     X(mysql_client_find_plugin)                                                                    \
     X(mariadb_connection)
 
-/* None that would send a password as it is without TLS. */
+/* The allowed authentication plugins. None of them sends a plaintext password without TLS. */
 #define METHODS "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519"
 
 /* Errors that only one of the two servers has. */
@@ -52,16 +51,17 @@ static struct {
 
 /* --- the connection --- */
 
-/* The built-in "plugin" that connects; Debian lacks a header that its own declaration needs. */
+/* The library's built-in socket plugin is declared here, because its own declaration needs a header
+ * that Debian does not ship. */
 enum { PVIO_PLUGIN = 101, PVIO_PLUGIN_VERSION = 0x0100 };
 struct pvio_plugin {
     MYSQL_CLIENT_PLUGIN_HEADER
     PVIO_METHODS *methods;
 };
 
-/* The library resolves the host's name itself, and checks the certificate for what it was given to
- * connect to. So it gets the name, and its own function for connecting gets the address that was
- * judged. */
+/* The library would resolve the host name again, and could connect to an address that we have not
+ * approved. It needs the name to verify the certificate, however. So the library gets the name, and
+ * a wrapper around its connect function substitutes the approved address. */
 static my_bool (*usual_connect)(MARIADB_PVIO *, MA_PVIO_CINFO *);
 static const char *judged_address;
 
@@ -135,7 +135,7 @@ static bool set_options(const struct database_task *task, const struct database_
              my.mysql_optionsv(connection, MYSQL_OPT_SSL_CA, task->ca) == 0));
 }
 
-/* 0, or the error. */
+/* Returns 0 or the MySQL error number. */
 static unsigned session_connect(const struct database_task *task, bool tls,
                                 struct database_session *session) {
     const struct database_secret *login = session->login;
@@ -165,7 +165,7 @@ unsigned sql_error(const struct database_session *session) {
     return (unsigned)strtoul(session->code, NULL, 10);
 }
 
-/* MariaDB ends a failed ALTER USER with a general error. The cause is the error before it. */
+/* MariaDB ends a failed ALTER USER with a generic error. The preceding error names the cause. */
 static void note_cause(struct database_session *session) {
     static const char first_error[] = "SHOW ERRORS LIMIT 1"; /* level, code, message */
     static const char option[] = "--strict-password-validation";
@@ -221,7 +221,7 @@ bool sql_query(struct database_session *session, const char *statement, struct b
     while ((row = my.mysql_fetch_row(rows)) != NULL) {
         buf_append(ret, row[0] != NULL ? row[0] : "", row[0] != NULL ? strlen(row[0]) + 1 : 1);
     }
-    buf_append(ret, "", 1); /* behind the last row stands an empty one */
+    buf_append(ret, "", 1); /* an empty row marks the end */
     my.mysql_free_result(rows);
     return !ret->failed;
 }
@@ -277,7 +277,7 @@ static enum database_outcome outcome_of_login(unsigned error) {
     switch (error) {
     case ER_ACCESS_DENIED_ERROR:
     case ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
-    case ER_PLUGIN_IS_NOT_LOADED: /* MySQL asks users whom it does not know for anything */
+    case ER_PLUGIN_IS_NOT_LOADED: /* MySQL may demand any plugin from an unknown user */
     case CR_PLUGIN_NOT_ALLOWED:
         return DATABASE_LOGIN_REFUSED;
     case ER_HOST_IS_BLOCKED:
@@ -302,8 +302,8 @@ static enum database_outcome outcome_of_login(unsigned error) {
     }
 }
 
-/* What is quoted here and there is quoted in the same way whatever the server's settings are. Who
- * it is that was let in: a name that is unknown may be taken for the nameless user. */
+/* Sets the session's quoting rules, so that the server's settings do not affect our statements.
+ * Also checks which account logged in, since an unknown name may match the anonymous user. */
 static enum database_outcome session_begin(struct database_session *session) {
     struct buf account;
     const char *text, *at;

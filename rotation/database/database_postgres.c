@@ -1,5 +1,5 @@
-/* PostgreSQL, by libpq. A role has one password: what is sent is its SCRAM verifier (or MD5 hash,
- * where the server still keeps those), which the client makes.
+/* Connects to PostgreSQL through libpq. A role has one password. The client computes and sends the
+ * password's SCRAM verifier, or its MD5 hash if the server still uses MD5.
  *
  * The other end may be a pooler such as PgBouncer, which hands the server's connection to an
  * application afterwards. A session is therefore always inside a transaction, and all its settings
@@ -42,11 +42,11 @@
     X(PQencryptPasswordConn)                                                                       \
     X(PQfreemem)
 
-/* Nothing of the service user's home folder is looked at. */
+/* This path cannot exist. It keeps libpq from reading files in the service user's home folder. */
 #define NO_FILE "/dev/null/none"
 
-/* The search path keeps the statements from calling functions and operators that others have
- * created. The rest overrides defaults of the user that would make a rotation fail. */
+/* The search path keeps our statements from calling functions and operators that other users have
+ * created. The other settings override user defaults that would make a rotation fail. */
 #define BEGIN_TRANSACTION                                                                          \
     "BEGIN ISOLATION LEVEL READ COMMITTED, READ WRITE;"                                            \
     " SET LOCAL search_path = pg_catalog, pg_temp;"                                                \
@@ -108,14 +108,14 @@ static void note_challenge(struct database_session *session) {
     }
     if (len > HEADER && message[0] == 'R' &&
         memcmp(message + TYPE_AND_LENGTH, "\0\0\0\x0b", HEADER - TYPE_AND_LENGTH) == 0 &&
-        (uint8_t)message[3] * 256 + (uint8_t)message[4] == len - 1) { /* it has arrived whole */
+        (uint8_t)message[3] * 256 + (uint8_t)message[4] == len - 1) { /* the message is complete */
         (void)snprintf(session->challenge, sizeof(session->challenge), "%.*s", (int)len - HEADER,
                        message + HEADER);
     }
 }
 
-/* Up to the login, or (a connection with TLS) to where the server would be told who wants to log
- * in. False: it has failed, or has taken too long. */
+/* Drives the connection until the login completes. Without `with_login`, a TLS connection stops
+ * just before it sends the user's name. Returns false after a failure or a timeout. */
 static bool go_on(struct database_session *session, bool with_login) {
     const uint64_t until_ms = world_mono_ms(world_system()) + DATABASE_WAIT_S * 1000;
     PGconn *connection = session->connection;
@@ -179,7 +179,8 @@ static bool session_start(const struct database_task *task, const char *sslmode,
         values[i] = settings[i][1];
     }
     if (login->tls != DATABASE_TLS_VERIFIED && pq.PQlibVersion() >= KNOWS_REQUIRE_AUTH) {
-        names[MOST - 1] = "require_auth"; /* whoever it is gets no password as it is */
+        /* never send a plaintext password to an unverified server */
+        names[MOST - 1] = "require_auth";
         values[MOST - 1] = "scram-sha-256,md5,none";
     }
     session->code[0] = '\0';
@@ -234,7 +235,8 @@ bool postgres_query(struct database_session *session, const char *query,
                   ret);
 }
 
-/* Copies the value of the first row, or "" if there is no row. False also if it does not fit. */
+/* Copies the value of the first row, or "" if there is no row. Returns false if the query fails or
+ * the value does not fit. */
 static bool query_value(struct database_session *session, const char *query, char *ret,
                         size_t size) {
     struct buf rows;
@@ -247,7 +249,7 @@ static bool query_value(struct database_session *session, const char *query, cha
     return is_done;
 }
 
-/* Appends a part that the library made, and frees it. */
+/* Appends a string that libpq allocated, and frees the string. */
 static void append_own(struct buf *out, char *text) {
     if (text == NULL) {
         out->failed = true;
@@ -257,8 +259,8 @@ static void append_own(struct buf *out, char *text) {
     pq.PQfreemem(text);
 }
 
-/* Commits, and begins the next transaction in the same message. A pooler then keeps the server's
- * connection for this session, which could not get another one if the new password is unusable. */
+/* Sets the hash, commits, and begins the next transaction in one message. A pooler then keeps this
+ * session's server connection, which could not be reopened if the new password is unusable. */
 static bool commit_hash(struct database_session *session, const char *username, const char *hash) {
     struct buf statement;
     bool is_done;
@@ -286,7 +288,7 @@ static enum database_outcome commit_password(struct database_session *session, c
 
 /* --- the driver --- */
 
-/* A user who is let in with any password would seem to have the new password already. */
+/* A login without a password is refused, because the new password could not be tested. */
 static enum database_outcome session_begin(struct database_session *session) {
     char user[DATABASE_TEXT_MAX + 1];
 
@@ -315,8 +317,8 @@ static void session_reach(const struct database_task *task, const struct databas
     }
 }
 
-/* Without TLS only where the server has none: a password that it refused is not sent again in the
- * clear. */
+/* Falls back to an unencrypted connection only if TLS itself fails. A password that the server has
+ * refused is not sent again without TLS. */
 static enum database_outcome authenticate(const struct database_task *task,
                                           struct database_session *session) {
     const enum database_tls tls = session->login->tls;
@@ -337,7 +339,8 @@ static enum database_outcome session_open(const struct database_task *task,
     return outcome == DATABASE_DONE ? session_begin(session) : outcome;
 }
 
-/* It sends no statement, because a pool may have no second server connection for the user. */
+/* Logs in without sending a statement, because a pool may have no second server connection for the
+ * user. */
 static enum database_outcome session_log_in(const struct database_task *task,
                                             struct database_session *session) {
     if (session->connection != NULL && go_on(session, true)) {
@@ -347,7 +350,7 @@ static enum database_outcome session_log_in(const struct database_task *task,
     return authenticate(task, session);
 }
 
-/* A user whose sessions begin with another role may change its password only as itself. */
+/* Drops the user's default role, because a user may change its password only as itself. */
 static bool be_session_user(struct database_session *session) {
     return postgres_execute(session, "SET LOCAL ROLE NONE");
 }
@@ -357,8 +360,8 @@ static enum database_outcome change(struct database_session *session, const char
                                     : DATABASE_CHANGE_REFUSED;
 }
 
-/* Restores the very same verifier where the login showed its salt. A pooler that has the verifier
- * in a file cannot log in to the server if the salt differs, although the password is the same. */
+/* Restores the identical verifier if the login revealed its salt. A pooler that keeps the verifier
+ * in a file cannot log in to the server if the salt differs, even with the same password. */
 static bool undo(struct database_session *session, const char *changed_to) {
     const struct database_secret *login = session->login;
     struct buf verifier;
@@ -376,7 +379,7 @@ static bool undo(struct database_session *session, const char *changed_to) {
 }
 
 static bool describe(struct database_session *session) {
-    /* reset_val is the path that a login begins with. */
+    /* reset_val is the search path with which a new session begins. */
     static const char own_path[] =
         "SELECT replace(replace(reset_val, '\"$user\"', '$user'), '$user', "
         "quote_ident(session_user))"
@@ -388,8 +391,8 @@ static bool describe(struct database_session *session) {
                        sizeof(session->own_database));
 }
 
-/* In one transaction: a role without a password or without its rights is never seen. The master
- * keeps its default role only if that role may do more to other roles than the master itself. */
+/* Uses one transaction, so that the role is never visible without its password or privileges. The
+ * master keeps its default role only if that role has more power over roles than the master. */
 static enum database_outcome give(struct database_session *master,
                                   const struct database_secret *next,
                                   const struct database_session *current) {

@@ -1,5 +1,5 @@
-/* These servers have no transactions for accounts. The password is therefore set last, and a new
- * account stays locked until then: an attempt that fails leaves nothing that the secret opens. */
+/* MySQL and MariaDB have no transactions for accounts. The password is therefore set last, and a
+ * new account stays locked until then, so a failed attempt leaves no usable account. */
 #include "rotation/database/mysql_clone.h"
 
 #include "base/wipe.h"
@@ -13,17 +13,17 @@
 
 enum {
     GRANTS_BYTES_MAX = 16 * 1024 * 1024,
-    /* Revoking a line can take along a part that the next round grants again. */
+    /* Revoking one grant can remove a part of another, which the next round grants again. */
     GRANT_ROUNDS = 3,
 };
 
 struct pair {
     struct database_session *master;
-    const char *present; /* username */
+    const char *present; /* the current user's name */
     const struct database_secret *next;
-    const char *host;      /* of both accounts */
-    const char *account;   /* of `next`, quoted */
-    struct buf of_present; /* SHOW CREATE USER */
+    const char *host;      /* the host part of both accounts */
+    const char *account;   /* the quoted account of `next` */
+    struct buf of_present; /* the output of SHOW CREATE USER */
     struct buf of_next;
     bool is_unfinished; /* the account of `next` is locked until it has its password */
 };
@@ -41,7 +41,7 @@ static bool are_equal(const struct buf *a, const struct buf *b) {
            (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
 }
 
-/* Whether a part of SHOW CREATE USER is these two words and nothing more. */
+/* Returns whether SHOW CREATE USER has a clause that consists of exactly these two words. */
 static bool has_flag(const char *create, const char *first, const char *second) {
     struct buf part;
     bool is_so;
@@ -55,7 +55,7 @@ static bool has_flag(const char *create, const char *first, const char *second) 
 
 /* --- grants --- */
 
-/* Reads the grants of a user as statements for the account of `next`. An empty row follows. */
+/* Reads a user's grants, rewritten for the account of `next`. An empty row ends the list. */
 static bool read_grants(struct pair *pair, const char *username, struct buf *ret) {
     static const char nothing[] = "GRANT USAGE ON *.* TO ";
     struct buf shown;
@@ -125,8 +125,8 @@ static void revoke_surplus(struct pair *pair, const struct buf *wanted, const st
     buf_fini(&undo);
 }
 
-/* Grants come before revocations, so that connections which the second user still has open do not
- * miss a privilege when the first user has only gained some. */
+/* Grants are added before others are revoked, so that the second user's open connections do not
+ * briefly lose a privilege when the first user has only gained privileges. */
 static bool copy_grants(struct pair *pair) {
     const char *name = pair->next->username;
     struct buf wanted;
@@ -151,9 +151,10 @@ static bool copy_grants(struct pair *pair) {
     return is_equal;
 }
 
-/* --- what is not a grant --- */
+/* --- account options --- */
 
-/* A part of SHOW CREATE USER, by its first words, and the clause that resets it. */
+/* A clause of SHOW CREATE USER, identified by its first words, and the SQL that resets the clause.
+ */
 struct term {
     const char *first;
     const char *second;
@@ -172,7 +173,8 @@ static bool copy_term(struct pair *pair, const struct term *term) {
     mysql_part(text_in(&pair->of_present), term->first, term->second, &wanted);
     mysql_part(text_in(&pair->of_next), term->first, term->second, &actual);
     if (!are_equal(&wanted, &actual)) {
-        /* Limits that are not named would stay. So all are reset, and a later value overrides. */
+        /* ALTER USER keeps limits that it does not name. So reset all limits first, and let the
+         * wanted values override the resets. */
         const char *clause = sql_text_of(&wanted);
         buf_init(&statement, SQL_STATEMENT_MAX);
         buf_printf(&statement, "ALTER USER %s ", pair->account);
@@ -191,7 +193,8 @@ static bool copy_term(struct pair *pair, const struct term *term) {
     return is_done;
 }
 
-/* The terms from DEFAULT ROLE on are MySQL's. MariaDB shows its default role among the grants. */
+/* The clauses from DEFAULT ROLE on exist only in MySQL. MariaDB lists the default role as a grant.
+ */
 static bool copy_terms(struct pair *pair) {
     static const struct term terms[] = {
         {"REQUIRE", NULL, "REQUIRE NONE"},
@@ -217,7 +220,7 @@ static bool copy_terms(struct pair *pair) {
 
 /* --- plugins and the password --- */
 
-/* Whether the account of `next` has exactly the plugins that `create` names, each once. */
+/* Returns whether the account of `next` has exactly the plugins that `create` names, each once. */
 static bool has_plugins_of(const struct pair *pair, const char *create) {
     static const struct mysql_passwords any = {"", "", ""};
     struct mysql_methods methods;
@@ -273,7 +276,7 @@ static bool lock_with_plugins(struct pair *pair, const char *verb, const char *c
     return pair->is_unfinished;
 }
 
-/* For a MariaDB server that takes no hash. */
+/* Sets the password on a MariaDB server whose password validation refuses hashes. */
 static enum database_outcome set_checked_password(struct pair *pair, const char *create) {
     struct mysql_methods methods;
     enum database_outcome outcome;
@@ -312,8 +315,6 @@ static enum database_outcome set_password(struct pair *pair, const char *create)
     return pair->master->takes_no_hash ? set_checked_password(pair, create)
                                        : mysql_password_failure(pair->master);
 }
-
-/* --- the whole --- */
 
 static bool read_next(struct pair *pair) {
     return sql_show(pair->master, "CREATE USER ", pair->next->username, pair->host, &pair->of_next);

@@ -36,7 +36,7 @@ enum database_outcome mysql_password_failure(const struct database_session *sess
 
 /* --- MariaDB: hashes --- */
 
-/* Both are in quotes. `ed25519` is "" if the password has a length that cannot be hashed here. */
+/* Both hashes are quoted. `ed25519` is "" if we cannot hash a password of this length. */
 struct hashes {
     char native[QUOTED_HASH];
     char ed25519[QUOTED_HASH];
@@ -84,8 +84,8 @@ static bool set_hash(struct database_session *session, const char *quoted) {
 
 /* --- MariaDB: passwords that the server checks --- */
 
-/* Has the server draw a one-time pad into @redoubt_pad. Results of queries are not logged. Returns
- * false before MariaDB 10.10, and in a session whose password has expired. */
+/* Makes the server generate a one-time pad in @redoubt_pad, and fetches the pad. Query results are
+ * not logged. Returns false before MariaDB 10.10, or if the session's password has expired. */
 static bool fetch_pad(struct database_session *session, uint8_t *ret, size_t len) {
     char statement[sizeof("SELECT HEX(@redoubt_pad := RANDOM_BYTES(1024))")];
     struct buf rows;
@@ -125,8 +125,8 @@ static enum database_outcome set_padded(struct database_session *session, const 
     return outcome;
 }
 
-/* A session whose password has expired may run nothing but SET, so it learns whether the general
- * log is on from a SET that fails in that case. */
+/* Sends the plaintext password, unless the general log would record it. A session whose password
+ * has expired may run only SET, so the test is a SET that fails if the general log is on. */
 static enum database_outcome set_plain(struct database_session *session, const char *beginning,
                                        const char *password) {
     struct buf statement;
@@ -166,7 +166,7 @@ enum database_outcome mysql_password_set_checked(struct database_session *sessio
 
 /* --- MariaDB: the user's own account --- */
 
-/* `ret_create` is initialized by the caller. */
+/* The caller initializes `ret_create`. */
 static bool read_account(struct database_session *session, struct buf *ret_create,
                          struct mysql_methods *ret) {
     if (!sql_show(session, "CREATE USER ", session->login->username, session->host, ret_create)) {
@@ -176,15 +176,16 @@ static bool read_account(struct database_session *session, struct buf *ret_creat
     return true;
 }
 
-/* By name: MariaDB ignores ways into CURRENT_USER() without a word. */
+/* Names the account explicitly, because MariaDB silently ignores authentication changes to
+ * CURRENT_USER(). */
 static void begin_alter(struct database_session *session, struct buf *out) {
     buf_init(out, SQL_STATEMENT_MAX);
     buf_append_str(out, "ALTER USER ");
     sql_append_account(session, out, session->login->username, session->host);
 }
 
-/* For an account with several passwords. Changing only the first would leave the former password
- * working through the next plugin. */
+/* Changes all passwords of an account that has several. Changing only the first would leave the
+ * former password working through the next plugin. */
 static enum database_outcome set_all(struct database_session *session, const char *create,
                                      const char *password) {
     struct buf statement;
@@ -238,7 +239,7 @@ static enum database_outcome change_in_mariadb(struct database_session *session,
     return outcome;
 }
 
-/* Both passwords, by the one plugin that the account has. */
+/* Gives the account both the new and the former password, with the one plugin that it uses. */
 static bool add_to_mariadb(struct database_session *session, const char *password) {
     struct mysql_methods methods;
     struct hashes next;
@@ -273,7 +274,7 @@ static bool add_to_mariadb(struct database_session *session, const char *passwor
 
 /* --- MySQL --- */
 
-/* `replaced` is the present password, or NULL. */
+/* `replaced` is the current password, or NULL. */
 static bool alter_own(struct database_session *session, const char *password, const char *replaced,
                       const char *ending) {
     struct buf statement;
@@ -289,7 +290,7 @@ static bool alter_own(struct database_session *session, const char *password, co
     return sql_execute_built(session, &statement);
 }
 
-/* REPLACE is sent only on demand (PASSWORD REQUIRE CURRENT), because older servers lack it. */
+/* REPLACE is sent only if the server demands it, because older servers lack that clause. */
 static bool set_in_mysql(struct database_session *session, const char *password,
                          const char *present, const char *ending) {
     return alter_own(session, password, NULL, ending) ||
@@ -326,8 +327,8 @@ bool mysql_password_add(struct database_session *session, const char *password) 
                                               " RETAIN CURRENT PASSWORD");
 }
 
-/* A user who could not have two passwords has none to end: MySQL refuses the statement, and MariaDB
- * shows a single password. */
+/* It is not an error if the user could never have two passwords. MySQL then refuses the statement,
+ * and MariaDB shows a single password. */
 bool mysql_password_end_former(struct database_session *session) {
     struct mysql_methods methods;
     struct buf create;

@@ -1,18 +1,18 @@
 /* Sets passwords in MySQL and MariaDB.
  *
- * Where it may, a user keeps the former password until the new one is the secret's. MySQL allows
- * that with the privilege APPLICATION_PASSWORD_ADMIN, and MariaDB with CREATE USER.
+ * If permitted, a user keeps the former password until the secret holds the new password. That
+ * needs the privilege APPLICATION_PASSWORD_ADMIN in MySQL, and CREATE USER in MariaDB.
  *
- * MariaDB writes statements to its logs as they are, so it gets the hash that it stores. If it
- * checks passwords, it takes no hash, and gets the password in a form that its logs do not reveal.
- * MySQL's newer hashes cannot be computed here, but MySQL hides passwords in its logs. */
+ * MariaDB logs statements verbatim, so it is sent a hash. A server that validates passwords refuses
+ * hashes, and is sent the password in a form that its logs do not reveal. MySQL is sent the
+ * password itself, because we cannot compute its newer hashes and it redacts its logs. */
 #ifndef ROTATION_DATABASE_MYSQL_PASSWORD_H
 #define ROTATION_DATABASE_MYSQL_PASSWORD_H
 
 #include "base/buf.h"
 #include "rotation/database/database_driver.h"
 
-/* The members of struct database_driver with these names. */
+/* These functions implement the members of struct database_driver with the same names. */
 enum database_outcome mysql_password_change(struct database_session *session, const char *password);
 bool mysql_password_undo(struct database_session *session, const char *changed_to);
 bool mysql_password_add(struct database_session *session, const char *password);
@@ -23,8 +23,8 @@ bool mysql_password_end_former(struct database_session *session);
  * computed. */
 MUSTCHECK bool mysql_password_append(struct database_session *session, const char *create,
                                      const char *password, struct buf *out);
-/* Sets the first password of a MariaDB account so that the server can check it. `account` is
- * quoted, or NULL for the session's own. Afterwards the password is no longer expired. */
+/* Sets the first password of a MariaDB account without hashing it, so that the server can validate
+ * it. `account` is quoted, or NULL for the session's own account. Clears the expiry too. */
 enum database_outcome mysql_password_set_checked(struct database_session *session,
                                                  const char *account, const char *password);
 /* Returns the outcome for the error of a statement that was to set a password. */

@@ -18,15 +18,15 @@ MUSTCHECK bool sql_query(struct database_session *session, const char *statement
 MUSTCHECK bool sql_show(struct database_session *session, const char *what, const char *name,
                         const char *host, struct buf *ret);
 
-/* The number of the last error, or 0. */
+/* Returns the number of the last error, or 0. */
 unsigned sql_error(const struct database_session *session);
 
-/* Append a quoted text, and a quoted 'name'@'host'. */
+/* These functions append a quoted string, and a quoted 'name'@'host'. */
 void sql_append_text(struct database_session *session, struct buf *out, const char *text);
 void sql_append_account(struct database_session *session, struct buf *out, const char *name,
                         const char *host);
-/* Ends the text in the buffer and returns it, borrowed. Returns "" if the text was too long, which
- * no server takes as a statement. */
+/* NUL-terminates the buffer and returns its text. Returns "" if the text was too long, so that the
+ * server refuses the statement. */
 const char *sql_text_of(struct buf *statement);
 
 #endif

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* A word, something in quotes, or a sign. */
+/* A token is a word, a quoted string or a punctuation character. */
 struct token {
     const char *at;
     size_t len;
@@ -14,7 +14,7 @@ static bool is_word_character(char c) {
            (c >= 'a' && c <= 'z') || (unsigned char)c >= 0x80;
 }
 
-/* Quotes are doubled inside; in those of texts a backslash takes the next character along. */
+/* A quote inside is escaped by doubling it. A backslash escapes too, except within backticks. */
 static size_t quoted_len(const char *text) {
     const char quote = text[0];
     size_t at = 1;
@@ -33,7 +33,7 @@ static size_t quoted_len(const char *text) {
     return at;
 }
 
-/* False at the end. */
+/* Returns false at the end of the text. */
 static bool next_token(const char **text, struct token *ret) {
     const char *at = *text + strspn(*text, " \t\r\n");
     size_t len = 0;
@@ -58,7 +58,7 @@ static bool token_is(const struct token *token, const char *word) {
     return strlen(word) == token->len && strncasecmp(token->at, word, token->len) == 0;
 }
 
-/* What it says without its quotes is `name`. */
+/* Returns whether the token equals `name` once its quotes are removed. */
 static bool token_names(const struct token *token, const char *name) {
     const char quote = token->at[0];
     size_t at = 1;
@@ -75,7 +75,7 @@ static bool token_names(const struct token *token, const char *name) {
     return *name == '\0';
 }
 
-/* user@host begins here: moves behind it. */
+/* If the text begins with user@host, advances past it and returns true. */
 static bool skip_account(const char **text, const char *user, const char *host) {
     const char *at = *text;
     struct token token;
@@ -131,7 +131,7 @@ static bool list_has(const char *list, const struct token *wanted) {
 }
 
 bool mysql_grant_is_same(const char *a, const char *b) {
-    const char *columns = NULL; /* of `b`, while both are inside parentheses */
+    const char *columns = NULL; /* the column list of `b`, while inside parentheses */
     struct token of_a;
     struct token of_b;
 
@@ -151,7 +151,7 @@ bool mysql_grant_is_same(const char *a, const char *b) {
     return !next_token(&b, &of_b);
 }
 
-/* Finds the first of two words. */
+/* Finds the first occurrence of either word. */
 static const char *find_word(const char *text, const char *one, const char *other) {
     struct token token;
 
@@ -289,7 +289,7 @@ void mysql_plugin_write(const char *create, struct buf *out) {
     }
 }
 
-/* WITH begins the limits, but in MySQL also the name of the plugin, which is in quotes. */
+/* WITH introduces the resource limits, but in MySQL also a quoted plugin name. */
 static bool is_plugin_with(const struct token *token, const char *rest) {
     struct token next;
 

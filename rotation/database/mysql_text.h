@@ -1,5 +1,5 @@
-/* Statements as MySQL and MariaDB print them (SHOW GRANTS, SHOW CREATE USER), taken apart by their
- * words and quotes, so that no name in them can be taken for a word. Pure, any thread. */
+/* Parses the output of SHOW GRANTS and SHOW CREATE USER in MySQL and MariaDB. The text is
+ * tokenized, so that a quoted name is never mistaken for a keyword. Pure, any thread. */
 #ifndef ROTATION_DATABASE_MYSQL_TEXT_H
 #define ROTATION_DATABASE_MYSQL_TEXT_H
 
@@ -7,22 +7,22 @@
 
 #include <stdbool.h>
 
-/* The GRANT (or REVOKE, or SET DEFAULT ROLE) of user@host for somebody else: `account`, as it is to
- * stand there. Authentication, TLS requirements and limits are left out. Appends; false, with
- * nothing appended: the statement is about nobody of that name. */
+/* Appends a GRANT, REVOKE or SET DEFAULT ROLE statement of user@host, rewritten for the quoted
+ * `account`. Drops authentication, TLS requirements and limits. Returns false, appending nothing,
+ * if the statement is not about user@host. */
 MUSTCHECK bool mysql_grant_for(const char *grant, const char *user, const char *host,
                                const char *account, struct buf *out);
 
-/* Whether two results of mysql_grant_for are equal, apart from the order of columns. */
+/* Returns whether two results of mysql_grant_for are equal, apart from the order of columns. */
 bool mysql_grant_is_same(const char *a, const char *b);
-/* Appends the statements that take a result of mysql_grant_for back, each with a NUL after it. A
- * partial REVOKE of MySQL is taken back by revoking the global privilege that it restricts. */
+/* Appends the statements that undo a result of mysql_grant_for, each with a NUL after it. A partial
+ * REVOKE of MySQL is undone by revoking the global privilege that it restricts. */
 void mysql_grant_undo(const char *grant, const char *account, struct buf *out);
 
-/* By what a MariaDB account's CREATE USER lets him in. */
+/* Counts the authentication plugins of a MariaDB account, by kind. */
 struct mysql_methods {
-    unsigned native;   /* mysql_native_password */
-    unsigned ed25519;  /* counted, too */
+    unsigned native; /* mysql_native_password */
+    unsigned ed25519;
     unsigned unhashed; /* plugins with a password whose hash only the server can compute */
     unsigned others;   /* plugins without a password */
 };
@@ -42,8 +42,8 @@ void mysql_methods_write(const char *create, const struct mysql_passwords *passw
 /* Appends " IDENTIFIED WITH 'plugin'" of a MySQL account, or " IDENTIFIED" if it names none. */
 void mysql_plugin_write(const char *create, struct buf *out);
 
-/* The part of a CREATE USER that begins with these two words (`second` NULL: with this one), up to
- * its next part. Appends a space and it, or nothing. "WITH" finds the resource limits. */
+/* Appends a space and the clause of CREATE USER that begins with the words `first` and `second`, or
+ * nothing if there is no such clause. `second` may be NULL. "WITH" finds the resource limits. */
 void mysql_part(const char *create, const char *first, const char *second, struct buf *out);
 
 #endif

@@ -1,6 +1,6 @@
 /* Each kind of right has a query that compares the two roles and returns the statements that remove
- * the difference. Roles that are equal already need no statement, and so no privilege of the
- * master. The server quotes all names and values, with format(). */
+ * the difference. Roles that are already equal need no statement, so the master needs no privilege
+ * for them. The server quotes all names and values with format(). */
 #include "rotation/database/postgres_clone.h"
 
 #include "rotation/database/postgres_session.h"
@@ -9,9 +9,9 @@
 
 enum { PLAN_MAX = 1024 * 1024 };
 
-/* Every query begins with this. `p` is the present role and `n` is the role whose turn it is.
- * `own` holds the present user's own_database and own_path (database_driver.h). `pair` says whether
- * `n` is named NAME_clone, and which of the two is a direct member of the other. */
+/* Every query begins with this prefix. `p` is the current role and `n` is the next role. `own`
+ * holds the current user's own_database and own_path (database_driver.h). `pair` says whether `n`
+ * is named NAME_clone, and which of the two is a direct member of the other. */
 #define ROLES                                                                                      \
     "WITH p AS (SELECT * FROM pg_roles WHERE rolname = $1::text),"                                 \
     " n AS (SELECT * FROM pg_roles WHERE rolname = $2::text),"                                     \
@@ -20,9 +20,9 @@ enum { PLAN_MAX = 1024 * 1024 };
     "  EXISTS (SELECT FROM pg_auth_members WHERE member = p.oid AND roleid = n.oid),"              \
     "  EXISTS (SELECT FROM pg_auth_members WHERE member = n.oid AND roleid = p.oid) FROM p, n)"
 
-/* A user who can create the role "admin_clone" must not get the password of "admin". So a role
- * with more rights is taken over only if the present role has them too, as a member, or if it is
- * the present role's own clone, which then loses them. */
+/* A user who can create the role "admin_clone" must not get the password of "admin". The rotation
+ * therefore switches to a more privileged role only if the current role is a member of it, or if it
+ * is the current role's own clone, which then loses the extra privileges. */
 static const char relation[] =
     ROLES " SELECT CASE"
           " WHEN p_in_n THEN 'first'"
@@ -39,7 +39,7 @@ static const char plan_creation[] =
     ROLES " SELECT format('CREATE ROLE %I LOGIN', $2::text) WHERE NOT EXISTS (SELECT FROM n)";
 
 /* The second role always inherits, because that is how it gets the privileges of the first. If the
- * first role is NOINHERIT, inheritance stops there for both. */
+ * first role is NOINHERIT, neither role inherits from the first role's own memberships. */
 static const char plan_attributes[] =
     ROLES " SELECT format('ALTER ROLE %I %s', n.rolname, clause) FROM p, n, LATERAL ("
           "  SELECT CASE WHEN wanted THEN '' ELSE 'NO' END || word FROM (VALUES"
@@ -101,7 +101,7 @@ static const char expiry[] = ROLES " SELECT 'expired' FROM n WHERE rolvaliduntil
 struct pair {
     struct database_session *master;
     const char *parameters[5];
-    struct buf rows; /* of the last query */
+    struct buf rows; /* the result of the last query */
 };
 
 static bool query(struct pair *pair, const char *text) {
@@ -110,8 +110,8 @@ static bool query(struct pair *pair, const char *text) {
                           &pair->rows);
 }
 
-/* Runs the statements of a plan, and checks that no difference is left. PostgreSQL answers some
- * statements that it does not carry out with a mere warning. */
+/* Runs the statements of a plan, and checks that no difference is left. The check is needed because
+ * PostgreSQL skips some statements with only a warning. */
 static bool carry_out(struct pair *pair, const char *plan) {
     if (!query(pair, plan)) {
         return false;
@@ -153,7 +153,8 @@ static enum database_outcome prepare_pair(struct pair *pair) {
     if (!query(pair, relation)) {
         return DATABASE_CHANGE_REFUSED;
     }
-    kind = pair->rows.len > 0 ? (const char *)pair->rows.data : "second"; /* it is still missing */
+    /* the role does not exist yet */
+    kind = pair->rows.len > 0 ? (const char *)pair->rows.data : "second";
     if (strcmp(kind, "stronger") == 0) {
         return DATABASE_OTHER_HAS_MORE;
     }

@@ -1,13 +1,13 @@
-/* PostgreSQL may translate its messages, so they only refine a code. PgBouncer reports nearly
- * everything as 08P01, but never translates, so its messages tell the causes apart. */
+/* PostgreSQL may translate its messages, so their text only refines the error code. PgBouncer
+ * reports nearly everything as 08P01 but never translates, so its text identifies the cause. */
 #include "rotation/database/postgres_error.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static const struct {
-    const char *code; /* or the beginning of one */
-    const char *text; /* "": any */
+    const char *code; /* a SQLSTATE or its prefix */
+    const char *text; /* "" matches any message */
     enum database_outcome outcome;
 } login_errors[] = {
     {"28P01", "", DATABASE_LOGIN_REFUSED},
@@ -51,7 +51,8 @@ enum database_outcome postgres_login_error(const char *message, bool was_asked,
                    ? DATABASE_NO_TLS
                    : DATABASE_UNREACHABLE;
     }
-    /* A server that is full says so before it asks for the password. */
+    /* A server that is out of connections reports 53300 before it asks for the password. After the
+     * password, the same code means that the user has reached a limit. */
     if (strcmp(ret_code, "53300") == 0 && was_asked) {
         return DATABASE_AT_LIMIT;
     }

@@ -9,20 +9,20 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* A disk that cannot allocate this much is taken for the cause of an abort. */
+/* An abort is blamed on the disk if the disk cannot allocate this many bytes. */
 enum { EXHAUSTED_BYTES = 64 * 1024 };
 
 static _Atomic(full_disk_fn *) handler;
 static _Thread_local bool is_in_handler; /* an abort in the handler itself must not wait */
 
-/* All stores of a process are in its data folder, so the newest one identifies the disk. */
+/* All stores of a process are in its data folder, so the last opened store identifies the disk. */
 static struct {
     pthread_mutex_t lock;
     char path[PATH_MAX]; /* "": no store was opened */
     bool is_scratch;
 } store = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* The functions here do not CHECK their lock, because a failed check comes back as SIGABRT. */
+/* These functions do not CHECK their lock, because a failed CHECK would raise SIGABRT again. */
 void full_disk_watch(const char *path, bool is_scratch) {
     (void)pthread_mutex_lock(&store.lock);
     (void)snprintf(store.path, sizeof(store.path), "%s", path);
@@ -36,7 +36,7 @@ void full_disk_forget_scratch(void) {
     (void)pthread_mutex_unlock(&store.lock);
 }
 
-/* The caller keeps the lock, so that other threads that fail wait for the end of the process. */
+/* The caller never releases the lock, so other failing threads block until the process ends. */
 static void run_handler(const struct err *err) {
     full_disk_fn *const run = atomic_load(&handler);
     struct err ignored;

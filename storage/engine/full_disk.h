@@ -14,14 +14,15 @@
  * that failed, which may hold any lock of the store, while the other threads go on. */
 typedef void full_disk_fn(const struct err *err);
 
-/* Replaces the former handler. Also catches SIGABRT; an abort for another reason stays one. */
+/* Replaces the previous handler. Also catches SIGABRT, but an abort that a full disk did not cause
+ * still ends the process as usual. */
 void full_disk_set_handler(full_disk_fn *handler);
-/* For a write failure that is fatal. Returns only if `err` is not ERR_DISK_FULL, or if the program
- * has no handler. The caller then aborts. */
+/* Runs the handler after a fatal write failure. Returns only if `err` is not ERR_DISK_FULL, or if
+ * the program has no handler. The caller then aborts. */
 void full_disk_give_up(const struct err *err);
 
-/* For engine.c: the store at `path` is about to be opened. A scratch store is removed before the
- * handler runs, until full_disk_forget_scratch is called. */
+/* engine.c calls this before it opens the store at `path`. Until full_disk_forget_scratch is
+ * called, a scratch store is removed before the handler runs. */
 void full_disk_watch(const char *path, bool is_scratch);
 void full_disk_forget_scratch(void);
 

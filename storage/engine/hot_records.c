@@ -8,9 +8,9 @@
 #include <string.h>
 
 enum {
-    WAYS = 4,             /* rows of a bucket */
-    BYTES_A_BUCKET = 512, /* of the budget: most buckets are never full */
-    SHARE_MAX = 256,      /* a row that takes more than this part of the budget is not kept */
+    WAYS = 4,             /* rows in a bucket */
+    BYTES_A_BUCKET = 512, /* budget per bucket; small enough that most buckets never fill */
+    SHARE_MAX = 256,      /* a row larger than budget / SHARE_MAX is not cached */
     LOCKS = 64,
     CACHE_LINE = 64,
 };
@@ -20,13 +20,13 @@ struct record {
     uint16_t key_len;
     uint8_t family;
     bool is_there;
-    bool is_used;    /* it was found since it came, or since the hand has passed */
-    uint8_t bytes[]; /* the key, then what is behind it */
+    bool is_used;    /* the CLOCK reference bit: set by a hit, cleared by the hand */
+    uint8_t bytes[]; /* the key, followed by the value */
 };
 
 struct bucket {
-    uint64_t changed;    /* the epoch that the last write to any key of this bucket began */
-    uint16_t tags[WAYS]; /* of the keys' hashes: other keys' records are not touched */
+    uint64_t changed;             /* the epoch of the last write to any key of this bucket */
+    uint16_t tags[WAYS];          /* hash bits that avoid loading the records of other keys */
     struct record *records[WAYS]; /* owned */
 };
 
@@ -36,19 +36,19 @@ struct hot_records {
     size_t bytes_max;
     atomic_uint_fast64_t epoch;
     atomic_size_t bytes;
-    atomic_size_t hand; /* goes round the buckets, and makes room */
+    atomic_size_t hand; /* the CLOCK hand: the next bucket to evict from */
     union {
         pthread_mutex_t mutex;
         char line[CACHE_LINE];
     } locks[LOCKS];
 };
 
-/* Where a key is, or would be. Its bucket is locked. */
+/* A key's location in the cache. The bucket stays locked until leave() is called. */
 struct place {
     struct bucket *bucket;
     pthread_mutex_t *lock;
     uint16_t tag;
-    size_t way; /* WAYS: it is not there */
+    size_t way; /* WAYS if the key is not cached */
 };
 
 struct hot_records *hot_new(size_t bytes_max) {
@@ -101,8 +101,8 @@ static bool holds(const struct record *record, const struct hot_row *row) {
            memcmp(record->bytes, row->key, row->key_len) == 0;
 }
 
-/* Names come from clients. The cache's address is the seed, so that they cannot choose the names of
- * one bucket. */
+/* The hash is seeded with the cache's address, so that clients cannot choose names that all fall
+ * into one bucket. */
 static struct place enter(struct hot_records *hot, const struct hot_row *row) {
     const uint64_t hash = key_hash((uintptr_t)hot + row->family, row->key, row->key_len);
     struct place place = enter_bucket(hot, (uint32_t)hash * hot->n_buckets >> 32);
@@ -127,7 +127,8 @@ static void drop(struct hot_records *hot, struct record **record) {
     }
 }
 
-/* What was at the place goes in any case. */
+/* Replaces the record at `place`. The old record is dropped even if the new row cannot be cached.
+ */
 static void store(struct hot_records *hot, const struct place *place, const struct hot_row *row) {
     const size_t len = row->data != NULL ? row->len : 0, size = size_of(row->key_len, len);
     struct record *record = size <= hot->bytes_max / SHARE_MAX ? malloc(size) : NULL;
@@ -150,8 +151,8 @@ static void store(struct hot_records *hot, const struct place *place, const stru
     (void)atomic_fetch_add(&hot->bytes, size);
 }
 
-/* An empty way; else one whose record nobody has asked for again, so that a walk over all secrets
- * leaves those of clients where they are. */
+/* Prefers an empty way, and then a record without a recent hit. A scan over all secrets therefore
+ * does not evict the rows that clients use. */
 static size_t free_way(const struct place *place) {
     size_t found = place->tag % WAYS;
 
@@ -167,7 +168,7 @@ static size_t free_way(const struct place *place) {
     return found;
 }
 
-/* Without a lock. The hand spares a record that was used, once. */
+/* Evicts records until the cache fits its budget. The caller must hold no bucket lock. */
 static void make_room(struct hot_records *hot) {
     while (atomic_load(&hot->bytes) > hot->bytes_max) {
         const struct place place =
@@ -198,7 +199,7 @@ bool hot_find(struct hot_records *hot, uint64_t epoch, const struct hot_row *row
     *ret_data = NULL;
     if (is_known) {
         struct record *record = place.bucket->records[place.way];
-        if (!record->is_used) { /* else its cache line stays shared between the cores */
+        if (!record->is_used) { /* an unconditional write would contend for the cache line */
             record->is_used = true;
         }
         *ret_data = record->is_there ? malloc(record->len + 1U) : NULL;

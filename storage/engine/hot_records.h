@@ -1,12 +1,11 @@
-/* The rows that were read last, as they are stored: one cache for all views and the transaction.
+/* A cache of recently read rows, shared by all views and the write transaction. Private to
+ * storage/. Any thread.
  *
- * The writes of the state are counted, and a view has the count of those that were done before it
- * began: its epoch. The writer marks a row's bucket with the next epoch before it writes the row.
- * So a bucket whose mark is not behind a view's epoch holds what that view would read in the store,
- * and any other bucket is passed over. A row that is only written does not come in.
+ * A view's epoch is the number of writes that had completed when the view began. Before the writer
+ * changes a row, it marks the row's bucket with the next epoch. A view uses a bucket only if the
+ * mark is not later than the view's epoch, so the cache always agrees with the view's snapshot.
  *
- * Bounded in rows and in bytes; rows that nobody has asked for lately go first. Any thread; not for
- * other folders. */
+ * Only reads add rows to the cache. The CLOCK algorithm evicts rows that were not used recently. */
 #ifndef STORAGE_ENGINE_HOT_RECORDS_H
 #define STORAGE_ENGINE_HOT_RECORDS_H
 
@@ -18,36 +17,36 @@
 
 struct hot_records;
 
-/* Borrows. */
+/* All pointers are borrowed. */
 struct hot_row {
     unsigned family;
     const uint8_t *key;
     size_t key_len;
-    const uint8_t *data; /* NULL: there is no such row */
+    const uint8_t *data; /* NULL if the store has no such row */
     size_t len;
 };
 
-/* The writer's epoch: it always sees the latest state. */
+/* The writer uses this epoch, because it always sees the latest state. */
 #define HOT_LATEST UINT64_MAX
 
-/* Returns owned; NULL without memory. */
+/* Returns owned, or NULL if memory runs out. */
 struct hot_records *hot_new(size_t bytes_max);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void hot_free(struct hot_records *hot);
 
-/* To be asked before a snapshot of the store is taken. */
+/* Returns the current epoch. Call this before taking a snapshot of the store. */
 uint64_t hot_epoch(struct hot_records *hot);
-/* True: it is known what lies behind the key of `row`. *ret_data is owned by the caller (free);
- * NULL: nothing lies there. */
+/* Returns true on a cache hit for the key of `row`. The caller frees *ret_data, which is NULL if
+ * the store has no such row. */
 MUSTCHECK bool hot_find(struct hot_records *hot, uint64_t epoch, const struct hot_row *row,
                         uint8_t **ret_data, size_t *ret_len);
-/* What a view of that epoch has read. Without memory it is not kept. */
+/* Caches a row that a view with this epoch has read. Does nothing if memory runs out. */
 void hot_keep(struct hot_records *hot, uint64_t epoch, const struct hot_row *row);
 
-/* The one writer: each row of a write before the write, and its end after it. */
+/* The writer calls hot_change for each row before it writes a batch, and hot_written afterwards. */
 void hot_change(struct hot_records *hot, const struct hot_row *row);
 void hot_written(struct hot_records *hot);
-/* After rows were written in any other way, while nobody reads them. */
+/* Empties the cache after the store was changed outside a transaction. No reader may be active. */
 void hot_forget(struct hot_records *hot);
 
 #endif

@@ -1,20 +1,21 @@
-/* A key of the state, and what its first byte says (storage/keys.h builds and reads them). */
+/* The key type of the state, and the key prefixes. storage/keys.h builds and parses keys. */
 #ifndef STORAGE_ENGINE_KEY_H
 #define STORAGE_ENGINE_KEY_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-/* First byte of every key. A new layout gets a new letter; a letter is never used again. */
+/* The first byte of every key. The comments show the rest of the key, and FORMAT.md has the
+ * details. A new layout gets a new letter, and a letter is never reused. */
 enum key_space {
     KEY_SPACE_ALIAS = 'a',       /* account alias */
-    KEY_SPACE_LIVES = 'b',       /* one */
-    KEY_SPACE_DIRECTORY = 'c',   /* one */
-    KEY_SPACE_ENTRY = 'd',       /* name of an entry of the directory */
+    KEY_SPACE_LIVES = 'b',       /* a single row */
+    KEY_SPACE_DIRECTORY = 'c',   /* a single row */
+    KEY_SPACE_ENTRY = 'd',       /* directory-entry-name */
     KEY_SPACE_CHANGE = 'e',      /* 0 or 1 (deleted), revision (u64, big endian) */
     KEY_SPACE_TOMBSTONE = 'g',   /* account name 0 suffix */
     KEY_SPACE_WATERMARK = 'h',   /* region */
-    KEY_SPACE_APPLIED = 'i',     /* one */
+    KEY_SPACE_APPLIED = 'i',     /* a single row */
     KEY_SPACE_OVERWRITTEN = 'j', /* see storage/overwritten.c */
     KEY_SPACE_KMS = 'k',         /* account key-id */
     KEY_SPACE_LINK = 'l',        /* account name 0 region */
@@ -22,15 +23,15 @@ enum key_space {
     KEY_SPACE_ORDER = 'o',       /* account created-seq (u64, big endian) */
     KEY_SPACE_PEER = 'p',        /* region */
     KEY_SPACE_COPYING = 'q',     /* 0 or 1 (failed), account name */
-    KEY_SPACE_REGION = 'r',      /* one */
+    KEY_SPACE_REGION = 'r',      /* a single row */
     KEY_SPACE_SECRET = 's',      /* account name */
-    KEY_SPACE_TOKENS = 't',      /* one */
+    KEY_SPACE_TOKENS = 't',      /* a single row */
     KEY_SPACE_GAPS = 'u',        /* account name */
     KEY_SPACE_VALUE = 'v',       /* account name 0 version-id */
-    KEY_SPACE_ROOT = 'w',        /* one */
+    KEY_SPACE_ROOT = 'w',        /* a single row */
     KEY_SPACE_OUTBOX = 'x',      /* region 0 rank account name 0 suffix */
     KEY_SPACE_GRANT = 'y',       /* account key-id 0 grant-id */
-    KEY_SPACE_RETIRING = 'z',    /* who 0 account key-id 0 grant-id */
+    KEY_SPACE_RETIRING = 'z',    /* principal 0 account key-id 0 grant-id */
 };
 
 enum {
@@ -43,9 +44,9 @@ struct key {
     uint8_t data[KEY_MAX];
 };
 
-/* The order of keys: as memcmp, a beginning before what goes on. */
+/* Compares like memcmp. A key sorts before any longer key that begins with it. */
 int key_compare(const void *a, size_t a_len, const void *b, size_t b_len);
-/* For tables in memory, not for the disk: it is another one in every process (see `seed`). */
+/* A hash for in-memory tables. Never store the result, because seeds differ between processes. */
 uint64_t key_hash(uint64_t seed, const void *data, size_t len);
 
 #endif

@@ -9,7 +9,8 @@
 #include "base/disk_space.h"
 #include "base/folder.h"
 
-/* 0 "RDBW"   4 u32 crc32c of the count   8 u64 count       little endian; within one sector */
+/* The file holds "RDBW", the u32 CRC-32C of the count, and the u64 count, in little-endian order.
+ * These bytes fit into one disk sector. */
 enum { SYNC_COUNTER_SIZE = 16 };
 static const uint8_t sync_counter_magic[4] = {'R', 'D', 'B', 'W'};
 

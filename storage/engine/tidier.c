@@ -11,28 +11,27 @@
 enum {
     LOOK_MS = 10000,
     CALM_ROWS =
-        20000, /* written since the last look: more, and RocksDB merges by itself before long */
-    /* What a merge is worth: it writes at most so many rows for each deletion that it drops. */
+        /* With more writes than this between two polls, RocksDB will soon compact by itself. */
+    20000,
+    /* A compaction may rewrite at most this many rows for each tombstone that it drops. */
     ROWS_A_DELETION = 32,
-    DELETIONS_MIN = 100, /* not for every handful in a small store */
-    ROOM = 64 << 20,     /* that a merge leaves on the disk */
+    DELETIONS_MIN = 100, /* fewer tombstones are not worth a compaction */
+    ROOM = 64 << 20,     /* bytes that must stay free during a compaction */
 };
 
 struct tidier {
     struct engine *engine;
     struct ticker ticker;
-    uint64_t written;   /* rows so far, as of the last look */
-    uint64_t looked_at; /* rows that there were when a look found nothing more to do */
+    uint64_t written;   /* RocksDB's sequence number at the last poll */
+    uint64_t looked_at; /* the sequence number at the last engine_tidy */
 };
-
-/* ---- What there is ---- */
 
 struct rows {
     uint64_t all;
     uint64_t deletions;
 };
 
-/* "# deletions=17; ..." */
+/* Parses a number from RocksDB's properties, which look like "# deletions=17; ...". */
 static uint64_t number_behind(const char *text, const char *name) {
     const char *at = strstr(text, name);
 
@@ -56,8 +55,8 @@ static struct rows count_rows(const struct engine *engine, enum family family) {
     return rows;
 }
 
-/* Old tables go when the new ones are there. A deletion stands for two rows that go: itself and
- * what it deleted. */
+/* A compaction needs space for the new tables before it deletes the old tables. Each tombstone
+ * removes two rows: itself and the deleted row. */
 static bool has_room(const struct engine *engine, enum family family, struct rows rows) {
     uint64_t gone = rows.deletions < rows.all / 2 ? 2 * rows.deletions : rows.all;
     uint64_t tables = engine_property(engine, family, "rocksdb.total-sst-files-size");
@@ -68,9 +67,7 @@ static bool has_room(const struct engine *engine, enum family family, struct row
            (uint64_t)disk.f_bavail * disk.f_frsize >= stays + ROOM;
 }
 
-/* ---- Merging ---- */
-
-/* What fails here fails again, and is counted, when the store writes its tables by itself. */
+/* Errors are ignored. They recur, and are counted, when RocksDB next writes a table by itself. */
 static void merge(struct engine *engine, enum family family) {
     enum { EVERY_TABLE_ONCE = 3 }; /* BottommostLevelCompaction::kForceOptimized */
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
@@ -95,8 +92,6 @@ bool engine_tidy(struct engine *engine) {
     }
     return has_merged;
 }
-
-/* ---- The thread ---- */
 
 static uint64_t look(void *arg) {
     struct tidier *tidier = arg;

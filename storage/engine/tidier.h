@@ -1,9 +1,7 @@
-/* Gives back what deletions leave behind.
- *
- * RocksDB drops deleted rows, and the marks of their deletion, when it merges tables, which it does
- * when enough was written. Where writing stops they stay: the disk is not given back, and every
- * scan steps over the marks. The tidier merges a family of the store once its deletions are worth
- * it, while little is written. */
+/* Compacts the store after many deletions. RocksDB drops deleted rows and their tombstones only
+ * during compactions, and only writes trigger compactions. In an idle store the tombstones would
+ * keep using disk space and slow down every scan. The tidier therefore compacts a column family
+ * that has enough tombstones, at a time when there are few writes. */
 #ifndef STORAGE_ENGINE_TIDIER_H
 #define STORAGE_ENGINE_TIDIER_H
 
@@ -11,15 +9,15 @@
 
 #include <stdbool.h>
 
-/* One look at a store that rests: merges the families that are worth it, and says whether there was
- * one. Takes as long as it takes to read and write them. */
+/* Compacts the column families that have enough tombstones, and returns whether there were any.
+ * Blocks until the compactions end. */
 bool engine_tidy(struct engine *engine);
 
-/* Looks now and then, on a thread of its own, from the opening of a node's store to its end.
- * Borrows the engine. NULL without memory. */
+/* Starts a thread that calls engine_tidy periodically while the store is idle. Borrows the engine.
+ * Returns NULL if memory runs out. */
 struct tidier;
 struct tidier *tidier_start(struct engine *engine);
-/* Breaks off a merge that runs. Takes NULL too. */
+/* Cancels a running compaction. Accepts NULL. */
 void tidier_stop(struct tidier *tidier);
 
 #endif
