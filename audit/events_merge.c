@@ -24,7 +24,7 @@ static bool read_entry(const char *entry, size_t len, struct events_source *ret)
     *ret = (struct events_source){.is_asked = !has_gap || len > 0};
     if (has_gap) {
         (void)snprintf(ret->missing, sizeof(ret->missing),
-                       "some of its records could not be read for an earlier page");
+                       "some of the node's records could not be read for an earlier page");
     }
     (void)snprintf(id, sizeof(id), "%.*s", NODE_ID_TEXT, entry);
     (void)snprintf(ret->cursor, sizeof(ret->cursor), "%.*s", (int)len, cursor);
@@ -80,7 +80,7 @@ static void check_part(struct events_source *source) {
                    part->next);
     /* A former release reads from the newest record for each page, and stops after some seconds. */
     if (source->cursor[0] != '\0' && strcmp(part->next, source->cursor) >= 0) {
-        give_up(source, "it runs a former release, which cannot read this far back");
+        give_up(source, "the node runs a former release, which cannot read this far back");
     }
 }
 
@@ -179,7 +179,8 @@ static void write_next(struct events_source *sources, size_t n, struct events_pa
             separator = ",";
         } else {
             page->next[len] = '\0';
-            give_up(&sources[i], "the region has too many nodes, so later pages leave it out");
+            give_up(&sources[i],
+                    "the region has too many nodes, so later pages leave this node out");
         }
     }
 }

@@ -69,7 +69,7 @@ static bool copy_if_wanted(struct events_scan *scan, const struct audit_line *li
     *ret = scan->last;
     ret->record = wipe_strdup(line->text);
     if (ret->record == NULL) {
-        fail(scan, "it ran out of memory");
+        fail(scan, "the node ran out of memory");
     }
     return ret->record != NULL;
 }
@@ -181,7 +181,7 @@ static void end_by_time(struct events_scan *scan, bool is_at_beginning) {
 
 static void end_part(struct events_scan *scan, bool is_at_beginning) {
     if (audit_recent_has_failed(scan->recent)) {
-        fail(scan, "a file of its audit trail cannot be read");
+        fail(scan, "a file of the node's audit trail cannot be read");
     }
     if (scan->options.by_time) {
         end_by_time(scan, is_at_beginning);

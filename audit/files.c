@@ -81,7 +81,7 @@ static enum errc read_tail(int fd, off_t size, uint8_t **ret, size_t *ret_len, s
         }
         if (!read_at(fd, tail, len, size - (off_t)len)) {
             wipe_free(tail);
-            return err_set(err, ERR_IO, "cannot read it");
+            return err_set(err, ERR_IO, "cannot read the audit file");
         }
         if (is_enough(tail, len, size)) {
             *ret = tail;
@@ -101,7 +101,7 @@ enum errc audit_file_end(int fd, off_t *ret_whole, struct chain *ret, struct err
 
     *ret = (struct chain){.sequence = 0};
     if (fstat(fd, &st) != 0) {
-        return err_set(err, ERR_IO, "cannot look at it: %s", strerrordesc_np(errno));
+        return err_set(err, ERR_IO, "cannot stat the audit file: %s", strerrordesc_np(errno));
     }
     code = read_tail(fd, st.st_size, &tail, &len, err);
     if (code != OK) {
@@ -115,7 +115,7 @@ enum errc audit_file_end(int fd, off_t *ret_whole, struct chain *ret, struct err
     is_ours = len == 0 || whole > 0 || tail[0] == '{'; /* or the first line was torn */
     wipe_free(tail);
     if (!is_ours) {
-        return err_set(err, ERR_CORRUPT, "it holds something else");
+        return err_set(err, ERR_CORRUPT, "the file exists and is not an audit trail");
     }
     *ret_whole = st.st_size - (off_t)(len - whole);
     return OK;

@@ -153,7 +153,7 @@ static enum errc put_aside(struct file_sink *file, struct err *err) {
         audit_file_name(file->path, n - 1, from);
         audit_file_name(file->path, n, to);
         if (rename(from, to) != 0 && errno != ENOENT) {
-            return fail(file, "put aside", err);
+            return fail(file, "rotate", err);
         }
     }
     leave_file(file);

@@ -112,11 +112,11 @@ static enum errc connect_remote(struct syslog_sink *sink, struct err *err) {
     struct err reason;
 
     if (port == 0) {
-        return err_set(err, ERR_IO, "%s: port %s is not known", sink->place, sink->port);
+        return err_set(err, ERR_IO, "%s: unknown port %s", sink->place, sink->port);
     }
     if (resolver_wait(sink->place, LIMIT_AUDIT_SEND_MS, sink->is_cancelled, &found, &reason) !=
         OK) {
-        return err_set(err, ERR_IO, "cannot find %s: %s", sink->place, reason.message);
+        return err_set(err, ERR_IO, "cannot resolve %s: %s", sink->place, reason.message);
     }
     for (size_t i = 0; i < found.n && sink->fd < 0; i++) {
         union resolved_address address;

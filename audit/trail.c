@@ -257,9 +257,9 @@ static void on_recovered(void *arg, const char *sink, uint64_t first, uint64_t l
 }
 
 static void on_file_lost(void *arg) {
-    LOG_ERROR("audit.file_lost",
-              F_STR("detail", "the file of the audit trail was deleted or moved away: a new one "
-                              "is begun"));
+    LOG_ERROR(
+        "audit.file_lost",
+        F_STR("detail", "the audit file was deleted or moved, so the server starts a new file"));
     tell_notice(arg, NOTICE_LOST_FILE, "\"sink\":\"file\"");
 }
 
@@ -358,7 +358,7 @@ static void tell_start(struct trail *trail, uint64_t from, uint64_t cut) {
                    text);
     if (cut != 0) {
         LOG_ERROR("audit.file_cut", F_U64("missing_from", from), F_U64("missing_to", cut),
-                  F_STR("detail", "the file of the audit trail lacks records that were written"));
+                  F_STR("detail", "the audit file lacks records that this node has written"));
         (void)snprintf(data + len, sizeof(data) - (size_t)len,
                        ",\"sink\":\"file\",\"missingFrom\":%" PRIu64 ",\"missingTo\":%" PRIu64,
                        from, cut);

@@ -108,17 +108,19 @@ static bool check_place(struct verify *verify, const struct audit_line *line,
     if (is_first) {
         if (verify->records > 0 && place->sequence > 1) {
             find(verify,
-                 "%s:%" PRIu64 ": the records of another node begin, with its record %" PRIu64,
+                 "%s:%" PRIu64
+                 ": the trail continues with another node's records, starting at record %" PRIu64,
                  line->file, line->number, place->sequence);
         }
         if (place->sequence == 1 && memcmp(place->previous, none, sizeof(none)) != 0) {
-            find(verify, "record 1 names one before it");
+            find(verify, "record 1 refers to a previous record, which cannot exist");
         }
         return true;
     }
     if (place->sequence <= chain->sequence) {
-        find(verify, "%s:%" PRIu64 ": record %" PRIu64 " stands behind record %" PRIu64, line->file,
-             line->number, place->sequence, chain->sequence);
+        find(verify,
+             "%s:%" PRIu64 ": record %" PRIu64 " is out of order: it follows record %" PRIu64,
+             line->file, line->number, place->sequence, chain->sequence);
         fill_gap(verify, place->sequence);
         return false;
     }
@@ -126,7 +128,7 @@ static bool check_place(struct verify *verify, const struct audit_line *line,
         note_gap(verify, chain->sequence + 1, place->sequence - 1);
     } else if (memcmp(place->previous, chain->last, DIGEST_SIZE) != 0) {
         find(verify,
-             "record %" PRIu64 " was changed: it is not what record %" PRIu64 " was written behind",
+             "record %" PRIu64 " was changed: it does not match the hash in record %" PRIu64,
              chain->sequence, place->sequence);
     }
     return true;
@@ -160,7 +162,7 @@ bool verify_line(void *arg, const struct audit_line *line) {
     }
     if (line->is_torn || !chain_read(line->text, line->len, &place)) {
         find(verify, "%s:%" PRIu64 ": %s", line->file, line->number,
-             line->is_torn ? "the line was cut off" : "this is no record");
+             line->is_torn ? "the line was cut off" : "this line is not an audit record");
         return true;
     }
     digest_sha256(line->text, line->len, digest);
@@ -197,7 +199,7 @@ void verify_end(struct verify *verify) {
     }
     if (head != NULL && head->sequence > verify->chain.sequence) {
         find(verify,
-             "the end is cut off: record %" PRIu64 " is the last one here, and %" PRIu64
+             "the end is cut off: record %" PRIu64 " is the last one in the trail, but %" PRIu64
              " were written",
              verify->chain.sequence, head->sequence);
     }

@@ -13,10 +13,10 @@ static enum errc none_so_early(const struct repository *repository, const char *
 
     CHECK(numbered_name_read(first, &number, &made_ms));
     iso_time_ms(made_ms, moment);
-    return err_set(err, ERR_RESOURCE_NOT_FOUND,
-                   "the target has nothing of region %s from before %s, the first moment that can "
-                   "come back",
-                   repository_region(repository), moment);
+    return err_set(
+        err, ERR_RESOURCE_NOT_FOUND,
+        "region %s cannot be restored to that time: its oldest backup in the target is from %s",
+        repository_region(repository), moment);
 }
 
 /* Returns the position after the last backup that was taken at or before `at_ms`. Backups are

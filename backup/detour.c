@@ -83,8 +83,10 @@ static enum errc refuse(struct rebuilt *rebuilt, const struct way *way, const st
     engine_close(rebuilt->engine);
     rebuilt->engine = NULL;
     (void)!folder_remove(way->options->path, &ignored);
-    return err_set(err, why->code, "%s. The backups before it lead to %s: --at \"%s\"",
-                   why->message, moment, moment);
+    return err_set(
+        err, why->code,
+        "%s. Earlier backups can restore the region up to %s. To use them, add --at \"%s\"",
+        why->message, moment, moment);
 }
 
 static enum errc go_around(struct way *way, struct rebuilt *ret, const struct err *why,
@@ -101,8 +103,8 @@ static enum errc go_around(struct way *way, struct rebuilt *ret, const struct er
     }
     if (object_is_damaged(code) && way->damaged > 0) {
         struct err last = *err;
-        return err_set(err, why->code, "%s; and from the backup before it: %s", why->message,
-                       last.message);
+        return err_set(err, why->code, "%s. Restoring from an earlier backup failed too: %s",
+                       why->message, last.message);
     }
     return object_is_damaged(code) ? err_set(err, why->code, "%s", why->message) : code;
 }

@@ -10,27 +10,27 @@ static enum errc check_level(const char *name, const Redoubt__Backup *backup, st
     const unsigned level = backup->level;
 
     if (level > command_levels.newest) {
-        return err_set(err, ERR_LEVEL,
-                       "backup %s is of a newer release than this one: its region was at level %u, "
-                       "and this release knows levels up to %u. Install the release that the "
-                       "region had",
-                       name, level, command_levels.newest);
+        return err_set(
+            err, ERR_LEVEL,
+            "backup %s needs a newer release: the region was at level %u, and this release "
+            "supports levels up to %u. Install the release that the region was running",
+            name, level, command_levels.newest);
     }
     /* Level 0 is the empty state before the region's first command, which every release can load.
      */
     if (level != 0 && level < command_levels.oldest) {
         return err_set(err, ERR_LEVEL,
-                       "backup %s is of a region at level %u, and this release takes levels from "
-                       "%u on: restore it with release %s, run `redoubt node raise-level` there, "
-                       "then install this release",
+                       "backup %s is at level %u, and this release needs level %u or higher. "
+                       "Restore it with release %s, run `redoubt node raise-level` with that "
+                       "release, then install this release",
                        name, level, command_levels.oldest, command_levels.raised_by);
     }
     return OK;
 }
 
 static enum errc is_another_state(const char *name, struct err *err) {
-    return err_set(err, ERR_CORRUPT, "what backup %s holds is not the state that it was made of",
-                   name);
+    return err_set(err, ERR_CORRUPT,
+                   "backup %s is damaged: the restored state does not match its manifest", name);
 }
 
 static enum errc load_rows(const struct rebuild_options *options, const Redoubt__Backup *backup,

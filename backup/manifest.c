@@ -93,7 +93,7 @@ enum errc backup_read(struct repository *repository, const char *name, Redoubt__
         backup = redoubt__backup__unpack(NULL, plain.len, plain.data);
         if (backup == NULL || !is_whole(backup)) {
             redoubt__backup__free_unpacked(backup, NULL);
-            code = err_set(err, ERR_CORRUPT, "backup %s does not follow its format", name);
+            code = err_set(err, ERR_CORRUPT, "the manifest of backup %s is malformed", name);
         } else {
             *ret = backup;
         }

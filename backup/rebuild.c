@@ -11,7 +11,7 @@
 enum errc rebuild_may_go_on(const struct rebuild_options *options, struct err *err) {
     return options->is_cancelled == NULL || !atomic_load(options->is_cancelled)
                ? OK
-               : err_set(err, ERR_UNAVAILABLE, "it was cancelled");
+               : err_set(err, ERR_UNAVAILABLE, "the restore was cancelled");
 }
 
 static enum errc find_backup(const struct rebuild_options *options, struct rebuilt *ret,

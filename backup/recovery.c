@@ -50,9 +50,9 @@ static enum errc ask_manager(struct root_key_manager *manager, struct root_ask *
     if (code == OK && ask->status.n_roots == 0) {
         code = ERR_SEALED;
     }
-    return code == OK
-               ? OK
-               : err_set(err, code, "the root keys cannot be sealed: %s", errc_sentence(code));
+    return code == OK ? OK
+                      : err_set(err, code, "cannot encrypt the root keys with the recovery key: %s",
+                                errc_sentence(code));
 }
 
 static enum errc put_key(struct recovery *recovery, const char *name, const struct buf *key,
@@ -237,8 +237,8 @@ static enum errc read_key(struct repository *repository, const char *name,
         }
         ret->n += code == OK ? 1 : 0;
         if (code != OK) {
-            (void)err_set(err, ERR_CORRUPT, "%s in the target is damaged, or of a newer release",
-                          object);
+            (void)err_set(err, ERR_CORRUPT,
+                          "%s in the target is damaged, or was written by a newer release", object);
         }
     }
     buf_fini(&content);
@@ -263,13 +263,13 @@ enum errc recovery_read(struct repository *repository, const struct recovery_key
     if (code == OK && ret->n == 0 && last != OK) {
         code = last;
     } else if (code == OK && ret->n == 0) {
-        code =
-            err_set(err, ERR_RESOURCE_NOT_FOUND,
-                    search.others > 0
-                        ? "the target holds root keys of region %s for another recovery key only"
-                        : "the target holds no root keys of region %s: [backup] recovery_key was "
-                          "not set when it was written",
-                    repository_region(repository));
+        code = err_set(err, ERR_RESOURCE_NOT_FOUND,
+                       search.others > 0
+                           ? "this recovery key does not fit: the target holds the root keys of "
+                             "region %s for another recovery key"
+                           : "the target holds no root keys of region %s, because [backup] "
+                             "recovery_key was not set when the backups were taken",
+                       repository_region(repository));
     }
     return code;
 }

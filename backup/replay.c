@@ -88,7 +88,7 @@ static enum errc judge_gap(const struct replay *replay, uint64_t next, enum errc
         return OK;
     }
     iso_time_ms(moment_ms, moment);
-    return err_set(err, code, "%s; what was there until %s can come back", why.message, moment);
+    return err_set(err, code, "%s. The region can be restored up to %s", why.message, moment);
 }
 
 static enum errc tell_newer(const struct replay *replay, struct err *err) {
@@ -96,9 +96,8 @@ static enum errc tell_newer(const struct replay *replay, struct err *err) {
 
     iso_time_ms(replay->ret->moment_ms, moment);
     return err_set(err, ERR_LEVEL,
-                   "the log behind backup %s is of a newer release than this one: install the "
-                   "release that the region had. With this one, what was there until %s can come "
-                   "back",
+                   "the log after backup %s was written by a newer release. Install the release "
+                   "that the region was running. This release can restore only up to %s",
                    replay->ret->backup, moment);
 }
 

@@ -136,7 +136,7 @@ static enum errc read_head(const struct buf *object, const char *name, uint8_t r
                            struct err *err) {
     if (object->len < OBJECT_HEAD + GCM_OVERHEAD ||
         memcmp(object->data, object_magic, sizeof(object_magic)) != 0) {
-        return err_set(err, ERR_CORRUPT, "%s in the target is no object of a backup", name);
+        return err_set(err, ERR_CORRUPT, "%s in the target is not a backup object", name);
     }
     if (get_le32(object->data + 4) != OBJECT_VERSION) {
         return err_set(err, ERR_LEVEL, "%s in the target was written by a newer release", name);
@@ -159,7 +159,8 @@ static enum errc find_key(struct repository *repository, const char *name,
         return OK;
     }
     hex_encode(root, KEYRING_ROOT_ID, id);
-    return err_set(err, code, "%s in the target lies under root key %s, which is not here", name,
+    return err_set(err, code,
+                   "%s in the target is encrypted with root key %s, which is not available", name,
                    id);
 }
 
@@ -205,7 +206,7 @@ static enum errc open_object(struct repository *repository, const char *name,
     }
     if ((code == ERR_LEVEL || code == ERR_CRYPTO) &&
         has_damaged_head(repository, name, object, ret)) {
-        return err_set(err, ERR_CORRUPT, "%s in the target is damaged in its header", name);
+        return err_set(err, ERR_CORRUPT, "%s in the target has a damaged header", name);
     }
     if (code != OK) {
         return code;
@@ -213,7 +214,8 @@ static enum errc open_object(struct repository *repository, const char *name,
     code = decrypt(repository, name, key, object, ret);
     wipe(key, sizeof(key));
     if (code == ERR_CRYPTO) {
-        return err_set(err, ERR_CORRUPT, "%s in the target is damaged, or another object's", name);
+        return err_set(err, ERR_CORRUPT,
+                       "%s in the target is damaged, or was replaced by another object", name);
     }
     return code == OK ? OK : err_default(err, code);
 }

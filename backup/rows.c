@@ -102,8 +102,7 @@ struct row_merge {
 };
 
 static enum errc bad_page(const struct reader *reader, struct err *err) {
-    return err_set(err, ERR_CORRUPT, "layer %s of the backup does not follow its format",
-                   reader->layer);
+    return err_set(err, ERR_CORRUPT, "layer %s of the backup is malformed", reader->layer);
 }
 
 /* Only the first layer is prefetched, because it has nearly all the pages. */

@@ -165,7 +165,7 @@ static enum errc play(struct reading *reading, const struct buf *content, struct
     size_t at = SEGMENT_HEAD;
 
     if (content->len < SEGMENT_HEAD) {
-        return err_set(err, ERR_CORRUPT, "a piece of the log does not follow its format");
+        return err_set(err, ERR_CORRUPT, "a log segment in the target is malformed");
     }
     index = get_le64(content->data);
     while (at < content->len && !reading->is_over) {
@@ -173,7 +173,7 @@ static enum errc play(struct reading *reading, const struct buf *content, struct
             .first = reading->next, .entries = entries, .dates_ms = dates_ms};
         while (part.n < ENTRIES_AT_ONCE && at < content->len) {
             if (!next_entry(content, &at, &entries[part.n], &dates_ms[part.n])) {
-                return err_set(err, ERR_CORRUPT, "a piece of the log does not follow its format");
+                return err_set(err, ERR_CORRUPT, "a log segment in the target is malformed");
             }
             part.n += index == reading->next + part.n;
             index++;
@@ -226,7 +226,8 @@ static enum errc report_bad(struct repository *repository, const struct segment 
         repository_get(repository, segment->name, content, err) == segment->code) {
         return segment->code;
     }
-    return err_set(err, ERR_CORRUPT, "%s in the target is damaged or does not open", segment->name);
+    return err_set(err, ERR_CORRUPT, "%s in the target is damaged or cannot be decrypted",
+                   segment->name);
 }
 
 /* Explains why the reading stopped at `next`. Returns OK if the series ends at that index. */

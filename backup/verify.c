@@ -46,7 +46,7 @@ static enum errc open_value(struct verify *verify, const struct vault_place *pla
         }
         code = ERR_CORRUPT;
     }
-    return err_set(verify->err, code, "a value of secret %s of account %s does not open",
+    return err_set(verify->err, code, "a value of secret %s in account %s cannot be decrypted",
                    place->name, place->account);
 }
 
@@ -61,7 +61,7 @@ static enum errc open_version(struct verify *verify, const Redoubt__Secret *secr
     enum errc code = view_value(verify->view, verify->account, secret->name, version_id, &sealed);
 
     if (code != OK) {
-        return err_set(verify->err, code, "the value of a version cannot be read: %s",
+        return err_set(verify->err, code, "cannot read a secret value from the restored backup: %s",
                        errc_sentence(code));
     }
     if (sealed != NULL) { /* a replica may not have received the value yet */
@@ -75,7 +75,7 @@ static bool open_secret(void *arg, const Redoubt__Secret *secret) {
     struct verify *verify = arg;
 
     if (was_cancelled(verify)) {
-        verify->code = err_set(verify->err, ERR_UNAVAILABLE, "it was cancelled");
+        verify->code = err_set(verify->err, ERR_UNAVAILABLE, "the verification was cancelled");
     }
     for (size_t i = 0; verify->code == OK && i < secret->n_versions; i++) {
         if (secret->versions[i]->has_kind) {
@@ -93,7 +93,7 @@ static bool open_account(void *arg, const char *account) {
     verify->account = account;
     code = view_each_secret(verify->view, account, 0, open_secret, verify);
     if (verify->code == OK && code != OK) {
-        verify->code = err_set(verify->err, code, "the secrets cannot be read");
+        verify->code = err_set(verify->err, code, "cannot read the secrets of the restored backup");
     }
     return verify->code == OK;
 }
@@ -108,8 +108,9 @@ static enum errc open_values(struct verify *verify, struct engine *engine) {
     code = view_each_account(verify->view, "", open_account, verify);
     view_free(verify->view);
     return verify->code != OK ? verify->code
-           : code == OK       ? OK
-                              : err_set(verify->err, code, "the accounts cannot be read");
+           : code == OK
+               ? OK
+               : err_set(verify->err, code, "cannot read the accounts of the restored backup");
 }
 
 /* --- the log --- */
@@ -149,20 +150,19 @@ static enum errc compare(const Redoubt__Backup *backup, const char *before,
 
     view_free(view);
     if (code != OK) {
-        return err_set(err, code, "the state cannot be read: %s", errc_sentence(code));
+        return err_set(err, code, "cannot read the restored state: %s", errc_sentence(code));
     }
     if (rebuilt->index != backup->index) {
         return err_set(err, ERR_CORRUPT,
-                       "the log behind backup %s ends at entry %" PRIu64
-                       ", before the next backup, of entry %" PRIu64,
+                       "the log after backup %s ends at entry %" PRIu64
+                       ", but the next backup was taken at entry %" PRIu64,
                        before, rebuilt->index, backup->index);
     }
-    return hash == backup->state_hash
-               ? OK
-               : err_set(err, ERR_CORRUPT,
-                         "backup %s and the log behind it lead to another state than the next "
-                         "backup has",
-                         before);
+    return hash == backup->state_hash ? OK
+                                      : err_set(err, ERR_CORRUPT,
+                                                "replaying the log on backup %s gives a state that "
+                                                "differs from the next backup",
+                                                before);
 }
 
 /* Checks that the previous backup plus the log yields the same state as this backup. */

@@ -31,7 +31,7 @@ static enum errc give_name(const char *temporary, const char *path, struct err *
     CRASHPOINT(KEY_FILE_WRITTEN);
     if (link(temporary, path) != 0) {
         return errno == EEXIST ? err_set(err, ERR_RESOURCE_EXISTS,
-                                         "%s exists already and is left as it is", path)
+                                         "%s exists already and was not overwritten", path)
                                : fail(err, "create", path);
     }
     errc = folder_sync_of(path, err);
@@ -100,7 +100,7 @@ static enum errc make_file(const char *path, enum key_file_kind kind, const void
 enum errc key_file_create(const char *path, enum key_file_kind kind, const void *data, size_t len,
                           struct err *err) {
     if (access(path, F_OK) == 0) {
-        return err_set(err, ERR_RESOURCE_EXISTS, "%s exists already and is left as it is", path);
+        return err_set(err, ERR_RESOURCE_EXISTS, "%s exists already and was not overwritten", path);
     }
     return make_file(path, kind, data, len, give_name, err);
 }
@@ -156,7 +156,7 @@ static enum errc check_file(int fd, const char *path, enum key_file_kind kind, s
     struct stat st;
 
     if (fstat(fd, &st) != 0) {
-        return fail(err, "look at", path);
+        return fail(err, "stat", path);
     }
     if (!S_ISREG(st.st_mode)) {
         return err_set(err, ERR_IO, "%s is not a regular file", path);
@@ -164,7 +164,7 @@ static enum errc check_file(int fd, const char *path, enum key_file_kind kind, s
     if (kind == KEY_FILE_PRIVATE && is_open_to_others(fd, &st)) {
         return err_set(err, ERR_IO,
                        "%s holds a key and is open to group or others: its mode must be 0600, or "
-                       "0640 where it belongs to root",
+                       "0640 if root owns it",
                        path);
     }
     if (st.st_size < 0 || (uintmax_t)st.st_size > max) {

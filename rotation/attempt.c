@@ -284,7 +284,8 @@ static bool run_steps(struct run *run) {
         }
     }
     if (!run->is_test && !is_current(run)) {
-        return fail(run, ROTATION_FINISH, "the new version is not AWSCURRENT");
+        return fail(run, ROTATION_FINISH,
+                    "the rotation function did not move AWSCURRENT to the new version");
     }
     return succeed(run);
 }

@@ -21,11 +21,13 @@ static enum errc open_endpoint(struct function *function, struct err *err) {
     enum errc code = http_url_read(function->setting.target, &url, err);
 
     if (code == OK && url.has_query) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "%s: a Lambda endpoint has no query",
-                       function->setting.target);
+        code =
+            err_set(err, ERR_INVALID_PARAMETER,
+                    "%s: a Lambda endpoint must not have a query string", function->setting.target);
     }
     if (code == OK && is_signed(function) && !url.is_https && !url.is_loopback) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "%s: must begin with https:// for credentials",
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "%s: must begin with https:// when credentials are set",
                        function->setting.target);
     }
     if (code == OK && is_signed(function)) {
@@ -160,7 +162,7 @@ static enum errc sign(const struct function *function, const struct function_tur
     bool is_signed;
 
     if (credentials_load(function->setting.key, &credentials, NULL) != OK) {
-        return err_set(err, ERR_UNAVAILABLE, "its credentials cannot be read");
+        return err_set(err, ERR_UNAVAILABLE, "the function's credentials cannot be read");
     }
     signer = sigv4_signer_of(credentials);
     is_signed = sigv4_call_sign(&signer, &signing, ret);
@@ -234,7 +236,7 @@ static enum errc call_endpoint(const struct function *function, const struct fun
         snprintf(request.url, sizeof(request.url), "%.*s%s%s%s", (int)len, target,
                  (const char *)path.data + strlen(request.parts.path),
                  query.data[0] != '\0' ? "?" : "", (const char *)query.data) >= URL_MOST) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "its address is too long");
+        code = err_set(err, ERR_INVALID_PARAMETER, "the function's URL is too long");
     } else {
         request.path = (const char *)path.data;
         request.query = (const char *)query.data;

@@ -7,11 +7,12 @@ static enum errc open_program(struct function *function, struct err *err) {
     enum errc code;
 
     if (setting->user[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "a program needs a user, who should not be the server's");
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "a program needs a user to run as, which should differ from the server's user");
     }
     if (setting->target[0] != '/') {
-        return err_set(err, ERR_INVALID_PARAMETER, "a program needs its whole path");
+        return err_set(err, ERR_INVALID_PARAMETER, "a program needs an absolute path");
     }
     code = child_user_find(setting->user, &function->user, err);
     if (code == OK && child_check(setting->target, &function->user, &why) != OK) {

@@ -3,7 +3,7 @@
 
 static enum errc open_hook(struct function *function, struct err *err) {
     return function->setting.key[0] == '\0'
-               ? err_set(err, ERR_INVALID_PARAMETER, "a webhook needs a key to sign with")
+               ? err_set(err, ERR_INVALID_PARAMETER, "a webhook needs a signing key")
                : webhook_new(function->setting.target, function->setting.key, function->networks,
                              function->world, &function->webhook, err);
 }

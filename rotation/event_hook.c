@@ -65,7 +65,7 @@ static void send_events(struct event_hook *hook) {
         struct hook_event *event = CONTAINER_OF(message, struct hook_event, message);
         message = message->next;
         if (atomic_load(&hook->is_stopping)) {
-            drop(event, "this node stops");
+            drop(event, "this node is shutting down");
         } else {
             send_event(hook, event);
         }
@@ -134,7 +134,8 @@ void event_hook_tell(struct event_hook *hook, const void *json, size_t len) {
         free(event);
         metric_add_at(METRIC_ROTATION_HOOK, METRIC_OUTCOME_FAILED, 1);
         if (!atomic_exchange(&hook->is_full, true)) {
-            LOG_WARN("rotation.events_dropped", F_STR("reason", "too many wait for the webhook"));
+            LOG_WARN("rotation.events_dropped",
+                     F_STR("reason", "too many events are queued for the webhook"));
         }
     }
 }

@@ -68,7 +68,7 @@ static enum errc read_name(const struct functions *functions, struct function *f
                            struct err *err) {
     if (strcmp(function->setting.name, "*") != 0 &&
         !function_arn_parse(function->setting.name, &function->parts)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "is no ARN or name of a function, nor *");
+        return err_set(err, ERR_INVALID_PARAMETER, "must be a function's name or ARN, or *");
     }
     for (const struct function *other = functions->listed; other != function; other++) {
         if (memcmp(&other->parts, &function->parts, sizeof(other->parts)) == 0) {
@@ -171,7 +171,7 @@ enum errc functions_call(struct functions *functions, const struct function_call
     unsigned seconds;
 
     if (function == NULL || !is_for(function, call->name.account)) {
-        return err_set(err, ERR_ACCESS_DENIED, "there is no such function");
+        return err_set(err, ERR_ACCESS_DENIED, "the rotation function is not configured");
     }
     seconds = function->setting.timeout_s != 0 ? function->setting.timeout_s : LIMIT_FUNCTION_S;
     turn.timeout_ms = call->event != NULL ? seconds * 1000 : LIMIT_FUNCTION_PROBE_MS;

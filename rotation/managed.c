@@ -53,7 +53,9 @@ static enum errc decide(const struct managed_context *context, struct proposal *
     }
     code = node_decide(context->node, proposal);
     if (code != OK) {
-        code = err_set(err, ERR_UNAVAILABLE, "the change of the secret was not decided");
+        code = err_set(
+            err, ERR_UNAVAILABLE,
+            "the change to the secret was not confirmed, possibly because the leader changed");
     } else if (proposal->result->code != OK) {
         code = err_set(err, ERR_INVALID_REQUEST, "%s", proposal->result->message);
     }
@@ -195,7 +197,7 @@ static enum errc check_single(const struct managed_logins *logins, struct err *e
     return database_secret_is_same_user(&logins->next, &logins->current)
                ? OK
                : err_set(err, ERR_INVALID_REQUEST,
-                         "the values with AWSPENDING and AWSCURRENT are of different users");
+                         "the AWSPENDING and AWSCURRENT values name different users");
 }
 
 static enum errc check_alternating(const struct managed_logins *logins, struct err *err) {
@@ -204,7 +206,7 @@ static enum errc check_alternating(const struct managed_logins *logins, struct e
 
     if (code == OK && strcmp(other, logins->next.username) != 0) {
         code = err_set(err, ERR_INVALID_REQUEST,
-                       "the value with AWSPENDING is not of the user whose turn it is");
+                       "the AWSPENDING value does not name the alternate user");
     }
     wipe_free(other);
     return code;

@@ -20,12 +20,13 @@ static enum errc find_pending(struct managed_state *state, struct err *err) {
 
     if (secret == NULL || strcmp(secret->suffix, context->suffix) != 0 || secret->has_deletion_ms ||
         secret->replica_of != NULL) {
-        return err_set(err, ERR_INVALID_REQUEST, "the secret is not here any more");
+        return err_set(err, ERR_INVALID_REQUEST, "the secret was deleted or has become a replica");
     }
     state->pending = version_find(secret, context->token);
     if (state->pending == NULL || (!version_carries(state->pending, STAGE_PENDING) &&
                                    !version_carries(state->pending, STAGE_CURRENT))) {
-        return err_set(err, ERR_INVALID_REQUEST, "the rotation's version is not there any more");
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "the rotation's new version was removed or has lost its label");
     }
     return OK;
 }
@@ -126,7 +127,7 @@ enum errc managed_logins_read(const struct managed_state *state, struct managed_
     }
     if (code == OK && !database_secret_is_same_server(&logins.next, &logins.current)) {
         code = err_set(err, ERR_INVALID_REQUEST,
-                       "the values with AWSPENDING and AWSCURRENT are of different databases");
+                       "the AWSPENDING and AWSCURRENT values name different databases");
     }
     if (code != OK) {
         managed_logins_fini(&logins);
@@ -216,10 +217,9 @@ static enum errc find_master(const struct managed_state *state, const char *name
     }
     if (!is_good) {
         redoubt__secret__free_unpacked(master, NULL);
-        return err_set(
-            err, ERR_INVALID_REQUEST,
-            "the secret of masterarn, in this account, needs a policy: Allow Service " SERVICE
-            " " READ " if aws:SourceArn is this secret's ARN");
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "the secret in masterarn must be in this account and needs a policy: Allow "
+                       "Service " SERVICE " " READ " if aws:SourceArn is this secret's ARN");
     }
     *ret = master;
     return OK;
@@ -233,8 +233,8 @@ enum errc managed_master_read(const struct managed_state *state, struct managed_
 
     if (logins->current.master == NULL) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the secret's JSON needs \"masterarn\", the ARN of the secret of a user who "
-                       "may change others");
+                       "the secret's JSON needs \"masterarn\", the ARN of a secret whose user may "
+                       "change other users' passwords");
     }
     code = find_master(state, logins->current.master, &secret, err);
     if (code == OK) {
@@ -246,11 +246,12 @@ enum errc managed_master_read(const struct managed_state *state, struct managed_
     }
     if (!database_secret_is_same_server(master, &logins->next)) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the master's secret names another engine, host or port than the secret");
+                       "the master secret names a different engine, host or port than this secret");
     }
     if (strcmp(master->username, logins->next.username) == 0) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the user whose turn it is is the master's secret's own");
+                       "the alternate user is the master secret's user, whose password this "
+                       "rotation must not change");
     }
     return OK;
 }

@@ -197,7 +197,7 @@ enum errc view_each_retirable(const struct view *view, const struct grant_who *w
             scan.code = ERR_CORRUPT;
         }
     }
-    return scan_outcome(&scan, "reading grants by who may retire them");
+    return scan_outcome(&scan, "reading grants by retiring principal");
 }
 
 /* --- Writing -------------------------------------------------------------------------------- */

@@ -189,10 +189,10 @@ enum errc backup_manager_create(struct backup_manager *manager, const char *targ
     target = target != NULL ? target : manager->options.target;
     if (target == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "the server has no [backup] target: say where the backup goes, with --to");
+                       "the server has no [backup] target. Use --to to name a folder or a bucket");
     }
     if (strlen(target) >= LIMIT_BACKUP_TARGET) {
-        return err_set(err, ERR_INVALID_PARAMETER, "the target is too long");
+        return err_set(err, ERR_INVALID_PARAMETER, "the target's path or URL is too long");
     }
     code = check_target(manager, target, err);
     if (code != OK) {
@@ -200,10 +200,13 @@ enum errc backup_manager_create(struct backup_manager *manager, const char *targ
     }
     manager_lock(manager);
     if (manager->is_stopping) {
-        code = err_set(err, ERR_UNAVAILABLE, "the server stops");
+        code = err_set(err, ERR_UNAVAILABLE, "the server is shutting down");
     } else {
         *ret_id = manager_add_job(manager, target);
-        code = *ret_id != 0 ? OK : err_set(err, ERR_BUSY, "too many backups wait already");
+        code = *ret_id != 0
+                   ? OK
+                   : err_set(err, ERR_BUSY,
+                             "too many backups are queued. Try again when one has finished");
     }
     if (code == OK) {
         atomic_store(&manager->is_interrupted, true);

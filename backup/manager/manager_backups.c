@@ -16,8 +16,8 @@ enum {
 };
 
 static const char shared[] =
-    "the target also gets backups of another history of this region: if the region was restored "
-    "while its old nodes still run, stop those, and take a backup (redoubt backup create)";
+    "another copy of this region is writing backups to the same target. If the region was restored "
+    "while its old nodes still run, stop the old nodes, then run `redoubt backup create`";
 
 int64_t manager_date_now(const struct backup_manager *manager) {
     return manager->options.clock != NULL ? region_clock_date_ms(manager->options.clock)
@@ -152,8 +152,8 @@ static void note_backups(struct backup_manager *manager, const struct name_list 
 /* Reports that the newest backup has disappeared, and requests a new log series. */
 static void tell_lost(struct backup_manager *manager, const char *what) {
     LOG_ERROR("backup.lost", F_STR("target", manager->options.target), F_STR("lost", what),
-              F_STR("detail", "somebody has removed it: another series of the log begins, and a "
-                              "backup is taken"));
+              F_STR("detail", "the newest backup was deleted from the target. The server starts a "
+                              "new log series and takes a new backup"));
     manager_lock(manager);
     manager->is_broken = true;
     manager_unlock(manager);

@@ -40,9 +40,10 @@ static bool was_reported(const struct inventory *inventory, uint32_t checksum) {
 }
 
 static void log_finding(const struct backup_manager *manager, const struct finding *finding) {
-    const char *detail = !finding->is_current ? "redoubt backup list shows what can be restored"
-                         : finding->kind == FINDING_KEY ? "the server writes it again"
-                                                        : "the server takes a new backup";
+    const char *detail =
+        !finding->is_current ? "run `redoubt backup list` to see what can still be restored"
+        : finding->kind == FINDING_KEY ? "the server writes the sealed root key again"
+                                       : "the server takes a new backup";
 
     if (finding->is_missing) {
         LOG_ERROR("backup.lost", F_STR("target", manager->options.target),

@@ -67,7 +67,7 @@ static enum errc find_room(const struct backup_manager *manager, struct err *err
     return status.disk_free >= needed + manager->options.disk_reserve
                ? OK
                : err_set(err, ERR_DISK_FULL,
-                         "there is too little room in %s to restore a backup for a proof. Free "
+                         "there is too little room in %s to verify a backup by restoring it. Free "
                          "space on the disk mounted at %s",
                          manager->options.data, disk_mount_point(manager->options.data, mount));
 }

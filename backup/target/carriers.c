@@ -300,7 +300,7 @@ enum errc carriers_send(struct carriers *carriers, const char *name, struct buf 
     }
     code = take_failure(carriers, err);
     if (code == OK && !begin(carrier, carriers, CARRIER_SENDS, name)) {
-        code = err_set(err, ERR_UNAVAILABLE, "the machine has no thread for what is to be sent");
+        code = err_set(err, ERR_UNAVAILABLE, "cannot start a thread to upload the backup");
     }
     if (code == OK) {
         carrier->data = *data;

@@ -78,7 +78,7 @@ static enum errc folder_get(struct target *target, const char *name, struct buf 
 
     if (code == OK && access(path, F_OK) != 0 && errno == ENOENT) {
         code = mounts_check(root_of(target), err);
-        return code == OK ? err_set(err, ERR_RESOURCE_NOT_FOUND, "%s is not there", path) : code;
+        return code == OK ? err_set(err, ERR_RESOURCE_NOT_FOUND, "%s does not exist", path) : code;
     }
     if (code == OK) {
         code = key_file_read_bytes(path, KEY_FILE_PUBLIC, ret->cap - ret->len, &content, err);
@@ -161,7 +161,7 @@ static enum errc tell(struct telling *telling, const char *name, struct err *err
     if (stat(full, &st) != 0) {
         return errno == ENOENT
                    ? OK /* the file was deleted meanwhile */
-                   : err_set(err, ERR_IO, "cannot look at %s: %s", full, strerrordesc_np(errno));
+                   : err_set(err, ERR_IO, "cannot access %s: %s", full, strerrordesc_np(errno));
     }
     if (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)) {
         (void)snprintf(text, sizeof(text), "%.*s%s", TARGET_NAME, name,
@@ -221,7 +221,7 @@ static enum errc folder_check(struct target *target, const char *folder, struct 
         path = dirname(parent);
     }
     if (stat(path, &st) == 0 && !S_ISDIR(st.st_mode)) {
-        return err_set(err, ERR_IO, "%s is a file, and a target is a folder", path);
+        return err_set(err, ERR_IO, "%s is a file, but a backup target must be a folder", path);
     }
     if (access(path, W_OK | X_OK) != 0) {
         return err_set(err, ERR_IO, "cannot write to %s: %s", path, strerrordesc_np(errno));
@@ -252,13 +252,12 @@ static enum errc check_parts(const char *path, struct err *err) {
         len = strcspn(part, "/");
         if (len == 1 && *part == '~') {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "%s: only a shell knows what ~ is; give the whole path of the folder",
-                           path);
+                           "%s: ~ is not expanded. Give the full path of the folder", path);
         }
         if (len > 0 && part[len - 1] == ':') {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "%s: a target is a folder of this machine, where another machine's may "
-                           "be mounted, or s3://BUCKET/PREFIX",
+                           "%s: a target must be a local folder or s3://BUCKET/PREFIX. To use a "
+                           "folder on another machine, mount it first",
                            path);
         }
     }
@@ -271,12 +270,13 @@ static enum errc check_folder(const char *path, struct err *err) {
     enum errc code;
 
     if (stat(path, &st) == 0) {
-        return S_ISDIR(st.st_mode) ? OK
-                                   : err_set(err, ERR_INVALID_PARAMETER,
-                                             "%s is a file, and a target is a folder", path);
+        return S_ISDIR(st.st_mode)
+                   ? OK
+                   : err_set(err, ERR_INVALID_PARAMETER,
+                             "%s is a file, but a backup target must be a folder", path);
     }
     if (errno != ENOENT) {
-        return err_set(err, ERR_IO, "cannot look at %s: %s", path, strerrordesc_np(errno));
+        return err_set(err, ERR_IO, "cannot access %s: %s", path, strerrordesc_np(errno));
     }
     code = mounts_check(path, err);
     return code == OK ? err_set(err, ERR_RESOURCE_NOT_FOUND, "there is no folder %s", path) : code;

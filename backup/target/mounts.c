@@ -47,7 +47,8 @@ enum errc mounts_check(const char *path, struct err *err) {
         if (entry.mnt_dir[0] == '/' && entry.mnt_dir[1] != '\0' && lies_in(real, entry.mnt_dir) &&
             !is_mounted(entry.mnt_dir)) {
             code = err_set(err, ERR_UNAVAILABLE,
-                           "nothing is mounted at %s, where /etc/fstab has the file system of %s",
+                           "nothing is mounted at %s, although /etc/fstab lists it. Mount it to "
+                           "use the target %s",
                            entry.mnt_dir, path);
         }
     }

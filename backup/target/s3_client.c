@@ -215,15 +215,15 @@ static enum errc explain(struct attempt *attempt, CURLcode code, const char *wha
         return err_set(err, ERR_UNAVAILABLE, "%s: cancelled", what);
     }
     if (attempt->is_too_large) {
-        return err_set(err, ERR_CORRUPT, "%s: it is larger than it can be", what);
+        return err_set(err, ERR_CORRUPT, "%s: the response is larger than expected", what);
     }
     if (code == CURLE_OUT_OF_MEMORY) {
         return err_default(err, ERR_NO_MEMORY);
     }
     if (code == CURLE_PEER_FAILED_VERIFICATION) {
         return err_set(err, ERR_UNAVAILABLE,
-                       "%s: %s: ca=FILE in the target names the authority of a server of your own",
-                       what, error[0] != '\0' ? error : curl_easy_strerror(code));
+                       "%s: %s. If the server uses a private CA, add ca=FILE to the target", what,
+                       error[0] != '\0' ? error : curl_easy_strerror(code));
     }
     attempt->passes = code != CURLE_URL_MALFORMAT && code != CURLE_SSL_CACERT_BADFILE;
     return err_set(err, ERR_UNAVAILABLE, "%s: %s", what,

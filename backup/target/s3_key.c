@@ -40,9 +40,9 @@ static enum errc explain(const struct credential_options *options, enum errc cod
                          "under [default], or a role or a credential_process",
                          options->choice.credentials)
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "there is no key for the bucket: name a file of one in [backup] "
-                         "credentials, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or set "
-                         "AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN");
+                         "there are no credentials for the bucket. Name a credentials file in "
+                         "[backup] credentials, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
+                         "or set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN");
 }
 
 enum errc s3_key_check(const char *path, const struct s3_place *place, struct err *err) {

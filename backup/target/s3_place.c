@@ -22,8 +22,8 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
 
     if (bucket_len < 3 || bucket_len > S3_BUCKET || !target_part_is_valid(text, bucket_len)) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "\"%.*s\" is no name of a bucket; a target is %s", (int)bucket_len, text,
-                       form);
+                       "\"%.*s\" is not a valid bucket name. A target has the form %s",
+                       (int)bucket_len, text, form);
     }
     memcpy(ret->bucket, text, bucket_len);
     text += bucket_len;
@@ -39,8 +39,8 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
         if (!target_part_is_valid(text, part_len) ||
             strlen(ret->prefix) + part_len + 1 > TARGET_NAME) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "the prefix of s3://%s may have letters, digits, '.', '-' and '_' "
-                           "between its '/'; no part begins with '.'",
+                           "the prefix of s3://%s may contain only letters, digits, '.', '-', '_' "
+                           "and '/', and no part of it may be empty or begin with '.'",
                            ret->bucket);
         }
         (void)snprintf(ret->prefix + strlen(ret->prefix), TARGET_NAME + 2 - strlen(ret->prefix),
@@ -89,10 +89,12 @@ static enum errc read_endpoint(const char *endpoint, bool is_virtual, struct s3_
             "addressing=virtual needs a host name in the endpoint of s3://%s, not an IP address",
             ret->bucket);
     }
-    return is_good ? OK
-                   : err_set(err, ERR_INVALID_PARAMETER,
-                             "the endpoint of s3://%s must be https://HOST[:PORT], or http://",
-                             ret->bucket);
+    return is_good
+               ? OK
+               : err_set(
+                     err, ERR_INVALID_PARAMETER,
+                     "the endpoint of s3://%s must be https://HOST[:PORT] or http://HOST[:PORT]",
+                     ret->bucket);
 }
 
 /* Parses and URL-decodes one NAME=VALUE parameter. */
@@ -127,8 +129,9 @@ static enum errc read_parameter(const char *text, size_t len, struct addressing 
                                      (int)name_len - 1, known[i].name, ret->bucket);
         }
     }
-    return err_set(err, ERR_INVALID_PARAMETER, "\"%.*s\" behind s3://%s: a target is %s", (int)len,
-                   text, ret->bucket, form);
+    return err_set(err, ERR_INVALID_PARAMETER,
+                   "\"%.*s\" is not a valid parameter of s3://%s. A target has the form %s",
+                   (int)len, text, ret->bucket, form);
 }
 
 /* Both values become header fields, so only their known forms are accepted. */
@@ -204,8 +207,8 @@ enum errc s3_place_read(const char *place, struct s3_place *ret, struct err *err
         code = read_parameter(query, len, &addressing, ret, err);
     }
     if (code == OK && !target_part_is_valid(ret->region, strlen(ret->region))) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "the region of s3://%s is no name of one",
-                       ret->bucket);
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "the region of s3://%s is not a valid region name", ret->bucket);
     }
     if (code == OK) {
         code = check_encryption(ret, err);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 static const char elsewhere[] =
-    "the bucket is in another region than the target says: correct region=NAME there";
+    "the bucket is in a different region: correct region=NAME in the target";
 
 /* Other error codes are classified by their HTTP status. `advice` is appended to S3's message. */
 static const struct known {
@@ -17,19 +17,19 @@ static const struct known {
     {"NoSuchKey", ERR_RESOURCE_NOT_FOUND, false, ""},
     {"NoSuchBucket", ERR_IO, false, "create the bucket, or correct its name in the target"},
     {"AccessDenied", ERR_ACCESS_DENIED, false,
-     "the key needs the rights to list the bucket, and to get, put and delete objects in it. If "
-     "the bucket's policy demands encryption, add sse= to the target"},
+     "the credentials need permission to list the bucket, and to get, put and delete objects in "
+     "it. If the bucket's policy demands encryption, add sse= to the target"},
     {"InvalidAccessKeyId", ERR_ACCESS_DENIED, false,
-     "the server does not know this key: check the credentials, and the endpoint"},
+     "the server does not know this access key: check the credentials and the endpoint"},
     {"SignatureDoesNotMatch", ERR_ACCESS_DENIED, false,
-     "the secret access key in the credentials is not the one of this access key id"},
-    {"ExpiredToken", ERR_ACCESS_DENIED, false, "put a new key into the credentials"},
+     "the secret access key in the credentials does not belong to the access key id"},
+    {"ExpiredToken", ERR_ACCESS_DENIED, false, "the credentials have expired: replace them"},
     {"InvalidToken", ERR_ACCESS_DENIED, false,
      "the session token in the credentials does not belong to the key"},
     {"RequestTimeTooSkewed", ERR_ACCESS_DENIED, false,
-     "set the clock of this machine, or that of the server"},
+     "the clocks of this machine and the S3 server differ too much: synchronize them"},
     {"RequestExpired", ERR_ACCESS_DENIED, false,
-     "set the clock of this machine, or that of the server"},
+     "the clocks of this machine and the S3 server differ too much: synchronize them"},
     {"PermanentRedirect", ERR_IO, false, elsewhere},
     {"TemporaryRedirect", ERR_IO, false, elsewhere},
     {"AuthorizationHeaderMalformed", ERR_IO, false, elsewhere},
@@ -87,7 +87,8 @@ enum errc s3_refusal_explain(const struct s3_refusal *refusal, const char *what,
         code = ERR_UNAVAILABLE;
     }
     return err_set(err, code, "%s: %s (%ld%s%s)%s%s%s%s", what,
-                   refusal->message[0] != '\0' ? refusal->message : "the server refuses it",
+                   refusal->message[0] != '\0' ? refusal->message
+                                               : "the server refused the request",
                    refusal->status, refusal->code[0] != '\0' ? " " : "", refusal->code,
                    advice[0] != '\0' ? ": " : "", advice, is_elsewhere ? ", as " : "",
                    is_elsewhere ? refusal->region : "");

@@ -124,10 +124,12 @@ static enum errc read_page(struct listing *listing, struct buf *page, struct err
     text = (const char *)page->data;
     end = text + strlen(text);
     if (strstr(text, "<ListBucketResult") == NULL) {
-        return err_set(err, ERR_IO, "the endpoint of the target does not answer as S3 does");
+        return err_set(
+            err, ERR_IO,
+            "the target's endpoint did not return an S3 listing. Check endpoint=URL in the target");
     }
     if (strstr(text, "</ListBucketResult>") == NULL) {
-        return err_set(err, ERR_IO, "the list of the target's server is cut off");
+        return err_set(err, ERR_IO, "the S3 server returned an incomplete listing");
     }
     keep_names(listing, text, "Contents", "Key");
     keep_names(listing, text, "CommonPrefixes", "Prefix");
@@ -137,7 +139,8 @@ static enum errc read_page(struct listing *listing, struct buf *page, struct err
         strcmp(is_truncated, "true") == 0 &&
         (!s3_xml_text(text, end, "NextContinuationToken", listing->token, TOKEN) ||
          strcmp(former, listing->token) == 0)) {
-        return err_set(err, ERR_IO, "the server of the target does not say how its list goes on");
+        return err_set(err, ERR_IO,
+                       "the S3 server returned a partial listing without a new continuation token");
     }
     return OK;
 }

@@ -16,14 +16,14 @@ enum errc target_open(const struct target_options *options, struct target **ret,
     static const char s3[] = "s3://";
 
     if (options->place == NULL || options->place[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER, "there is no target for backups");
+        return err_set(err, ERR_INVALID_PARAMETER, "no backup target is set");
     }
     if (strncmp(options->place, s3, strlen(s3)) == 0) {
         return s3_target_open(options, ret, err);
     }
     if (strstr(options->place, "://") != NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s: a target is a folder, by its path alone, or s3://BUCKET/PREFIX",
+                       "%s: a target must be the path of a folder, or s3://BUCKET/PREFIX",
                        options->place);
     }
     return options->uses_worker ? folder_worker_open(options, ret, err)

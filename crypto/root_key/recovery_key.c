@@ -45,8 +45,8 @@ enum errc recovery_key_open(const char *path, bool is_private, struct recovery_k
         EVP_PKEY_get_size(pkey) > RECOVERY_SEALED_MAX) {
         EVP_PKEY_free(pkey);
         return err_set(err, ERR_CRYPTO,
-                       "%s: a recovery key is an RSA key of at least %d bits, as `openssl genpkey "
-                       "-algorithm RSA -pkeyopt rsa_keygen_bits:4096` makes",
+                       "%s: a recovery key must be an RSA key of at least %d bits. Create one with "
+                       "`openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:4096`",
                        path, BITS_MIN);
     }
     key = calloc(1, sizeof(*key));

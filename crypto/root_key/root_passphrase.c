@@ -99,8 +99,8 @@ static enum errc read_parameters(const char *path, struct parameters *ret, size_
     }
     return is_good && *ret_n > 0
                ? OK
-               : err_set(err, ERR_CORRUPT,
-                         "%s does not hold parameters of scrypt, one or two lines of them", path);
+               : err_set(err, ERR_CORRUPT, "%s must hold one or two lines of scrypt parameters",
+                         path);
 }
 
 /* The text that an editor has saved with a byte order mark or in UTF-16. False: it is no other. */
@@ -151,9 +151,9 @@ enum errc passphrase_key_open(const char *text, const struct secret *passphrase,
     }
     secret_fini(&meant);
     if (code != OK) {
-        return err_set(err, code, "its parameters of scrypt cannot be used");
+        return err_set(err, code, "the stored scrypt parameters are invalid");
     }
-    return is_it ? OK : err_set(err, ERR_INVALID_PARAMETER, "that is not its passphrase");
+    return is_it ? OK : err_set(err, ERR_INVALID_PARAMETER, "the passphrase is wrong");
 }
 
 enum errc root_passphrase_open(const char *path, const struct secret *passphrase,
@@ -170,12 +170,12 @@ enum errc root_passphrase_open(const char *path, const struct secret *passphrase
         bool is_it;
         code = open_line(&lines[i], tries, ret->keys[ret->n], &is_it);
         if (code != OK) {
-            (void)err_set(err, code, "scrypt failed: is there enough memory?");
+            (void)err_set(err, code, "scrypt failed, probably for lack of memory");
         }
         ret->n += is_it ? 1 : 0;
     }
     if (code == OK && ret->n == 0) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "that is not the passphrase of %s", path);
+        code = err_set(err, ERR_INVALID_PARAMETER, "the passphrase for %s is wrong", path);
     }
     if (code != OK) {
         wipe(ret, sizeof(*ret));
@@ -194,13 +194,13 @@ enum errc root_passphrase_line(const struct secret *passphrase, const struct wor
     enum errc code;
 
     if (passphrase->len < PASSPHRASE_MIN) {
-        return err_set(err, ERR_INVALID_PARAMETER, "a passphrase has at least %d characters",
+        return err_set(err, ERR_INVALID_PARAMETER, "a passphrase must have at least %d characters",
                        PASSPHRASE_MIN);
     }
     world_random(world, parameters.salt, SALT);
     code = derive(&parameters, passphrase, root);
     if (code != OK) {
-        return err_set(err, code, "scrypt failed: is there enough memory?");
+        return err_set(err, code, "scrypt failed, probably for lack of memory");
     }
     keyring_root_id(root, parameters.check);
     wipe(root, sizeof(root));

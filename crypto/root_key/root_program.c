@@ -16,5 +16,5 @@ enum errc root_program_run(const char *path, const atomic_bool *is_cancelled, st
 
     return code == OK || code == ERR_NO_MEMORY
                ? code
-               : err_set(err, ERR_IO, "%s, which is to print the root key: %s", path, why.message);
+               : err_set(err, ERR_IO, "the root key program %s failed: %s", path, why.message);
 }

@@ -74,8 +74,8 @@ enum errc root_lines_read(struct secret *text, const char *what, struct root_key
     if (!is_good || ret->n == 0) {
         wipe(ret, sizeof(*ret));
         return err_set(err, ERR_CORRUPT,
-                       "%s is not a root key: 64 hexadecimal digits are expected, and at most %d "
-                       "such lines",
+                       "%s is not a root key: expected 64 hexadecimal digits on each line, and at "
+                       "most %d lines",
                        what, KEYRING_ROOTS);
     }
     return OK;
@@ -114,13 +114,13 @@ static enum errc read_passphrase(const char *place, struct secret *ret, struct e
 
     if (strncmp(place, CREDENTIAL, prefix) == 0) {
         if (folder == NULL) {
-            return err_set(err, ERR_IO, "systemd has given no credentials to this service");
+            return err_set(err, ERR_IO, "systemd has passed no credentials to this service");
         }
         kind = KEY_FILE_PUBLIC;
         len = snprintf(path, sizeof(path), "%s/%s", folder, place + prefix);
     }
     if (len >= (int)sizeof(path)) {
-        return err_set(err, ERR_IO, "the path of the passphrase is too long");
+        return err_set(err, ERR_IO, "the path of the passphrase file is too long");
     }
     code = key_file_read_bytes(path, kind, LIMIT_ROOT_TEXT, ret, err);
     if (code == OK) {
@@ -143,7 +143,7 @@ static enum errc run_program(const char *path, const atomic_bool *is_cancelled,
     enum errc code = root_program_run(path, is_cancelled, &text, err);
 
     if (code == OK) {
-        code = root_lines_read(&text, "what the program prints", ret, err);
+        code = root_lines_read(&text, "the program's output", ret, err);
     }
     secret_fini(&text);
     return code;
@@ -156,7 +156,7 @@ enum errc root_source_fetch(const struct root_source *source, const atomic_bool 
 
     ret->n = 0;
     if (root_source_is_typed(source)) {
-        return err_set(err, ERR_SEALED, "it waits for redoubt key unseal");
+        return err_set(err, ERR_SEALED, "the root key must be entered with `redoubt key unseal`");
     }
     if (source->kind == ROOT_FILE) {
         return read_file(source->place, ret, err);
@@ -179,14 +179,14 @@ enum errc root_source_take(const struct root_source *source, const struct secret
 
     ret->n = 0;
     if (typed->len == 0 || !secret_init_copy(&text, typed->data, typed->len)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "nothing was typed");
+        return err_set(err, ERR_INVALID_PARAMETER, "the input is empty");
     }
     drop_newline(&text);
     if (needs_passphrase(source)) {
         code = open_with(source, &text, ret, err);
-    } else if (root_lines_read(&text, "what was typed", ret, err) != OK) {
+    } else if (root_lines_read(&text, "the input", ret, err) != OK) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "that is no root key: 64 hexadecimal digits are expected");
+                       "the input is not a root key: expected 64 hexadecimal digits");
     } else {
         code = OK;
     }
@@ -226,8 +226,8 @@ static enum errc old_line(const char *path, struct buf *out, struct err *err) {
     }
     if (text.len == 0 || memchr(text.data, '\n', text.len) != NULL) {
         code = err_set(err, ERR_INVALID_REQUEST,
-                       "%s has not one root key: a second one can be added when the region's last "
-                       "change is done and the old one was removed",
+                       "%s must hold exactly one root key. Finish the previous key change and "
+                       "remove the old key before you add another",
                        path);
     } else {
         buf_append(out, text.data, text.len);
@@ -295,9 +295,10 @@ enum errc root_source_keep(const char *path, const struct root_keys *keys, struc
         }
         is_new = true;
         if (all.n == KEYRING_ROOTS) {
-            code = err_set(err, ERR_INVALID_REQUEST,
-                           "%s holds %d other root keys: move it away, or name another file", path,
-                           KEYRING_ROOTS);
+            code = err_set(
+                err, ERR_INVALID_REQUEST,
+                "%s already holds %d other root keys. Move the file away, or name another file",
+                path, KEYRING_ROOTS);
         } else {
             memcpy(all.keys[all.n++], keys->keys[i], KEYRING_KEY);
         }

@@ -81,14 +81,15 @@ static enum errc read_place(const char *text, struct place *ret, struct err *err
     return is_good && ret->module[0] == '/' && ret->token[0] != '\0' && ret->object[0] != '\0'
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "a token is pkcs11:token=LABEL;object=LABEL?module-path=/PATH");
+                         "a token must have the form "
+                         "pkcs11:token=LABEL;object=LABEL?module-path=/PATH");
 }
 
 /* --- the token --- */
 
 static enum errc failed(const char *what, CK_RV code, struct err *err) {
     return code == CKR_PIN_INCORRECT || code == CKR_PIN_LEN_RANGE
-               ? err_set(err, ERR_INVALID_PARAMETER, "that is not the PIN of the token")
+               ? err_set(err, ERR_INVALID_PARAMETER, "the token's PIN is wrong")
                : err_set(err, ERR_IO, "the token refuses to %s (PKCS#11 error 0x%lx)", what, code);
 }
 
@@ -102,7 +103,7 @@ static enum errc load(const char *path, CK_FUNCTION_LIST **ret, struct err *err)
         *(void **)&list = dlsym(module, "C_GetFunctionList");
     }
     if (list == NULL) {
-        return err_set(err, ERR_IO, "%s is no PKCS#11 module", path);
+        return err_set(err, ERR_IO, "%s is not a PKCS#11 module", path);
     }
     code = list(ret);
     if (code == CKR_OK) {
@@ -156,8 +157,8 @@ static enum errc find_keys(CK_FUNCTION_LIST *token, CK_SESSION_HANDLE session, c
     }
     return *ret_n >= 1 && *ret_n <= KEYRING_ROOTS
                ? OK
-               : err_set(err, ERR_IO, "the token has %s secret key '%s'",
-                         *ret_n == 0 ? "no" : "more than two of the", label);
+               : err_set(err, ERR_IO, "the token has %s with the label '%s'",
+                         *ret_n == 0 ? "no secret key" : "more than two secret keys", label);
 }
 
 static enum errc derive(CK_FUNCTION_LIST *token, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
@@ -171,7 +172,7 @@ static enum errc derive(CK_FUNCTION_LIST *token, CK_SESSION_HANDLE session, CK_O
     if (code == CKR_OK) {
         code = token->C_Sign(session, data, sizeof(data) - 1, out, &len);
     }
-    return code == CKR_OK && len == KEYRING_KEY ? OK : failed("sign by HMAC-SHA-256", code, err);
+    return code == CKR_OK && len == KEYRING_KEY ? OK : failed("sign with HMAC-SHA-256", code, err);
 }
 
 static enum errc use_session(CK_FUNCTION_LIST *token, CK_SESSION_HANDLE session,

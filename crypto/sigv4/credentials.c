@@ -159,11 +159,12 @@ static enum errc read_line(struct credentials *credentials, const char *path, co
         return OK;
     }
     if (!read_words(at, end, &line)) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s, line %zu: expected an access key id, its secret and a 12-digit "
-                       "account; for a temporary key then its session token (at least %d "
-                       "characters), and perhaps when it ends, as 2026-01-15T12:30:45Z",
-                       path, number, TOKEN_MIN);
+        return err_set(
+            err, ERR_CORRUPT,
+            "%s, line %zu: expected an access key id, its secret and a 12-digit account. A "
+            "temporary key also needs its session token (at least %d characters), optionally "
+            "followed by an expiry time such as 2026-01-15T12:30:45Z",
+            path, number, TOKEN_MIN);
     }
     if (credentials->n == KEYS_MAX) {
         return err_set(err, ERR_CORRUPT, "%s, line %zu: more than %d access keys", path, number,
@@ -192,8 +193,8 @@ static enum errc index_entries(struct credentials *credentials, const char *path
     for (size_t i = 1; i < credentials->n; i++) {
         const struct entry *a = credentials->entries[i - 1], *b = credentials->entries[i];
         if (strcmp(a->id, b->id) == 0) {
-            return err_set(err, ERR_CORRUPT, "%s, lines %zu and %zu: the same access key id", path,
-                           a->line < b->line ? a->line : b->line,
+            return err_set(err, ERR_CORRUPT, "%s, lines %zu and %zu have the same access key id",
+                           path, a->line < b->line ? a->line : b->line,
                            a->line < b->line ? b->line : a->line);
         }
     }
@@ -303,7 +304,7 @@ enum errc credentials_create(const char *path, const char *account, const struct
     enum errc errc;
 
     if (!word_is_account((struct word){account, strlen(account)})) {
-        return err_set(err, ERR_INVALID_PARAMETER, "An account is 12 digits.");
+        return err_set(err, ERR_INVALID_PARAMETER, "An account ID must have 12 digits.");
     }
     buf_init(&text, 1024);
     world_random(world, id, sizeof(id));

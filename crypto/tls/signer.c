@@ -20,7 +20,7 @@ enum errc signer_create(const char *path, struct err *err) {
     enum errc code;
 
     if (key == NULL) {
-        return tls_pem_failed(err, "cannot make a key for", path);
+        return tls_pem_failed(err, "cannot generate a key for", path);
     }
     code = tls_pem_write_key(path, key, err);
     EVP_PKEY_free(key);

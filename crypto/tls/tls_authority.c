@@ -48,17 +48,17 @@ static enum errc find_by_text(const uint8_t *pem, size_t len, const char *finger
     uint8_t wanted[32];
 
     if (!hex_decode(fingerprint, strlen(fingerprint), wanted, sizeof(wanted))) {
-        return err_set(err, ERR_INVALID_PARAMETER, "a fingerprint has 64 hexadecimal digits");
+        return err_set(err, ERR_INVALID_PARAMETER, "a fingerprint must have 64 hexadecimal digits");
     }
     if (in == NULL) {
         ERR_clear_error();
         return err_default(err, ERR_NO_MEMORY);
     }
     *ret = find(in, wanted);
-    return *ret != NULL ? OK
-                        : err_set(err, ERR_ACCESS_DENIED,
-                                  "the other side does not have the authority with "
-                                  "this fingerprint");
+    return *ret != NULL
+               ? OK
+               : err_set(err, ERR_ACCESS_DENIED,
+                         "the server's certificate authority does not match the fingerprint");
 }
 
 enum errc tls_authority_find(const uint8_t *pem, size_t len, const char *fingerprint,

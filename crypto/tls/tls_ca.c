@@ -113,7 +113,7 @@ static bool describe(X509 *cert, X509 *issuer, const char *name, int64_t life_s,
 
 static enum errc making_failed(struct err *err) {
     ERR_clear_error();
-    return err_set(err, ERR_CRYPTO, "The certificate could not be made.");
+    return err_set(err, ERR_CRYPTO, "The certificate could not be created.");
 }
 
 enum errc tls_ca_create(const char *cert_path, const char *key_path, struct err *err) {
@@ -196,8 +196,8 @@ static enum errc write_names(struct buf *out, const struct tls_order *order, str
     for (const char *at = order->hosts; at != NULL;) {
         const size_t len = strcspn(at, ",");
         if (!tls_host_is_valid(at, len)) {
-            return err_set(err, ERR_INVALID_PARAMETER, "'%.*s' is no name or address of a machine",
-                           (int)len, at);
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "'%.*s' is not a valid host name or IP address", (int)len, at);
         }
         if (read_address(at, len, address)) {
             buf_printf(out, "IP:%s", address);
@@ -208,7 +208,9 @@ static enum errc write_names(struct buf *out, const struct tls_order *order, str
         at = at[len] == ',' ? at + len + 1 : NULL;
     }
     buf_append_u8(out, '\0');
-    return out->failed ? err_set(err, ERR_INVALID_PARAMETER, "these are too many host names") : OK;
+    return out->failed
+               ? err_set(err, ERR_INVALID_PARAMETER, "too many host names for one certificate")
+               : OK;
 }
 
 /* A certificate of the authority for a key. Returns owned, also when it fails. */
@@ -250,8 +252,8 @@ static enum errc open_authority(const char *cert_path, const char *key_path, con
     /* The name goes into OpenSSL's configuration language: nothing but letters, digits, hyphens. */
     if (!tls_region_is_valid(region, strlen(region))) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "A region of a certificate is 1 to 63 lower-case letters, digits and inner "
-                       "hyphens.");
+                       "The region name in a certificate must have 1 to 63 lower-case letters, "
+                       "digits and inner hyphens.");
     }
     errc = tls_pem_read_cert(cert_path, ret_ca, err);
     if (errc == OK) {
@@ -384,7 +386,7 @@ enum errc tls_request_sign(const char *ca_cert_path, const char *ca_key_path,
     }
     key = key_of_request(request, len);
     if (key == NULL) {
-        return err_set(err, ERR_MALFORMED, "This is no request for a certificate.");
+        return err_set(err, ERR_MALFORMED, "The certificate request is not valid.");
     }
     errc =
         certify(ca, ca_key, &(struct tls_order){.region = region, .node = node}, key, &cert, err);

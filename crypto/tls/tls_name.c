@@ -154,7 +154,7 @@ enum errc tls_cert_expiry(const char *cert_path, int64_t *ret, struct err *err) 
         return errc;
     }
     if (ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) != 1) {
-        return tls_pem_failed(err, "no end of", cert_path);
+        return tls_pem_failed(err, "cannot read the expiry date of", cert_path);
     }
     *ret = timegm(&end);
     return OK;
@@ -170,7 +170,7 @@ enum errc tls_fingerprint(const char *cert_path, char out[65], struct err *err) 
         return errc;
     }
     if (X509_digest(cert, EVP_sha256(), digest, &len) != 1 || len != 32) {
-        return tls_pem_failed(err, "no fingerprint of", cert_path);
+        return tls_pem_failed(err, "cannot compute the fingerprint of", cert_path);
     }
     hex_encode(digest, len, out);
     return OK;

@@ -29,11 +29,11 @@ enum errc database_run(const struct database_task *task, const atomic_bool *is_c
     secret_fini(&order);
     if (code != OK) {
         return err_set(err, code == ERR_NO_MEMORY ? code : ERR_UNAVAILABLE,
-                       "the process that speaks with the database: %s", why.message);
+                       "the database client process failed: %s", why.message);
     }
     is_answer = database_answer_read(heard.data, heard.len, &answer);
     secret_fini(&heard);
     return is_answer ? database_answer_judge(&answer, err)
                      : err_set(err, ERR_UNAVAILABLE,
-                               "the process that speaks with the database has not answered");
+                               "the database client process ended without a result");
 }

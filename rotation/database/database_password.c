@@ -52,5 +52,6 @@ enum errc database_password_make(const struct world *world, char ret[DATABASE_PA
             return code;
         }
     }
-    return err_set(err, ERR_INTERNAL_SERVICE, "the source of random bytes does not vary");
+    return err_set(err, ERR_INTERNAL_SERVICE,
+                   "cannot generate a password: the random number generator appears to be broken");
 }

@@ -42,7 +42,7 @@ static enum errc read_text(const json_t *json, const char *key, bool is_needed, 
         return OK;
     }
     if (!json_is_string(value) || json_string_length(value) == 0) {
-        return err_set(err, ERR_INVALID_REQUEST, "the secret's JSON needs a text \"%s\"", key);
+        return err_set(err, ERR_INVALID_REQUEST, "the secret's JSON needs a string \"%s\"", key);
     }
     if (json_string_length(value) > DATABASE_TEXT_MAX) {
         return err_set(err, ERR_INVALID_REQUEST, "\"%s\" in the secret's JSON is too long", key);
@@ -83,7 +83,8 @@ static enum errc read_port(const json_t *json, struct database_secret *ret, stru
         port = *end == '\0' ? port : 0;
     }
     if (port < 1 || port > PORT_MAX) {
-        return err_set(err, ERR_INVALID_REQUEST, "\"port\" in the secret's JSON is none");
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "\"port\" in the secret's JSON is not a valid port number");
     }
     ret->port = (unsigned)port;
     return OK;
@@ -115,7 +116,7 @@ static enum errc check_host(const char *host, struct err *err) {
     return host[strspn(host, letters)] == '\0'
                ? OK
                : err_set(err, ERR_INVALID_REQUEST,
-                         "\"host\" in the secret's JSON must be a name or an address alone");
+                         "\"host\" in the secret's JSON must be only a host name or an IP address");
 }
 
 enum errc database_secret_take(struct json_t *json, struct database_secret *ret, struct err *err) {
@@ -193,7 +194,7 @@ enum errc database_other_name(const struct database_secret *secret, char **ret, 
 
     if (secret->engine == DATABASE_POSTGRES && other > POSTGRES_NAME_MAX) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the username is too long for another one with " CLONE_TAIL " behind it");
+                       "the username is too long to append " CLONE_TAIL " for the second user");
     }
     name = wipe_malloc(other + 1);
     if (name == NULL) {
@@ -296,8 +297,8 @@ enum errc database_secret_change(const void *text, size_t len, const char *usern
         buf_fini(&out);
         return failed ? err_set(err, ERR_INVALID_REQUEST, "the secret's JSON would be too long")
                       : err_set(err, ERR_INVALID_REQUEST,
-                                "\"username\" or \"password\" in the secret's JSON is written in "
-                                "an unusual way");
+                                "cannot replace \"username\" or \"password\" in the secret's JSON, "
+                                "because it is written in an unusual way");
     }
     buf_take(&out, &ret->data, &ret->len);
     return OK;

@@ -138,6 +138,6 @@ enum errc database_answer_judge(const struct database_answer *answer, struct err
 
     return code == OK ? OK
                       : err_set(err, code, "%s%s%s%s", outcomes[answer->outcome].sentence,
-                                answer->code[0] != '\0' ? " (its error " : "", answer->code,
+                                answer->code[0] != '\0' ? " (database error " : "", answer->code,
                                 answer->code[0] != '\0' ? ")" : "");
 }

@@ -101,7 +101,7 @@ static enum errc file_describe(const char *folder, struct checkpoint_file *file,
         return code;
     }
     if (stat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
-        return err_set(err, ERR_IO, "%s of a checkpoint is no file", file->name);
+        return err_set(err, ERR_IO, "%s in a checkpoint is not a regular file", file->name);
     }
     file->size = (uint64_t)status.st_size;
     if (!is_table(file->name) || !memo_find(&status, file->digest)) {
@@ -150,7 +150,7 @@ static enum errc manifest_add(void *arg, const char *name, struct err *err) {
         return OK;
     }
     if (!checkpoint_file_is_valid(name, len)) {
-        return err_set(err, ERR_IO, "a checkpoint holds a file of a strange name");
+        return err_set(err, ERR_IO, "a checkpoint holds a file with an invalid name");
     }
     if (manifest->n_files == CHECKPOINT_FILES) {
         return err_set(err, ERR_LIMIT_EXCEEDED, "a checkpoint has more than %d files",
@@ -262,7 +262,7 @@ enum errc checkpoint_remove(const char *data, const char *id, const char *except
         return code == OK ? folder_clear(path, except, NULL, err) : code;
     }
     if (!checkpoint_id_is_valid(id)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "this is no id of a checkpoint");
+        return err_set(err, ERR_INVALID_PARAMETER, "the checkpoint id is not valid");
     }
     code = folder_path(path, data, FOLDER_CHECKPOINTS, id, err);
     return code == OK ? folder_remove(path, err) : code;

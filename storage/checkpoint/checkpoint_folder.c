@@ -42,10 +42,10 @@ enum errc folder_exists(const char *path, bool *ret, struct err *err) {
 
     *ret = lstat(path, &status) == 0;
     if (!*ret && errno != ENOENT) {
-        return err_set(err, ERR_IO, "cannot look at %s: %s", path, strerror(errno));
+        return err_set(err, ERR_IO, "cannot access %s: %s", path, strerror(errno));
     }
     if (*ret && !S_ISDIR(status.st_mode)) {
-        return err_set(err, ERR_IO, "%s is no folder", path);
+        return err_set(err, ERR_IO, "%s is not a folder", path);
     }
     return OK;
 }

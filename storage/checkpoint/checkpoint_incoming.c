@@ -87,7 +87,8 @@ static enum errc end_file(struct incoming *incoming, struct err *err) {
     if (!digest_equal(digest, file->digest, sizeof(digest))) {
         (void)unlink(partial);
         incoming->offset = 0;
-        return err_set(err, ERR_CORRUPT, "%s does not have the digest of the manifest", file->name);
+        return err_set(err, ERR_CORRUPT, "%s does not match its digest in the snapshot's manifest",
+                       file->name);
     }
     CRASHPOINT(INCOMING_FILE_SYNCED);
     if (rename(partial, path) != 0) {
@@ -191,13 +192,13 @@ static enum errc check_room(const struct incoming *incoming, struct err *err) {
     struct statvfs space;
 
     if (statvfs(incoming->folder, &space) != 0) {
-        return err_set(err, ERR_IO, "cannot look at the disk of %s: %s", incoming->folder,
+        return err_set(err, ERR_IO, "cannot get the free disk space of %s: %s", incoming->folder,
                        strerror(errno));
     }
     if (needed / space.f_frsize >= space.f_bavail) {
         return err_set(err, ERR_DISK_FULL,
-                       "the snapshot needs %" PRIu64 " more bytes, the disk has %" PRIu64, needed,
-                       (uint64_t)space.f_bavail * space.f_frsize);
+                       "the snapshot needs %" PRIu64 " more bytes, but the disk has only %" PRIu64,
+                       needed, (uint64_t)space.f_bavail * space.f_frsize);
     }
     return OK;
 }
@@ -295,7 +296,8 @@ enum errc incoming_write(struct incoming *incoming, const uint8_t *data, size_t 
     enum errc code = OK;
 
     if (!incoming_next(incoming, &name, &offset, &most) || len == 0 || len > most) {
-        return err_set(err, ERR_MALFORMED, "not the bytes that were asked for");
+        return err_set(err, ERR_MALFORMED,
+                       "the received part of the snapshot is not the part that was requested");
     }
     if (incoming->fd < 0) { /* thrown away before */
         code = begin_file(incoming, err);
@@ -375,7 +377,7 @@ enum errc incoming_finish(const char *data, const char *id, uint64_t term, uint6
 
     if (!checkpoint_id_is_valid(id) || snapshot->index == 0 || term < snapshot->term) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "this is no snapshot for a node in term %" PRIu64, term);
+                       "the snapshot is not valid for a node in term %" PRIu64, term);
     }
     code = folder_path(folder, data, FOLDER_INCOMING, id, err);
     if (code == OK) {

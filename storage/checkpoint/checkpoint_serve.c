@@ -44,7 +44,8 @@ enum errc checkpoint_read(const char *data, const char *id, const char *file, ui
     if (!checkpoint_id_is_valid(id) ||
         !checkpoint_file_is_valid(file, strnlen(file, CHECKPOINT_FILE)) ||
         offset > INT64_MAX - LIMIT_SNAPSHOT_CHUNK || len > LIMIT_SNAPSHOT_CHUNK) {
-        return err_set(err, ERR_INVALID_PARAMETER, "this is no piece of a checkpoint");
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "the requested range of the checkpoint is not valid");
     }
     code = folder_path(folder, data, FOLDER_CHECKPOINTS, id, err);
     if (code == OK) {

@@ -134,7 +134,7 @@ static enum errc engine_open_database(struct engine *engine, const char *path, u
         rocksdb_free(message);
         code = err_set(err, ERR_LEVEL,
                        "The database in %s holds data of a newer release of Redoubt. Start that "
-                       "release, or restore a backup that this one wrote.",
+                       "release, or restore a backup that this release wrote.",
                        path);
     } else {
         code = rocks_result(message, "cannot open the database", err);
@@ -164,7 +164,7 @@ enum errc engine_empty_family(struct engine *engine, enum family family, struct 
     enum errc code;
 
     rocksdb_drop_column_family(engine->db, engine->families[family], &message);
-    code = rocks_result(message, "cannot empty a part of the database", err);
+    code = rocks_result(message, "cannot empty a column family of the database", err);
     if (code != OK) {
         return code;
     }
@@ -175,7 +175,7 @@ enum errc engine_empty_family(struct engine *engine, enum family family, struct 
     engine->families[family] =
         rocksdb_create_column_family(engine->db, options, family_names[family], &message);
     rocksdb_options_destroy(options);
-    code = rocks_result(message, "cannot empty a part of the database", err);
+    code = rocks_result(message, "cannot empty a column family of the database", err);
     if (code != OK) {
         engine->families[family] = NULL; /* the handle that came back stands for nothing */
     }
@@ -226,15 +226,14 @@ static enum errc format_check(const uint8_t *bytes, size_t len, struct err *err)
     write_version = get_le16(bytes + 6);
     if (read_version > FORMAT_READ) {
         return err_set(err, ERR_LEVEL,
-                       "The database was written by a newer release of Redoubt: its format %u "
-                       "cannot be read by this one, which knows %d. Start the newer release.",
+                       "The database was written by a newer release of Redoubt: it has format %u, "
+                       "and this release reads formats up to %d. Start the newer release.",
                        read_version, FORMAT_READ);
     }
     if (write_version > FORMAT_WRITE) {
         return err_set(err, ERR_LEVEL,
-                       "The database was written by a newer release of Redoubt: this one could "
-                       "read it but must not write its format %u (it knows %d). Start the newer "
-                       "release.",
+                       "The database was written by a newer release of Redoubt: it has format %u, "
+                       "and this release can write only formats up to %d. Start the newer release.",
                        write_version, FORMAT_WRITE);
     }
     return OK;
@@ -381,5 +380,5 @@ enum errc engine_checkpoint(struct engine *engine, const char *path, struct err 
     if (checkpoint != NULL) {
         rocksdb_checkpoint_object_destroy(checkpoint);
     }
-    return rocks_result(message, "cannot make a checkpoint", err);
+    return rocks_result(message, "cannot create a checkpoint", err);
 }

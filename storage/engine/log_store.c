@@ -153,7 +153,7 @@ enum errc log_batch_commit(struct log_batch *batch, struct err *err) {
     enum errc code;
 
     if (batch->failed) {
-        return err_set(err, ERR_NO_MEMORY, "the snapshot's metadata do not fit into memory");
+        return err_set(err, ERR_NO_MEMORY, "the snapshot's metadata does not fit into memory");
     }
     if (rocksdb_writebatch_count(batch->batch) == 0 && !batch->is_awaited) {
         return OK;
@@ -258,7 +258,7 @@ static enum errc log_find_span(struct engine *engine, struct err *err) {
     rocksdb_iter_destroy(it);
     code = rocks_result(message, "cannot read the log", err);
     if (code == OK && !is_key) {
-        code = err_set(err, ERR_CORRUPT, "a key of the log is not an index");
+        code = err_set(err, ERR_CORRUPT, "the log contains an invalid key");
     }
     if (code == OK) {
         engine->log = span;
@@ -289,8 +289,8 @@ enum errc log_store_open(struct engine *engine, struct err *err) {
     if (code == OK && commits < synced) {
         code = err_set(err, ERR_CORRUPT,
                        "the database has lost synced writes: it holds %" PRIu64 " of %" PRIu64
-                       " log commits. Do not start this node on it; restore a backup, or let it "
-                       "join its group again empty.",
+                       " log commits. Do not start this node on this database. Restore a backup, "
+                       "or let the node rejoin its region with an empty data folder.",
                        commits, synced);
     }
     if (code != OK) {
@@ -394,8 +394,9 @@ static enum errc image_add(struct image *image, uint64_t index, const uint8_t *d
         return err_set(err, ERR_CORRUPT, "log entry %" PRIu64 " is missing", expected);
     }
     if (out->n_entries > 0 && entry.term < out->entries[out->n_entries - 1].term) {
-        return err_set(err, ERR_CORRUPT, "log entry %" PRIu64 " has a term before that of %" PRIu64,
-                       index, index - 1);
+        return err_set(err, ERR_CORRUPT,
+                       "log entry %" PRIu64 " has a lower term than entry %" PRIu64, index,
+                       index - 1);
     }
     if (out->n_entries == image->room) {
         size_t room = image->room ? image->room * 2 : 64;
@@ -455,7 +456,7 @@ static enum errc image_load_entries(struct engine *engine, struct image *image, 
         if (iterator_index(it, &index)) {
             code = image_add(image, index, (const uint8_t *)value, len, err);
         } else {
-            code = err_set(err, ERR_CORRUPT, "a key of the log is not an index");
+            code = err_set(err, ERR_CORRUPT, "the log contains an invalid key");
         }
     }
     rocksdb_iter_get_error(it, &message);
@@ -475,7 +476,8 @@ uint64_t log_store_size(struct engine *engine, uint64_t from, uint64_t to) {
     put_be64(last, to);
     rocksdb_approximate_sizes_cf(engine->db, engine->families[FAMILY_LOG], 1, firsts, lens, lasts,
                                  lens, &size, &message);
-    return rocks_result(message, "cannot size the log", &err) == OK ? size : UINT64_MAX;
+    return rocks_result(message, "cannot determine the size of the log", &err) == OK ? size
+                                                                                     : UINT64_MAX;
 }
 
 enum errc log_store_read(struct engine *engine, uint64_t from, uint64_t to, log_entry_fn *each,
@@ -495,7 +497,7 @@ enum errc log_store_read(struct engine *engine, uint64_t from, uint64_t to, log_
         size_t len;
         if (!rocksdb_iter_valid(it) || !iterator_index(it, &found) || found != index) {
             code =
-                err_set(err, ERR_RESOURCE_NOT_FOUND, "log entry %" PRIu64 " is not there", index);
+                err_set(err, ERR_RESOURCE_NOT_FOUND, "log entry %" PRIu64 " does not exist", index);
             break;
         }
         value = rocksdb_iter_value(it, &len);
