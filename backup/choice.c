@@ -8,31 +8,12 @@
 static enum errc none_so_early(const struct repository *repository, const char *first,
                                struct err *err) {
     char moment[ISO_TIME];
-    uint64_t number;
-    int64_t made_ms = 0;
 
-    CHECK(numbered_name_read(first, &number, &made_ms));
-    iso_time_ms(made_ms, moment);
+    iso_time_ms(numbered_name_ms(first), moment);
     return err_set(
         err, ERR_RESOURCE_NOT_FOUND,
         "region %s cannot be restored to that time: its oldest backup in the target is from %s",
         repository_region(repository), moment);
-}
-
-/* Returns the position after the last backup that was taken at or before `at_ms`. Backups are
- * ordered by number, so a clock jump does not change their order. */
-static size_t count_until(const struct name_list *list, int64_t at_ms) {
-    size_t n = list->n;
-
-    for (; n > 0; n--) {
-        uint64_t number;
-        int64_t made_ms = 0;
-        CHECK(numbered_name_read(list->names[n - 1], &number, &made_ms));
-        if (made_ms <= at_ms) {
-            break;
-        }
-    }
-    return n;
 }
 
 bool backup_follows(struct repository *repository, int64_t at_ms, const char *series,
@@ -41,7 +22,7 @@ bool backup_follows(struct repository *repository, int64_t at_ms, const char *se
     struct name_list list;
     struct err ignored;
     const enum errc code = name_list_read(repository, BACKUPS_FOLDER, &list, &ignored);
-    const size_t at = count_until(&list, at_ms);
+    const size_t at = name_list_until(&list, at_ms);
     const bool follows = code == OK && at < list.n &&
                          backup_read(repository, list.names[at], &next, &ignored) == OK &&
                          next->series != NULL && strcmp(next->series, series) == 0 &&
@@ -56,7 +37,7 @@ enum errc backup_choose(struct repository *repository, int64_t at_ms, char ret[N
                         struct err *err) {
     struct name_list list;
     enum errc code = name_list_read(repository, BACKUPS_FOLDER, &list, err);
-    const size_t n = count_until(&list, at_ms);
+    const size_t n = name_list_until(&list, at_ms);
 
     ret[0] = '\0';
     if (n > 0) {

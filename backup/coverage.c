@@ -366,7 +366,6 @@ static enum errc evaluate(const struct survey_options *options, struct coverage 
     const size_t n = ret->survey.names.n;
     struct judge judge = {.options = options, .survey = &ret->survey, .ret = ret};
     int64_t limit_ms = INT64_MAX;
-    uint64_t number;
 
     judge.verdicts = calloc(n + 1, sizeof(*judge.verdicts));
     ret->spans = calloc(2 * n + 1, sizeof(*ret->spans));
@@ -377,7 +376,7 @@ static enum errc evaluate(const struct survey_options *options, struct coverage 
     }
     for (size_t i = n; i > 0; i--) {
         struct verdict *verdict = &judge.verdicts[i - 1];
-        CHECK(numbered_name_read(ret->survey.names.names[i - 1], &number, &verdict->made_ms));
+        verdict->made_ms = numbered_name_ms(ret->survey.names.names[i - 1]);
         verdict->limit_ms = limit_ms;
         limit_ms = verdict->made_ms < limit_ms ? verdict->made_ms : limit_ms;
     }

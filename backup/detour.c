@@ -22,15 +22,11 @@ struct way {
 /* Finds the last series that had begun when the damaged backup was taken. */
 static enum errc find_series(struct way *way, struct err *err) {
     struct name_list list;
-    int64_t made_ms = 0, begun_ms = 0;
-    uint64_t number;
-    enum errc code = name_list_read(way->options->repository, SERIES_FOLDER, &list, err);
+    const enum errc code = name_list_read(way->options->repository, SERIES_FOLDER, &list, err);
+    const size_t begun = name_list_until(&list, numbered_name_ms(way->backups.names[way->damaged]));
 
-    (void)!numbered_name_read(way->backups.names[way->damaged], &number, &made_ms);
-    for (size_t i = 0; code == OK && i < list.n; i++) {
-        if (numbered_name_read(list.names[i], &number, &begun_ms) && begun_ms <= made_ms) {
-            memcpy(way->series, list.names[i], NUMBERED_NAME);
-        }
+    if (begun > 0) {
+        memcpy(way->series, list.names[begun - 1], NUMBERED_NAME);
     }
     name_list_free(&list);
     return code;
@@ -41,10 +37,7 @@ static enum errc look_at_damaged(struct way *way, const char *name, struct err *
     struct err ignored;
     enum errc code = name_list_read(way->options->repository, BACKUPS_FOLDER, &way->backups, err);
 
-    while (code == OK && way->damaged < way->backups.n &&
-           strcmp(way->backups.names[way->damaged], name) != 0) {
-        way->damaged++;
-    }
+    way->damaged = name_list_find(&way->backups, name);
     if (code != OK || way->damaged == way->backups.n) {
         return code;
     }

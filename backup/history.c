@@ -4,24 +4,16 @@
 #include "state/commands/entry_date.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum { LOOKS = 8 }; /* how many entries are searched backwards for a date */
 
-/* The parts of a backup's manifest that assign the backup to a span. */
+/* A span is a sequence of consecutive backups whose manifests have the same `code` and `series`. */
 struct point {
     enum errc code;
     char series[NUMBERED_NAME];
     uint64_t term;
 };
-
-static int64_t made_ms(const struct history *history, size_t at) {
-    uint64_t number;
-    int64_t ms = 0;
-
-    return numbered_name_read(history->backups.names[at], &number, &ms) ? ms : 0;
-}
 
 static enum errc look(struct repository *repository, const struct history *history, size_t at,
                       struct point *ret, struct err *err) {
@@ -80,9 +72,14 @@ static size_t note_last(void *arg, const struct series_part *part) {
     return part->n;
 }
 
-/* Extends the span to the last dated entry of its series. Nearly all entries have a date. */
-static enum errc find_end(struct repository *repository, struct history_span *span,
-                          struct err *err) {
+static void extend(struct history *history, int64_t date_ms, uint64_t term) {
+    history->last_ms = date_ms > history->last_ms ? date_ms : history->last_ms;
+    history->term = term > history->term ? term : history->term;
+}
+
+/* Extends the history to the last dated entry of a series. Nearly all entries have a date. */
+static enum errc find_end(struct repository *repository, const char *series,
+                          struct history *history, struct err *err) {
     struct last last = {.date_ms = 0};
     struct core_entry entry;
     struct buf content;
@@ -90,64 +87,47 @@ static enum errc find_end(struct repository *repository, struct history_span *sp
     enum errc code;
 
     buf_init(&content, LIMIT_BACKUP_OBJECT);
-    code = series_last(repository, span->series, &content, &entry, &index, err);
+    code = series_last(repository, series, &content, &entry, &index, err);
     if (code == OK && index > 0) {
         last.term = entry.term;
         last.date_ms = entry.type == CORE_COMMAND ? entry_date_ms(entry.data, entry.len) : 0;
     }
     buf_fini(&content);
     for (int i = 1; code == OK && last.date_ms == 0 && i < LOOKS && index > (uint64_t)i; i++) {
-        code = series_read(repository, span->series, index - (uint64_t)i, note_last, &last, &next,
-                           err);
+        code = series_read(repository, series, index - (uint64_t)i, note_last, &last, &next, err);
     }
-    span->to_ms = last.date_ms > span->to_ms ? last.date_ms : span->to_ms;
-    span->term = last.term > span->term ? last.term : span->term;
+    extend(history, last.date_ms, last.term);
     return object_is_unreadable(code) ? OK : code;
 }
 
-static enum errc add_span(struct repository *repository, struct history *history, size_t first,
+/* Adds the span that begins with the backup at *at, and advances *at past the span. */
+static enum errc add_span(struct repository *repository, struct history *history, size_t *at,
                           struct err *err) {
-    struct history_span *span = &history->spans[history->n++];
-    struct point point;
-    size_t last = first;
-    enum errc code = look(repository, history, first, &point, err);
+    struct point first;
+    size_t last = *at;
+    enum errc code = look(repository, history, *at, &first, err);
+    struct point point = first;
 
-    *span = (struct history_span){.n = 1};
-    memcpy(span->series, point.series, sizeof(span->series));
     if (code == OK) {
-        code = find_last(repository, history, &point, first, &last, err);
+        code = find_last(repository, history, &first, *at, &last, err);
     }
-    if (code == OK && last > first) {
+    if (code == OK && last > *at) {
         code = look(repository, history, last, &point, err);
     }
-    span->n = last - first + 1;
-    span->to_ms = made_ms(history, last);
-    span->term = point.term;
-    return code == OK && span->series[0] != '\0' ? find_end(repository, span, err) : code;
+    *at = last + 1;
+    extend(history, numbered_name_ms(history->backups.names[last]), point.term);
+    return code == OK && first.series[0] != '\0' ? find_end(repository, first.series, history, err)
+                                                 : code;
 }
 
 enum errc history_read(struct repository *repository, struct history *ret, struct err *err) {
     size_t next = 0;
     enum errc code;
 
-    *ret = (struct history){.n = 0};
+    *ret = (struct history){.last_ms = 0};
     code = name_list_read(repository, BACKUPS_FOLDER, &ret->backups, err);
-    if (code != OK || ret->backups.n == 0) {
-        return code;
-    }
-    ret->spans = calloc(ret->backups.n, sizeof(*ret->spans));
-    if (ret->spans == NULL) {
-        return err_default(err, ERR_NO_MEMORY);
-    }
     while (code == OK && next < ret->backups.n) {
-        code = add_span(repository, ret, next, err);
-        next += ret->spans[ret->n - 1].n;
+        code = add_span(repository, ret, &next, err);
     }
     return code;
-}
-
-void history_free(struct history *history) {
-    name_list_free(&history->backups);
-    free(history->spans);
-    *history = (struct history){.n = 0};
 }

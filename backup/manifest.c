@@ -62,6 +62,24 @@ uint64_t name_list_next(const struct name_list *list) {
                                                                                       : 1;
 }
 
+size_t name_list_find(const struct name_list *list, const char *name) {
+    size_t at = 0;
+
+    while (at < list->n && strcmp(list->names[at], name) != 0) {
+        at++;
+    }
+    return at;
+}
+
+size_t name_list_until(const struct name_list *list, int64_t at_ms) {
+    size_t n = list->n;
+
+    while (n > 0 && numbered_name_ms(list->names[n - 1]) > at_ms) {
+        n--;
+    }
+    return n;
+}
+
 void backup_object(char out[TARGET_NAME], const char *name) {
     (void)snprintf(out, TARGET_NAME, BACKUPS_FOLDER "%s", name);
 }

@@ -17,6 +17,11 @@ MUSTCHECK enum errc name_list_read(struct repository *repository, const char *fo
 void name_list_free(struct name_list *list);
 /* Returns the number for the next name: one more than the highest number in the list. */
 uint64_t name_list_next(const struct name_list *list);
+/* Returns the position of `name`, or list->n if the list lacks it. */
+size_t name_list_find(const struct name_list *list, const char *name);
+/* Returns the position after the last name that is dated at or before `at_ms`. Names are ordered by
+ * number, so a clock jump does not change their order. */
+size_t name_list_until(const struct name_list *list, int64_t at_ms);
 
 #define BACKUPS_FOLDER "backups/"
 

@@ -37,7 +37,6 @@ struct rebuilt {
     int64_t backup_ms;
     uint64_t index, term; /* the last applied entry */
     int64_t moment_ms;    /* date of the last applied change, or else of the backup */
-    uint64_t replayed;    /* number of log entries applied */
     /* True if the log continues after the requested time, so the state is exact. Otherwise this is
      * the latest known state before that time. */
     bool is_exact;

@@ -58,7 +58,6 @@ static size_t apply_part(void *arg, const struct series_part *part) {
     }
     if (n > 0) {
         fsm_apply(replay->fsm, part->first, part->entries, n, &callbacks);
-        ret->replayed += n;
     }
     if (n > 0 && progress != NULL) {
         atomic_store(&progress->moment_ms, ret->moment_ms);

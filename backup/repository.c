@@ -81,7 +81,7 @@ static enum errc seal_object(struct repository *repository, const char *name,
                              const struct buf *plain, struct buf *ret, struct err *err) {
     const struct gcm_binding binding = binding_of(repository, name);
     uint8_t root[KEYRING_ROOT_ID], key[KEYRING_KEY];
-    enum errc code = keyring_backup_key(repository->keyring, NULL, root, key);
+    enum errc code = keyring_derived_key(repository->keyring, KEYRING_FOR_BACKUPS, NULL, root, key);
 
     buf_init(ret, OBJECT_HEAD + plain->len + GCM_OVERHEAD);
     if (code != OK) {
@@ -97,13 +97,11 @@ static enum errc seal_object(struct repository *repository, const char *name,
 
 enum errc repository_put(struct repository *repository, const char *name, const struct buf *plain,
                          struct err *err) {
-    char full[TARGET_NAME];
     struct buf object;
     enum errc code = seal_object(repository, name, plain, &object, err);
 
-    full_name(repository, name, full);
     if (code == OK) {
-        code = target_put(repository->target, full, object.data, object.len, err);
+        code = repository_put_sealed(repository, name, &object, err);
     }
     buf_fini(&object);
     return code;
@@ -149,11 +147,12 @@ static enum errc find_key(struct repository *repository, const char *name,
                           const uint8_t root[KEYRING_ROOT_ID], uint8_t ret_key[KEYRING_KEY],
                           struct err *err) {
     char id[2 * KEYRING_ROOT_ID + 1];
-    enum errc code = keyring_backup_key(repository->keyring, root, NULL, ret_key);
+    enum errc code =
+        keyring_derived_key(repository->keyring, KEYRING_FOR_BACKUPS, root, NULL, ret_key);
 
     if (code == ERR_CRYPTO && repository->need_root != NULL &&
         repository->need_root(repository->need_root_arg, root)) {
-        code = keyring_backup_key(repository->keyring, root, NULL, ret_key);
+        code = keyring_derived_key(repository->keyring, KEYRING_FOR_BACKUPS, root, NULL, ret_key);
     }
     if (code == OK) {
         return OK;
@@ -188,7 +187,8 @@ static bool has_damaged_head(struct repository *repository, const char *name,
     bool opens = false;
 
     for (size_t i = 0; i < n && !opens; i++) {
-        opens = keyring_backup_key(repository->keyring, ids[i], NULL, key) == OK &&
+        opens = keyring_derived_key(repository->keyring, KEYRING_FOR_BACKUPS, ids[i], NULL, key) ==
+                    OK &&
                 decrypt(repository, name, key, object, scratch) == OK;
     }
     wipe(key, sizeof(key));
@@ -316,6 +316,13 @@ bool repository_root_in_force(struct repository *repository, uint8_t ret[KEYRING
     return is_there;
 }
 
+bool repository_root_has_changed(struct repository *repository,
+                                 const uint8_t before[KEYRING_ROOT_ID]) {
+    uint8_t now[KEYRING_ROOT_ID];
+
+    return repository_root_in_force(repository, now) && memcmp(now, before, sizeof(now)) != 0;
+}
+
 enum errc repository_is_current(struct repository *repository, const char *name, bool *ret,
                                 struct err *err) {
     uint8_t root[KEYRING_ROOT_ID], in_force[KEYRING_ROOT_ID];
@@ -363,6 +370,13 @@ void numbered_name(char out[NUMBERED_NAME], uint64_t number, int64_t at_ms,
     world_random(world, &random, sizeof(random));
     (void)snprintf(out, NUMBERED_NAME, "%08" PRIx64 "-%012" PRIx64 "-%08" PRIx32, number,
                    (uint64_t)at_ms, random);
+}
+
+int64_t numbered_name_ms(const char *name) {
+    uint64_t number;
+    int64_t at_ms = 0;
+
+    return numbered_name_read(name, &number, &at_ms) ? at_ms : 0;
 }
 
 bool numbered_name_read(const char *name, uint64_t *ret_number, int64_t *ret_at_ms) {

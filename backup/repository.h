@@ -74,6 +74,9 @@ MUSTCHECK enum errc repository_list(struct repository *repository, const char *f
 /* Gets the id of the root key that encrypts new objects. Returns false if the keyring is sealed. */
 MUSTCHECK bool repository_root_in_force(struct repository *repository,
                                         uint8_t ret[KEYRING_ROOT_ID]);
+/* Returns whether a root key other than `before` now encrypts new objects. */
+MUSTCHECK bool repository_root_has_changed(struct repository *repository,
+                                           const uint8_t before[KEYRING_ROOT_ID]);
 /* Sets *ret if the object is encrypted with the current root key. */
 MUSTCHECK enum errc repository_is_current(struct repository *repository, const char *name,
                                           bool *ret, struct err *err);
@@ -96,5 +99,7 @@ void numbered_name(char out[NUMBERED_NAME], uint64_t number, int64_t at_ms,
 /* Returns false if `name` is not a numbered name. Allows a trailing '/'. `ret_at_ms` may be NULL.
  */
 MUSTCHECK bool numbered_name_read(const char *name, uint64_t *ret_number, int64_t *ret_at_ms);
+/* Returns the date in a numbered name, or 0 if `name` is not a numbered name. */
+int64_t numbered_name_ms(const char *name);
 
 #endif

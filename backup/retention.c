@@ -31,13 +31,6 @@ static void needs_fini(struct needs *needs) {
     name_list_free(&needs->backups);
 }
 
-static int64_t made_ms_of(const char *name) {
-    uint64_t number;
-    int64_t made_ms = 0;
-
-    return numbered_name_read(name, &number, &made_ms) ? made_ms : 0;
-}
-
 /* Returns the position of the oldest backup to keep. That is the newest backup from before the
  * retention window, because restores to the start of the window need it.
  *
@@ -47,7 +40,7 @@ static size_t find_first(const struct name_list *backups, int64_t keep_from_ms, 
     size_t first = 0;
 
     for (size_t i = 0; i < backups->n; i++) {
-        const int64_t made_ms = made_ms_of(backups->names[i]);
+        const int64_t made_ms = numbered_name_ms(backups->names[i]);
         if (made_ms <= keep_from_ms) {
             first = i;
         } else if (made_ms <= now_ms) {
@@ -164,12 +157,12 @@ static enum errc remove_layer(struct repository *repository, const char *layer, 
 }
 
 static enum errc remove_layers(struct needs *needs, struct err *err) {
-    const int64_t newest_ms = made_ms_of(needs->backups.names[needs->backups.n - 1]);
+    const int64_t newest_ms = numbered_name_ms(needs->backups.names[needs->backups.n - 1]);
     struct name_list layers;
     enum errc code = name_list_read(needs->repository, "state/", &layers, err);
 
     for (size_t i = 0; code == OK && i < layers.n; i++) {
-        if (made_ms_of(layers.names[i]) < newest_ms - orphan_ms &&
+        if (numbered_name_ms(layers.names[i]) < newest_ms - orphan_ms &&
             !is_needed(needs, layers.names[i])) {
             code = remove_layer(needs->repository, layers.names[i], err);
         }
@@ -228,7 +221,8 @@ static enum errc trim_before_root(struct needs *needs, const struct name_list *s
     size_t begun = 0; /* number of series that had begun when the backup was taken */
     enum errc code;
 
-    while (begun < series->n && made_ms_of(series->names[begun]) <= made_ms_of(backup)) {
+    while (begun < series->n &&
+           numbered_name_ms(series->names[begun]) <= numbered_name_ms(backup)) {
         begun++;
     }
     if (begun == 0) {
@@ -246,7 +240,7 @@ static enum errc trim_before_root(struct needs *needs, const struct name_list *s
 }
 
 static enum errc trim_log(struct needs *needs, struct err *err) {
-    const int64_t first_ms = made_ms_of(needs->backups.names[needs->first]);
+    const int64_t first_ms = numbered_name_ms(needs->backups.names[needs->first]);
     struct name_list series;
     enum errc code;
 
@@ -261,7 +255,7 @@ static enum errc trim_log(struct needs *needs, struct err *err) {
         /* A series without a kept backup may still be needed. The newest series may be waiting for
          * its first backup, and a recent series may connect its predecessor to its successor. */
         const bool may_be_needed =
-            i + 1 == series.n || made_ms_of(series.names[i]) >= first_ms - orphan_ms;
+            i + 1 == series.n || numbered_name_ms(series.names[i]) >= first_ms - orphan_ms;
         if (from != UINT64_MAX || !may_be_needed) {
             code = series_trim(needs->repository, series.names[i], from, err);
         }
@@ -281,7 +275,7 @@ enum errc retention_apply(struct repository *repository, int64_t keep_from_ms, i
     }
     needs.first = find_first(&needs.backups, keep_from_ms, now_ms);
     code = read_kept(&needs, err);
-    ret->from_ms = made_ms_of(needs.backups.names[needs.first]);
+    ret->from_ms = numbered_name_ms(needs.backups.names[needs.first]);
     /* Delete manifests first, so that a crash leaves no manifest that names a deleted object. */
     if (code == OK) {
         code = remove_backups(&needs, err);

@@ -1,7 +1,6 @@
 #include "backup/successor.h"
 
 #include "backup/manifest.h"
-#include "backup/rebuild.h"
 #include "backup/series.h"
 #include "crypto/digest.h"
 

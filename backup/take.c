@@ -9,8 +9,6 @@
 #include "storage/view.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 enum { ROW_DIGEST = 16 }; /* a digest is the first 16 bytes of the record's SHA-256 */
 
@@ -304,14 +302,6 @@ static enum errc take_one(const struct take_options *options, bool is_full, stru
     return code;
 }
 
-/* If the root key changes during a backup, some layers may use the former key, and the new key
- * alone could not restore the backup. */
-static bool has_root_changed(struct repository *repository, const uint8_t before[KEYRING_ROOT_ID]) {
-    uint8_t now[KEYRING_ROOT_ID];
-
-    return repository_root_in_force(repository, now) && memcmp(now, before, sizeof(now)) != 0;
-}
-
 enum errc backup_take(const struct take_options *options, struct taken *ret, struct err *err) {
     uint8_t root[KEYRING_ROOT_ID];
     enum errc code = repository_root_in_force(options->repository, root)
@@ -322,7 +312,9 @@ enum errc backup_take(const struct take_options *options, struct taken *ret, str
         LOG_WARN("backup.damaged", F_STR("error", err->message));
         code = take_one(options, true, ret, err);
     }
-    if (code == OK && has_root_changed(options->repository, root)) {
+    /* If the root key has changed meanwhile, some layers may use the former key, and the new key
+     * alone could not restore the backup. */
+    if (code == OK && repository_root_has_changed(options->repository, root)) {
         code = take_one(options, true, ret, err);
     }
     return code;

@@ -121,13 +121,10 @@ static enum errc find_before(const struct verify *verify, const Redoubt__Backup 
     struct repository *repository = verify->options->repository;
     Redoubt__Backup *before = NULL;
     struct name_list list;
-    size_t at = 0;
     enum errc code = name_list_read(repository, BACKUPS_FOLDER, &list, err);
+    const size_t at = name_list_find(&list, verify->ret->backup);
 
     ret[0] = '\0';
-    while (code == OK && at < list.n && strcmp(list.names[at], verify->ret->backup) != 0) {
-        at++;
-    }
     if (code == OK && at > 0 && at < list.n && backup->series != NULL) {
         code = backup_read(repository, list.names[at - 1], &before, err);
         /* A backup under a former root key says nothing about the one that is being verified. */

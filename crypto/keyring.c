@@ -283,29 +283,17 @@ enum errc keyring_seal_origin(struct keyring *keyring, const uint8_t id[KEYRING_
     return errc;
 }
 
-enum errc keyring_backup_key(struct keyring *keyring, const uint8_t *id,
-                             uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]) {
+enum errc keyring_derived_key(struct keyring *keyring, enum keyring_purpose purpose,
+                              const uint8_t *id, uint8_t ret_id[KEYRING_ROOT_ID],
+                              uint8_t out[KEYRING_KEY]) {
     struct root root;
     enum errc errc = take_root(keyring, id, &root);
 
     if (errc == OK) {
-        memcpy(out, root.backup_key, KEYRING_KEY);
+        memcpy(out, purpose == KEYRING_FOR_BACKUPS ? root.backup_key : root.node_key, KEYRING_KEY);
         if (ret_id != NULL) {
             memcpy(ret_id, root.id, KEYRING_ROOT_ID);
         }
-    }
-    wipe(&root, sizeof(root));
-    return errc;
-}
-
-enum errc keyring_node_key(struct keyring *keyring, const uint8_t *id,
-                           uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]) {
-    struct root root;
-    enum errc errc = take_root(keyring, id, &root);
-
-    if (errc == OK) {
-        memcpy(out, root.node_key, KEYRING_KEY);
-        memcpy(ret_id, root.id, KEYRING_ROOT_ID);
     }
     wipe(&root, sizeof(root));
     return errc;

@@ -133,16 +133,15 @@ MUSTCHECK enum errc keyring_value_digest(struct keyring *keyring, const char *ac
  * wiped. ERR_SEALED. */
 MUSTCHECK enum errc keyring_token_key(struct keyring *keyring, uint8_t out[32]);
 
-/* What backups of this region are sealed under: derived from the root key of this id (NULL: the one
- * in force). `ret_id` may be NULL. To be wiped. ERR_CRYPTO: that root key is not here; ERR_SEALED.
- */
-MUSTCHECK enum errc keyring_backup_key(struct keyring *keyring, const uint8_t *id,
-                                       uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]);
+/* One key encrypts backups. With the other, nodes prove to each other that they have a root key. */
+enum keyring_purpose { KEYRING_FOR_BACKUPS, KEYRING_FOR_NODE_PROOFS };
 
-/* The key with which nodes prove to each other that they have the root key of this id (NULL: the
- * one in force). The caller wipes it. ERR_CRYPTO if the keyring lacks that root key; ERR_SEALED. */
-MUSTCHECK enum errc keyring_node_key(struct keyring *keyring, const uint8_t *id,
-                                     uint8_t ret_id[KEYRING_ROOT_ID], uint8_t out[KEYRING_KEY]);
+/* Gets a key that is derived from the root key `id`, or from the current root key if `id` is NULL.
+ * The caller wipes `out`. `ret_id` may be NULL. Returns ERR_CRYPTO if the keyring lacks that root
+ * key, or ERR_SEALED. */
+MUSTCHECK enum errc keyring_derived_key(struct keyring *keyring, enum keyring_purpose purpose,
+                                        const uint8_t *id, uint8_t ret_id[KEYRING_ROOT_ID],
+                                        uint8_t out[KEYRING_KEY]);
 
 /* Small secrets of this server itself (of access keys, for session tokens) at rest: under a key
  * derived from the root key in force, whose id comes first, then nonce, ciphertext, tag. Bound to

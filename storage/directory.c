@@ -1,10 +1,8 @@
 #include "storage/directory.h"
 
-#include "base/bytes.h"
 #include "storage/txn_inner.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct kind_row {
@@ -265,10 +263,7 @@ enum errc view_each_directory_entry(const struct view *view, const char *prefix,
         (after[0] != '\0' && !key_directory_entry(&from, after))) {
         return OK;
     }
-    if (after[0] != '\0') {
-        key_step(&from);
-    }
-    scan_begin(&scan, view, &begin, after[0] != '\0' ? &from : NULL);
+    scan_begin(&scan, view, &begin, after[0] != '\0' ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         Redoubt__DirectoryEntry *entry = scan_message(&scan, RECORD_DIRECTORY_ENTRY);
         struct directory_name name;
@@ -310,21 +305,11 @@ enum errc view_each_directory_change(const struct view *view, uint64_t after, bo
 
 /* --- writing --- */
 
-static void put(struct txn *txn, const struct key *key, enum record_kind kind,
-                const ProtobufCMessage *message) {
-    buf_reset(&txn->record);
-    record_pack(&txn->record, kind, message);
-    if (txn->record.failed) {
-        storage_die("packing an entry of the directory", ERR_NO_MEMORY, "");
-    }
-    txn_change_put(txn, FAMILY_STATE, key, txn->record.data, txn->record.len);
-}
-
 void txn_put_directory(struct txn *txn, const Redoubt__Directory *directory) {
     struct key key;
 
     key_begin(&key, KEY_SPACE_DIRECTORY);
-    put(txn, &key, RECORD_DIRECTORY, &directory->base);
+    txn_put(txn, &key, RECORD_DIRECTORY, &directory->base);
 }
 
 static void put_row(struct txn *txn, bool is_deleted, uint64_t revision, const char *name) {
@@ -335,7 +320,7 @@ static void put_row(struct txn *txn, bool is_deleted, uint64_t revision, const c
     (void)snprintf(copy.text, sizeof(copy.text), "%s", name);
     row.name = copy.text;
     key_directory_change(&key, is_deleted, revision);
-    put(txn, &key, RECORD_DIRECTORY_ROW, &row.base);
+    txn_put(txn, &key, RECORD_DIRECTORY_ROW, &row.base);
 }
 
 /* The row of the entry's last change goes: each entry has one. */
@@ -346,7 +331,7 @@ static void drop_row(struct txn *txn, const char *name) {
     CHECK(view_directory_entry(&txn->view, name, &former) == OK);
     if (former != NULL) {
         key_directory_change(&key, false, former->revision);
-        txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+        txn_delete(txn, &key);
         redoubt__directory_entry__free_unpacked(former, NULL);
     }
 }
@@ -358,7 +343,7 @@ void txn_put_directory_entry(struct txn *txn, const Redoubt__DirectoryEntry *ent
     CHECK(entry->has_revision && directory_name_of(&name, entry));
     drop_row(txn, name.text);
     CHECK(key_directory_entry(&key, name.text));
-    put(txn, &key, RECORD_DIRECTORY_ENTRY, &entry->base);
+    txn_put(txn, &key, RECORD_DIRECTORY_ENTRY, &entry->base);
     put_row(txn, false, entry->revision, name.text);
 }
 
@@ -367,7 +352,7 @@ void txn_delete_directory_entry(struct txn *txn, const char *name, uint64_t revi
 
     drop_row(txn, name);
     CHECK(key_directory_entry(&key, name));
-    txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+    txn_delete(txn, &key);
     put_row(txn, true, revision, name);
 }
 
@@ -375,5 +360,5 @@ void txn_forget_directory_deletion(struct txn *txn, uint64_t revision) {
     struct key key;
 
     key_directory_change(&key, true, revision);
-    txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+    txn_delete(txn, &key);
 }

@@ -162,10 +162,7 @@ enum errc view_each_grant(const struct view *view, const char *account, const ch
     if (!key_grants(&prefix, account, key_id, begin)) {
         return OK;
     }
-    if (has_from) {
-        key_step(&from);
-    }
-    scan_begin(&scan, view, &prefix, has_from ? &from : NULL);
+    scan_begin(&scan, view, &prefix, has_from ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         Redoubt__Grant *grant = scan_message(&scan, RECORD_GRANT);
         scan.is_over = grant != NULL && !each(arg, grant);
@@ -185,10 +182,7 @@ enum errc view_each_retirable(const struct view *view, const struct grant_who *w
     if (!key_retirable(&prefix, who)) {
         return OK;
     }
-    if (has_from) {
-        key_step(&from);
-    }
-    scan_begin(&scan, view, &prefix, has_from ? &from : NULL);
+    scan_begin(&scan, view, &prefix, has_from ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         struct grant_place place;
         if (read_place(scan.key + prefix.len, scan.key_len - prefix.len, &place)) {
@@ -201,14 +195,6 @@ enum errc view_each_retirable(const struct view *view, const struct grant_who *w
 }
 
 /* --- Writing -------------------------------------------------------------------------------- */
-
-/* What lies in txn->record goes behind the key. */
-static void put(struct txn *txn, const struct key *key) {
-    if (txn->record.failed) {
-        storage_die("packing a grant", ERR_NO_MEMORY, "");
-    }
-    txn_change_put(txn, FAMILY_STATE, key, txn->record.data, txn->record.len);
-}
 
 /* Returns false if the grant has no retiring principal. */
 static bool retiring_key(const char *account, const char *key_id, const Redoubt__Grant *grant,
@@ -233,13 +219,9 @@ void txn_put_grant(struct txn *txn, const char *account, const char *key_id,
     struct key key;
 
     CHECK(grant_id_is_valid(grant->id) && key_grants(&key, account, key_id, grant->id));
-    buf_reset(&txn->record);
-    record_pack(&txn->record, RECORD_GRANT, &grant->base);
-    put(txn, &key);
+    txn_put(txn, &key, RECORD_GRANT, &grant->base);
     if (retiring_key(account, key_id, grant, &key)) {
-        buf_reset(&txn->record);
-        record_pack_bytes(&txn->record, RECORD_RETIRING, "", 0);
-        put(txn, &key);
+        txn_put_bytes(txn, &key, RECORD_RETIRING, "", 0);
     }
 }
 
@@ -248,8 +230,8 @@ void txn_delete_grant(struct txn *txn, const char *account, const char *key_id,
     struct key key;
 
     CHECK(key_grants(&key, account, key_id, grant->id));
-    txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+    txn_delete(txn, &key);
     if (retiring_key(account, key_id, grant, &key)) {
-        txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+        txn_delete(txn, &key);
     }
 }

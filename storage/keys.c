@@ -39,8 +39,7 @@ static void add_byte(struct key *key, uint8_t byte) {
     key->data[key->len++] = byte;
 }
 
-/* 1 to `max` bytes of text. */
-static bool add_text(struct key *key, const char *text, size_t max) {
+bool key_add_text(struct key *key, const char *text, size_t max) {
     size_t len = strnlen(text, max + 1);
 
     if (len == 0 || len > max) {
@@ -55,13 +54,13 @@ static bool add_text(struct key *key, const char *text, size_t max) {
 /* Fixed width: so a name behind it needs no separator. */
 static bool add_account(struct key *key, const char *account) {
     return strnlen(account, LIMIT_ACCOUNT + 1) == LIMIT_ACCOUNT &&
-           add_text(key, account, LIMIT_ACCOUNT);
+           key_add_text(key, account, LIMIT_ACCOUNT);
 }
 
 static bool begin_owner(struct key *out, enum key_space space, const char *account,
                         const char *name) {
     key_begin(out, space);
-    return add_account(out, account) && add_text(out, name, LIMIT_NAME);
+    return add_account(out, account) && key_add_text(out, name, LIMIT_NAME);
 }
 
 static bool begin_owned(struct key *out, enum key_space space, const char *account,
@@ -88,7 +87,7 @@ void key_copying_prefix(struct key *out, bool has_failed) {
 
 bool key_copying(struct key *out, bool has_failed, const char *account, const char *name) {
     key_copying_prefix(out, has_failed);
-    return add_account(out, account) && add_text(out, name, LIMIT_NAME);
+    return add_account(out, account) && key_add_text(out, name, LIMIT_NAME);
 }
 
 bool key_order_prefix(struct key *out, const char *account) {
@@ -110,7 +109,7 @@ bool key_value_prefix(struct key *out, const char *account, const char *name) {
 }
 
 bool key_value(struct key *out, const char *account, const char *name, const char *version_id) {
-    return key_value_prefix(out, account, name) && add_text(out, version_id, LIMIT_TOKEN);
+    return key_value_prefix(out, account, name) && key_add_text(out, version_id, LIMIT_TOKEN);
 }
 
 bool key_link_prefix(struct key *out, const char *account, const char *name) {
@@ -118,12 +117,12 @@ bool key_link_prefix(struct key *out, const char *account, const char *name) {
 }
 
 bool key_link(struct key *out, const char *account, const char *name, const char *region) {
-    return key_link_prefix(out, account, name) && add_text(out, region, LIMIT_REGION_NAME);
+    return key_link_prefix(out, account, name) && key_add_text(out, region, LIMIT_REGION_NAME);
 }
 
 bool key_tombstone(struct key *out, const char *account, const char *name, const char *suffix) {
     return begin_owned(out, KEY_SPACE_TOMBSTONE, account, name) &&
-           add_text(out, suffix, LIMIT_ARN_SUFFIX);
+           key_add_text(out, suffix, LIMIT_ARN_SUFFIX);
 }
 
 bool key_kms_prefix(struct key *out, const char *account) {
@@ -132,7 +131,7 @@ bool key_kms_prefix(struct key *out, const char *account) {
 }
 
 bool key_kms(struct key *out, const char *account, const char *key_id) {
-    return key_kms_prefix(out, account) && add_text(out, key_id, LIMIT_ALIAS);
+    return key_kms_prefix(out, account) && key_add_text(out, key_id, LIMIT_ALIAS);
 }
 
 bool key_alias_prefix(struct key *out, const char *account) {
@@ -141,27 +140,27 @@ bool key_alias_prefix(struct key *out, const char *account) {
 }
 
 bool key_alias(struct key *out, const char *account, const char *alias) {
-    return key_alias_prefix(out, account) && add_text(out, alias, LIMIT_ALIAS);
+    return key_alias_prefix(out, account) && key_add_text(out, alias, LIMIT_ALIAS);
 }
 
 bool key_peer(struct key *out, const char *region) {
     key_begin(out, KEY_SPACE_PEER);
-    return add_text(out, region, LIMIT_REGION_NAME);
+    return key_add_text(out, region, LIMIT_REGION_NAME);
 }
 
 bool key_watermark(struct key *out, const char *region) {
     key_begin(out, KEY_SPACE_WATERMARK);
-    return add_text(out, region, LIMIT_REGION_NAME);
+    return key_add_text(out, region, LIMIT_REGION_NAME);
 }
 
 bool key_contact(struct key *out, const char *region) {
     key_begin(out, KEY_SPACE_CONTACT);
-    return add_text(out, region, LIMIT_REGION_NAME);
+    return key_add_text(out, region, LIMIT_REGION_NAME);
 }
 
 bool key_directory_entry(struct key *out, const char *name) {
     key_begin(out, KEY_SPACE_ENTRY);
-    return add_text(out, name, LIMIT_DIRECTORY_NAME);
+    return key_add_text(out, name, LIMIT_DIRECTORY_NAME);
 }
 
 void key_directory_changes(struct key *out, bool is_deleted) {
@@ -177,7 +176,7 @@ void key_directory_change(struct key *out, bool is_deleted, uint64_t revision) {
 
 bool key_outbox_prefix(struct key *out, const char *region) {
     key_begin(out, KEY_SPACE_OUTBOX);
-    if (!add_text(out, region, LIMIT_REGION_NAME)) {
+    if (!key_add_text(out, region, LIMIT_REGION_NAME)) {
         return false;
     }
     add_byte(out, 0);
@@ -197,7 +196,7 @@ bool key_outbox_kind_prefix(struct key *out, const char *region, Redoubt__Outbox
 bool key_outbox_name_prefix(struct key *out, const char *region, Redoubt__OutboxKind kind,
                             const char *account, const char *name) {
     if (!key_outbox_kind_prefix(out, region, kind) || !add_account(out, account) ||
-        !add_text(out, name, LIMIT_NAME)) {
+        !key_add_text(out, name, LIMIT_NAME)) {
         return false;
     }
     add_byte(out, 0);
@@ -207,7 +206,7 @@ bool key_outbox_name_prefix(struct key *out, const char *region, Redoubt__Outbox
 bool key_outbox(struct key *out, const char *region, Redoubt__OutboxKind kind, const char *account,
                 const char *name, const char *suffix) {
     return key_outbox_name_prefix(out, region, kind, account, name) &&
-           add_text(out, suffix, LIMIT_ARN_SUFFIX);
+           key_add_text(out, suffix, LIMIT_ARN_SUFFIX);
 }
 
 bool key_outbox_behind_region(struct key *out, const char *region) {
@@ -308,14 +307,6 @@ bool key_parse_link(const uint8_t *data, size_t len, char *region, struct name_p
     return take_owner(&in, KEY_SPACE_LINK, ret->account) &&
            take_text(&in, ret->name, LIMIT_NAME, true) &&
            take_text(&in, region, LIMIT_REGION_NAME, false);
-}
-
-bool key_parse_order(const uint8_t *data, size_t len, uint64_t *ret_seq) {
-    if (len != 1 + LIMIT_ACCOUNT + sizeof(*ret_seq) || data[0] != KEY_SPACE_ORDER) {
-        return false;
-    }
-    *ret_seq = get_be64(data + 1 + LIMIT_ACCOUNT);
-    return true;
 }
 
 bool key_parse_directory_change(const uint8_t *data, size_t len, uint64_t *ret_revision) {

@@ -17,6 +17,8 @@
 
 /* The key of a space that has one, and what all keys of any other begin with. */
 void key_begin(struct key *out, enum key_space space);
+/* Appends 1 to `max` bytes of text. Returns false for any other length. */
+MUSTCHECK bool key_add_text(struct key *key, const char *text, size_t max);
 MUSTCHECK bool key_secret(struct key *out, const char *account, const char *name);
 MUSTCHECK bool key_gaps(struct key *out, const char *account, const char *name);
 MUSTCHECK bool key_copying(struct key *out, bool has_failed, const char *account, const char *name);
@@ -69,7 +71,6 @@ MUSTCHECK bool key_parse_secret(const uint8_t *data, size_t len, struct name_pla
 MUSTCHECK bool key_parse_copying(const uint8_t *data, size_t len, struct name_place *ret);
 MUSTCHECK bool key_parse_link(const uint8_t *data, size_t len, char *region,
                               struct name_place *ret);
-MUSTCHECK bool key_parse_order(const uint8_t *data, size_t len, uint64_t *ret_seq);
 MUSTCHECK bool key_parse_directory_change(const uint8_t *data, size_t len, uint64_t *ret_revision);
 
 #endif

@@ -4,8 +4,6 @@
 #include "base/bytes.h"
 #include "storage/txn_inner.h"
 
-#include <string.h>
-
 /* The second byte of a key. These numbers are stored, and must never change. */
 enum row_kind { ROW_COUNT = 0, ROW_ENTRY = 1, ROW_VALUE = 2 };
 
@@ -18,17 +16,6 @@ static void key_of_id(struct key *out, enum row_kind kind, uint64_t id) {
     key_of_kind(out, kind);
     put_be64(out->data + out->len, id);
     out->len += sizeof(id);
-}
-
-static bool key_add_text(struct key *out, const char *text, size_t max) {
-    const size_t len = strnlen(text, max + 1);
-
-    if (len == 0 || len > max) {
-        return false;
-    }
-    memcpy(out->data + out->len, text, len);
-    out->len += len;
-    return true;
 }
 
 static bool key_of_count(struct key *out, const char *account) {
@@ -67,22 +54,12 @@ enum errc view_overwritten_value(const struct view *view, uint64_t id, const cha
 }
 
 enum errc view_overwritten_count(const struct view *view, const char *account, uint64_t *ret) {
-    struct held held = {.data = NULL};
     struct key key;
-    enum errc code = key_of_count(&key, account) ? view_hold(view, FAMILY_STATE, &key, &held) : OK;
 
     *ret = 0;
-    if (code == OK && held.data != NULL) {
-        const uint8_t *payload = NULL;
-        size_t len = 0;
-        code = record_unpack_bytes(RECORD_OVERWRITTEN_COUNT, held.data, held.len, &payload, &len);
-        if (code == OK && len != sizeof(*ret)) {
-            code = ERR_CORRUPT;
-        }
-        *ret = code == OK ? get_le64(payload) : 0;
-    }
-    view_release(&held);
-    return view_outcome(view, code, "counting overwritten secrets");
+    return key_of_count(&key, account) ? view_number(view, &key, RECORD_OVERWRITTEN_COUNT,
+                                                     "counting overwritten secrets", ret)
+                                       : OK;
 }
 
 enum errc view_each_overwritten(const struct view *view, uint64_t after,
@@ -106,20 +83,6 @@ enum errc view_each_overwritten(const struct view *view, uint64_t after,
 
 /* --- Writing -------------------------------------------------------------------------------- */
 
-static void put_packed(struct txn *txn, const struct key *key) {
-    if (txn->record.failed) {
-        storage_die("packing an overwritten secret", ERR_NO_MEMORY, "");
-    }
-    txn_change_put(txn, FAMILY_STATE, key, txn->record.data, txn->record.len);
-}
-
-static void put_message(struct txn *txn, const struct key *key, enum record_kind kind,
-                        const ProtobufCMessage *message) {
-    buf_reset(&txn->record);
-    record_pack(&txn->record, kind, message);
-    put_packed(txn, key);
-}
-
 static void change_count(struct txn *txn, const char *account, bool is_added) {
     uint64_t count = 0;
     uint8_t bytes[sizeof(count)];
@@ -128,20 +91,18 @@ static void change_count(struct txn *txn, const char *account, bool is_added) {
     CHECK(key_of_count(&key, account) &&
           view_overwritten_count(txn_view(txn), account, &count) == OK);
     if (!is_added && count <= 1) {
-        txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+        txn_delete(txn, &key);
         return;
     }
     put_le64(bytes, is_added ? count + 1 : count - 1);
-    buf_reset(&txn->record);
-    record_pack_bytes(&txn->record, RECORD_OVERWRITTEN_COUNT, bytes, sizeof(bytes));
-    put_packed(txn, &key);
+    txn_put_bytes(txn, &key, RECORD_OVERWRITTEN_COUNT, bytes, sizeof(bytes));
 }
 
 void txn_add_overwritten(struct txn *txn, const Redoubt__Overwritten *entry) {
     struct key key;
 
     key_of_id(&key, ROW_ENTRY, entry->id);
-    put_message(txn, &key, RECORD_OVERWRITTEN, &entry->base);
+    txn_put(txn, &key, RECORD_OVERWRITTEN, &entry->base);
     change_count(txn, entry->account, true);
 }
 
@@ -150,7 +111,7 @@ void txn_put_overwritten_value(struct txn *txn, uint64_t id, const char *version
     struct key key;
 
     CHECK(key_of_value(&key, id, version_id));
-    put_message(txn, &key, RECORD_VALUE, &sealed->base);
+    txn_put(txn, &key, RECORD_VALUE, &sealed->base);
 }
 
 void txn_delete_overwritten(struct txn *txn, const Redoubt__Overwritten *entry) {
@@ -160,10 +121,10 @@ void txn_delete_overwritten(struct txn *txn, const Redoubt__Overwritten *entry) 
         const Redoubt__Version *version = entry->secret->versions[i];
         if (version->has_kind) {
             CHECK(key_of_value(&key, entry->id, version->id));
-            txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+            txn_delete(txn, &key);
         }
     }
     key_of_id(&key, ROW_ENTRY, entry->id);
-    txn_change_delete(txn, FAMILY_STATE, &key, CHANGE_DELETE);
+    txn_delete(txn, &key);
     change_count(txn, entry->account, false);
 }

@@ -73,11 +73,11 @@ void txn_change_delete(struct txn *txn, enum family family, const struct key *ke
     changes_delete(&txn->changes[family], key->data, key->len, kind);
 }
 
-static void txn_delete(struct txn *txn, const struct key *key) {
+void txn_delete(struct txn *txn, const struct key *key) {
     txn_change_delete(txn, FAMILY_STATE, key, CHANGE_DELETE);
 }
 
-/* What lies in txn->record goes behind the key. */
+/* Stores the record that txn->record holds. */
 static void txn_put_packed(struct txn *txn, const struct key *key) {
     if (txn->record.failed) {
         storage_die("packing a record", ERR_NO_MEMORY, "");
@@ -85,15 +85,15 @@ static void txn_put_packed(struct txn *txn, const struct key *key) {
     txn_change_put(txn, FAMILY_STATE, key, txn->record.data, txn->record.len);
 }
 
-static void txn_put(struct txn *txn, const struct key *key, enum record_kind kind,
-                    const ProtobufCMessage *message) {
+void txn_put(struct txn *txn, const struct key *key, enum record_kind kind,
+             const ProtobufCMessage *message) {
     buf_reset(&txn->record);
     record_pack(&txn->record, kind, message);
     txn_put_packed(txn, key);
 }
 
-static void txn_put_bytes(struct txn *txn, const struct key *key, enum record_kind kind,
-                          const void *payload, size_t len) {
+void txn_put_bytes(struct txn *txn, const struct key *key, enum record_kind kind,
+                   const void *payload, size_t len) {
     buf_reset(&txn->record);
     record_pack_bytes(&txn->record, kind, payload, len);
     txn_put_packed(txn, key);
@@ -137,9 +137,7 @@ void txn_commit(struct txn *txn, uint64_t applied_index) {
 
     put_le64(index, applied_index);
     key_begin(&key, KEY_SPACE_APPLIED);
-    buf_reset(&txn->record);
-    record_pack_bytes(&txn->record, RECORD_APPLIED, index, sizeof(index));
-    txn_put_packed(txn, &key);
+    txn_put_bytes(txn, &key, RECORD_APPLIED, index, sizeof(index));
     CRASHPOINT(STATE_BEFORE_WRITE);
     txn_write(txn);
     CRASHPOINT(STATE_WRITTEN);

@@ -25,4 +25,11 @@ void txn_change_put(struct txn *txn, enum family family, const struct key *key, 
 void txn_change_delete(struct txn *txn, enum family family, const struct key *key,
                        enum change_kind kind);
 
+/* These functions change one record of the state. */
+void txn_put(struct txn *txn, const struct key *key, enum record_kind kind,
+             const ProtobufCMessage *message);
+void txn_put_bytes(struct txn *txn, const struct key *key, enum record_kind kind,
+                   const void *payload, size_t len);
+void txn_delete(struct txn *txn, const struct key *key);
+
 #endif

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/bytes.h"
-#include "base/limits.h"
 #include "base/log.h"
 #include "storage/changes.h"
 #include "storage/engine/full_disk.h"
@@ -124,27 +123,16 @@ void view_release(struct held *held) {
     *held = (struct held){.data = NULL};
 }
 
-enum errc view_record(const struct view *view, const struct key *key, enum record_kind kind,
-                      ProtobufCMessage **ret) {
+void *view_get(const struct view *view, bool has_key, const struct key *key, enum record_kind kind,
+               enum errc *ret_code) {
     struct held held = {.data = NULL};
     ProtobufCMessage *message = NULL;
-    enum errc code = view_hold(view, FAMILY_STATE, key, &held);
+    enum errc code = has_key ? view_hold(view, FAMILY_STATE, key, &held) : OK;
 
     if (code == OK && held.data != NULL) {
         code = record_unpack(kind, held.data, held.len, &message);
     }
     view_release(&held);
-    if (code == OK) {
-        *ret = message;
-    }
-    return code;
-}
-
-void *view_get(const struct view *view, bool has_key, const struct key *key, enum record_kind kind,
-               enum errc *ret_code) {
-    ProtobufCMessage *message = NULL;
-    const enum errc code = has_key ? view_record(view, key, kind, &message) : OK;
-
     *ret_code = view_outcome(view, code, "reading a record");
     return message;
 }
@@ -301,17 +289,15 @@ enum errc view_alias(const struct view *view, const char *account, const char *a
     return view_outcome(view, code, "reading an alias");
 }
 
-enum errc view_applied(const struct view *view, uint64_t *ret) {
-    struct key key;
+enum errc view_number(const struct view *view, const struct key *key, enum record_kind kind,
+                      const char *doing, uint64_t *ret) {
     struct held held = {.data = NULL};
     const uint8_t *payload = NULL;
     size_t len = 0;
-    enum errc code;
+    enum errc code = view_hold(view, FAMILY_STATE, key, &held);
 
-    key_begin(&key, KEY_SPACE_APPLIED);
-    code = view_hold(view, FAMILY_STATE, &key, &held);
     if (code == OK && held.data != NULL) {
-        code = record_unpack_bytes(RECORD_APPLIED, held.data, held.len, &payload, &len);
+        code = record_unpack_bytes(kind, held.data, held.len, &payload, &len);
         if (code == OK && len != sizeof(*ret)) {
             code = ERR_CORRUPT;
         }
@@ -320,7 +306,14 @@ enum errc view_applied(const struct view *view, uint64_t *ret) {
         *ret = payload ? get_le64(payload) : 0;
     }
     view_release(&held);
-    return view_outcome(view, code, "reading the applied index");
+    return view_outcome(view, code, doing);
+}
+
+enum errc view_applied(const struct view *view, uint64_t *ret) {
+    struct key key;
+
+    key_begin(&key, KEY_SPACE_APPLIED);
+    return view_number(view, &key, RECORD_APPLIED, "reading the applied index", ret);
 }
 
 enum errc engine_applied(struct engine *engine, uint64_t *ret, struct err *err) {

@@ -39,13 +39,13 @@ MUSTCHECK enum errc view_hold(const struct view *view, enum family family, const
                               struct held *ret);
 void view_release(struct held *held);
 
-/* A record of the state, of the kind, *ret NULL where there is none. */
-MUSTCHECK enum errc view_record(const struct view *view, const struct key *key,
-                                enum record_kind kind, ProtobufCMessage **ret);
-/* The same as getters return it, owned. Without `has_key` there is nothing: a key that cannot be
- * built is one of nothing that was stored. */
+/* Returns an owned record of the state, or NULL if it does not exist. Pass false as `has_key` if
+ * the key could not be built, since nothing can be stored under such a key. */
 void *view_get(const struct view *view, bool has_key, const struct key *key, enum record_kind kind,
                enum errc *ret_code);
+/* Reads a record that holds one u64. *ret is 0 if the record does not exist. */
+MUSTCHECK enum errc view_number(const struct view *view, const struct key *key,
+                                enum record_kind kind, const char *doing, uint64_t *ret);
 /* What a getter says: over a transaction a failure does not come back. The first takes RocksDB's
  * message. */
 enum errc view_failed(const struct view *view, char *message);
@@ -98,8 +98,8 @@ const uint8_t *scan_value(struct scan *scan, size_t *ret_len);
 void scan_next(struct scan *scan);
 void scan_seek(struct scan *scan, const struct key *to);
 MUSTCHECK enum errc scan_end(struct scan *scan);
-/* Makes a key the first one behind it, to go on there. */
-void key_step(struct key *key);
+/* Changes the key to its immediate successor, from which a scan can resume. Returns `key`. */
+const struct key *key_step(struct key *key);
 /* Is there a key of the state that begins with the prefix? */
 MUSTCHECK enum errc scan_any(const struct view *view, const struct key *prefix, bool *ret);
 

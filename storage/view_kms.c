@@ -46,10 +46,7 @@ enum errc view_each_key(const struct view *view, const char *account, const char
     if (account != NULL && !key_kms_prefix(&prefix, account)) {
         return OK;
     }
-    if (has_from) {
-        key_step(&from);
-    }
-    return walk_keys(view, &prefix, has_from ? &from : NULL, each, arg);
+    return walk_keys(view, &prefix, has_from ? key_step(&from) : NULL, each, arg);
 }
 
 enum errc view_each_key_behind(const struct view *view, const char *account, const char *key_id,
@@ -103,10 +100,7 @@ enum errc view_each_alias(const struct view *view, const char *account, const ch
     if (!key_alias_prefix(&prefix, account)) {
         return OK;
     }
-    if (has_from) {
-        key_step(&from);
-    }
-    scan_begin(&scan, view, &prefix, has_from ? &from : NULL);
+    scan_begin(&scan, view, &prefix, has_from ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         char alias[LIMIT_ALIAS + 1];
         char key_id[LIMIT_ALIAS + 1];

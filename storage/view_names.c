@@ -49,11 +49,8 @@ enum errc view_each_name(const struct view *view, const struct name_place *after
     struct scan scan;
     bool is_behind = after != NULL && key_secret(&from, after->account, after->name);
 
-    if (is_behind) {
-        key_step(&from);
-    }
     key_begin(&prefix, KEY_SPACE_SECRET);
-    scan_begin(&scan, view, &prefix, is_behind ? &from : NULL);
+    scan_begin(&scan, view, &prefix, is_behind ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         struct name_place place;
         Redoubt__Secret *secret = scan_message(&scan, RECORD_SECRET);
@@ -76,11 +73,8 @@ view_each_copying(const struct view *view, bool has_failed, const struct name_pl
     struct scan scan;
     bool is_behind = after != NULL && key_copying(&from, has_failed, after->account, after->name);
 
-    if (is_behind) {
-        key_step(&from);
-    }
     key_copying_prefix(&prefix, has_failed);
-    scan_begin(&scan, view, &prefix, is_behind ? &from : NULL);
+    scan_begin(&scan, view, &prefix, is_behind ? key_step(&from) : NULL);
     while (scan_row(&scan)) {
         struct name_place place;
         const uint8_t *payload;

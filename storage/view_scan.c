@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
 #include "base/limits.h"
 #include "storage/changes.h"
 #include "storage/state_rows.h"
@@ -105,8 +104,9 @@ void *scan_message(struct scan *scan, enum record_kind kind) {
     return message;
 }
 
-void key_step(struct key *key) {
+const struct key *key_step(struct key *key) {
     key->data[key->len++] = 0;
+    return key;
 }
 
 void scan_next(struct scan *scan) {

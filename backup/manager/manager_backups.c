@@ -24,13 +24,6 @@ int64_t manager_date_now(const struct backup_manager *manager) {
                                           : world_wall_ms(manager->options.world);
 }
 
-int64_t manager_date_of(const char *name) {
-    uint64_t number;
-    int64_t ms = 0;
-
-    return numbered_name_read(name, &number, &ms) ? ms : 0;
-}
-
 bool manager_is_due(const struct backup_manager *manager, int64_t last_ms, uint64_t interval_ms) {
     const int64_t age_ms = manager_date_now(manager) - last_ms;
 
@@ -44,15 +37,6 @@ static enum errc open_own(struct backup_manager *manager, struct err *err) {
                ? OK
                : manager_open(manager, manager->options.target, &manager->backups_ticker,
                               &backups->repository, err);
-}
-
-static bool holds(const struct name_list *list, const char *name) {
-    for (size_t i = list->n; i > 0; i--) {
-        if (strcmp(list->names[i - 1], name) == 0) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Records `name` as the newest backup. `backup` is NULL if the manifest is unreadable. */
@@ -143,8 +127,8 @@ static void note_backups(struct backup_manager *manager, const struct name_list 
     status->is_known = true;
     status->backups = list->n;
     (void)snprintf(status->newest, sizeof(status->newest), "%s", newest);
-    status->newest_ms = manager_date_of(newest);
-    status->oldest_ms = list->n > 0 ? manager_date_of(list->names[0]) : 0;
+    status->newest_ms = numbered_name_ms(newest);
+    status->oldest_ms = list->n > 0 ? numbered_name_ms(list->names[0]) : 0;
     manager_note_base(manager);
     manager_unlock(manager);
 }
@@ -164,7 +148,7 @@ static void tell_lost(struct backup_manager *manager, const char *what) {
 static int64_t find_horizon(const struct name_list *list) {
     const size_t gone = (list->n + GONE_PART - 1) / GONE_PART;
 
-    return list->n == 0 ? 0 : manager_date_of(list->names[gone < list->n ? gone : list->n - 1]);
+    return list->n == 0 ? 0 : numbered_name_ms(list->names[gone < list->n ? gone : list->n - 1]);
 }
 
 static enum errc look(struct backup_manager *manager, struct err *err) {
@@ -173,7 +157,8 @@ static enum errc look(struct backup_manager *manager, struct err *err) {
     enum errc code = name_list_read(backups->repository, BACKUPS_FOLDER, &list, err);
     const char *newest = code == OK && list.n > 0 ? list.names[list.n - 1] : "";
 
-    if (code == OK && backups->newest[0] != '\0' && !holds(&list, backups->newest)) {
+    if (code == OK && backups->newest[0] != '\0' &&
+        name_list_find(&list, backups->newest) == list.n) {
         tell_lost(manager, backups->newest);
         rest_on(backups, "", NULL);
     }
@@ -190,20 +175,15 @@ static enum errc look(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* After a change of the root key, the latest state must be restorable with the new key alone. */
-static bool has_former_root(const struct manager_backups *backups) {
-    uint8_t root[KEYRING_ROOT_ID];
-
-    return repository_root_in_force(backups->repository, root) &&
-           memcmp(root, backups->root, sizeof(root)) != 0;
-}
-
+/* A change of the root key makes a backup due, so that the new key alone restores the latest state.
+ */
 static bool is_due(const struct backup_manager *manager, const char *series) {
     const struct manager_backups *backups = &manager->backups;
 
     return backups->newest[0] == '\0' || backups->is_bad || strcmp(backups->series, series) != 0 ||
-           has_former_root(backups) || backups->segments >= LIMIT_BACKUP_SEGMENTS ||
-           manager_is_due(manager, manager_date_of(backups->newest), manager->options.interval_ms);
+           repository_root_has_changed(backups->repository, backups->root) ||
+           backups->segments >= LIMIT_BACKUP_SEGMENTS ||
+           manager_is_due(manager, numbered_name_ms(backups->newest), manager->options.interval_ms);
 }
 
 /* A restore finds a backup by its date, so no backup is taken until the region's time is known.

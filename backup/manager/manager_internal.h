@@ -98,8 +98,6 @@ enum { TARGET_PAUSE_MS = 500 }; /* the first pause after the target has failed *
 /* Queues a job and returns its id, or 0 if the queue is full. The caller holds the lock. */
 uint64_t manager_add_job(struct backup_manager *manager, const char *target);
 
-/* Milliseconds since 1970, of a numbered name; 0: it is none. */
-int64_t manager_date_of(const char *name);
 /* Returns the current date by the region's clock. */
 int64_t manager_date_now(const struct backup_manager *manager);
 /* Returns whether a periodic task that last ran at `last_ms` is due. The task is also due if

@@ -4,7 +4,6 @@
 #include "base/metrics.h"
 #include "base/pause.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* Marks the oldest queued job as running. Returns false if the queue is empty. */

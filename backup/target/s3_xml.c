@@ -1,7 +1,5 @@
 #include "backup/target/s3_xml.h"
 
-#include "base/bytes.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -67,67 +67,66 @@ enum errc tls_pem_read_text(const char *path, bool is_private, struct secret *re
     return code;
 }
 
-/* Reads a file into *ret_text and opens a BIO on that text. The text must outlive the BIO. */
-static enum errc open_pem(const char *path, bool is_private, struct secret *ret_text, BIO **ret,
-                          struct err *err) {
-    struct secret text = {NULL, 0};
+/* An open PEM file. `bio` reads from `text`. */
+struct pem {
+    struct secret text;
     BIO *bio;
-    enum errc errc = tls_pem_read_text(path, is_private, &text, err);
+};
+
+static enum errc open_pem(const char *path, bool is_private, struct pem *ret, struct err *err) {
+    const enum errc errc = tls_pem_read_text(path, is_private, &ret->text, err);
 
     if (errc != OK) {
         return errc;
     }
-    bio = BIO_new_mem_buf(text.data, (int)text.len);
-    if (bio == NULL) {
+    ret->bio = BIO_new_mem_buf(ret->text.data, (int)ret->text.len);
+    if (ret->bio == NULL) {
         ERR_clear_error();
-        secret_fini(&text);
+        secret_fini(&ret->text);
         return err_default(err, ERR_NO_MEMORY);
     }
-    *ret_text = text;
-    *ret = bio;
     return OK;
 }
 
+/* Closes the file. Unless `is_read` is set, fails with a message that begins with `what`. */
+static enum errc close_pem(struct pem *pem, bool is_read, const char *what, const char *path,
+                           struct err *err) {
+    (void)BIO_free(pem->bio);
+    secret_fini(&pem->text);
+    return is_read ? OK : tls_pem_failed(err, what, path);
+}
+
 enum errc tls_pem_read_key(const char *path, EVP_PKEY **ret, struct err *err) {
-    struct secret text;
-    BIO *bio;
-    enum errc errc = open_pem(path, true, &text, &bio, err);
+    struct pem pem;
+    enum errc errc = open_pem(path, true, &pem, err);
 
     if (errc != OK) {
         return errc;
     }
-    *ret = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
-    (void)BIO_free(bio);
-    secret_fini(&text);
-    return *ret != NULL ? OK : tls_pem_failed(err, "no private key in", path);
+    *ret = PEM_read_bio_PrivateKey(pem.bio, NULL, no_passphrase, NULL);
+    return close_pem(&pem, *ret != NULL, "no private key in", path, err);
 }
 
 enum errc tls_pem_read_public_key(const char *path, EVP_PKEY **ret, struct err *err) {
-    struct secret text;
-    BIO *bio;
-    enum errc errc = open_pem(path, false, &text, &bio, err);
+    struct pem pem;
+    enum errc errc = open_pem(path, false, &pem, err);
 
     if (errc != OK) {
         return errc;
     }
-    *ret = PEM_read_bio_PUBKEY(bio, NULL, no_passphrase, NULL);
-    (void)BIO_free(bio);
-    secret_fini(&text);
-    return *ret != NULL ? OK : tls_pem_failed(err, "no public key in", path);
+    *ret = PEM_read_bio_PUBKEY(pem.bio, NULL, no_passphrase, NULL);
+    return close_pem(&pem, *ret != NULL, "no public key in", path, err);
 }
 
 enum errc tls_pem_read_cert(const char *path, X509 **ret, struct err *err) {
-    struct secret text;
-    BIO *bio;
-    enum errc errc = open_pem(path, false, &text, &bio, err);
+    struct pem pem;
+    enum errc errc = open_pem(path, false, &pem, err);
 
     if (errc != OK) {
         return errc;
     }
-    *ret = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL);
-    (void)BIO_free(bio);
-    secret_fini(&text);
-    return *ret != NULL ? OK : tls_pem_failed(err, "no certificate in", path);
+    *ret = PEM_read_bio_X509(pem.bio, NULL, no_passphrase, NULL);
+    return close_pem(&pem, *ret != NULL, "no certificate in", path, err);
 }
 
 /* Reads all certificates. Returns false if there is none, or if one is malformed. */
@@ -153,15 +152,12 @@ static bool read_certs(BIO *bio, STACK_OF(X509) * certs) {
 enum errc tls_pem_read_certs(const char *path, const char *what, STACK_OF(X509) * *ret,
                              struct err *err) {
     STACK_OF(X509) *certs = sk_X509_new_null();
-    struct secret text;
-    BIO *bio;
+    struct pem pem;
     enum errc errc =
-        certs != NULL ? open_pem(path, false, &text, &bio, err) : err_default(err, ERR_NO_MEMORY);
+        certs != NULL ? open_pem(path, false, &pem, err) : err_default(err, ERR_NO_MEMORY);
 
     if (errc == OK) {
-        errc = read_certs(bio, certs) ? OK : tls_pem_failed(err, what, path);
-        (void)BIO_free(bio);
-        secret_fini(&text);
+        errc = close_pem(&pem, read_certs(pem.bio, certs), what, path, err);
     }
     if (errc == OK) {
         *ret = certs;

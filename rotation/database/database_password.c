@@ -4,7 +4,6 @@
 #include "model/password.h"
 
 #include <stdint.h>
-#include <string.h>
 
 enum {
     EACH_TYPE_MIN = 4,

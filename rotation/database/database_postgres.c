@@ -5,7 +5,6 @@
  * application afterwards. A session is therefore always inside a transaction, and all its settings
  * are local to that transaction. */
 #include "base/buf.h"
-#include "base/limits.h"
 #include "base/world.h"
 #include "crypto/postgres_password.h"
 #include "rotation/database/postgres_clone.h"

@@ -3,7 +3,6 @@
 #include "base/ticker.h"
 #include "storage/engine/engine_inner.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>

@@ -74,7 +74,7 @@ def test_verify_and_list_need_only_the_new_key(region):
     hold(region, 2)
     assert json.loads(backup(region, REGION, "verify", "--json", *region.source))["values"] == 4
     spans = json.loads(backup(region, REGION, "list", "--json", *region.source))["spans"]
-    assert "lies under root key" in spans[0]["error"] and "error" not in spans[-1]
+    assert "is encrypted with root key" in spans[0]["error"] and "error" not in spans[-1]
     assert spans[-1]["to_ms"] >= datetime.datetime.fromisoformat(region.moments[2]).timestamp() * 1000
 
 
@@ -86,7 +86,7 @@ def test_verify_finds_the_right_one_of_the_recovered_keys(region):
 def test_a_secret_comes_back_from_before_and_after(region):
     hold(region, 2)
     why = backup(region, REGION, "restore-secret", "one", "--at", region.moments[0], *region.source, fails=True)
-    assert "lies under root key" in why and "--recovery-key" in why
+    assert "is encrypted with root key" in why and "--recovery-key" in why
     for number, more in [(0, ["--recovery-key", region.recovery_key]), (1, ["--recovery-key", region.recovery_key]), (2, [])]:
         backup(region, REGION, "restore-secret", "one", "--at", region.moments[number], *more, *region.source)
         assert value(region) == str(number)

@@ -181,7 +181,7 @@ def test_what_the_server_refuses(server, tmp_path):
     path.write_bytes(bytes(5_000_000))
     with Target(server.place(bucket), server.reader) as target:
         assert target.do("list") == []
-        with refused(ACCESS_DENIED, "cannot write s3://refusing/eu-west-1/1", "AccessDenied", "the key needs the rights"):
+        with refused(ACCESS_DENIED, "cannot write s3://refusing/eu-west-1/1", "AccessDenied", "the credentials need permission"):
             target.do("put", "eu-west-1/1", path)
     with Target(server.place("not-there"), server.credentials) as target:
         with refused(IO, "s3://not-there/", "NoSuchBucket", "create the bucket"):
@@ -189,7 +189,7 @@ def test_what_the_server_refuses(server, tmp_path):
         with refused(IO, "NoSuchBucket"):
             target.do("get", "eu-west-1/1", path, 1)
     with Target(server.place(bucket), server.write_key("nobody", ("AKIANOBODY", KEYS["keeper"][1]))) as target:
-        with refused(ACCESS_DENIED, "InvalidAccessKeyId", "does not know this key"):
+        with refused(ACCESS_DENIED, "InvalidAccessKeyId", "does not know this access key"):
             target.do("list")
     with Target(server.place(bucket), server.write_key("mistyped", (KEYS["keeper"][0], "another"))) as target:
         with refused(ACCESS_DENIED, "SignatureDoesNotMatch", "secret access key"):
@@ -197,7 +197,7 @@ def test_what_the_server_refuses(server, tmp_path):
     clock = Clock(tmp_path)
     clock.move(3600)
     with Target(server.place(bucket), server.credentials, clock.environment()) as target:
-        with refused(ACCESS_DENIED, "RequestTimeTooSkewed", "set the clock"):
+        with refused(ACCESS_DENIED, "RequestTimeTooSkewed", "synchronize them"):
             target.do("list")
 
 
@@ -218,7 +218,7 @@ def test_keys(server, tmp_path):
             target.do("list")
     with Target(place, environment={"AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret}) as target:
         assert target.do("list") == []
-    with refused(INVALID, "there is no key for the bucket", "AWS_ACCESS_KEY_ID"):
+    with refused(INVALID, "there are no credentials for the bucket", "AWS_ACCESS_KEY_ID"):
         Target(place)
     server.write_key("exchanged", KEYS["keeper"]).chmod(0o644)
     with refused(IO, str(file)):
@@ -248,16 +248,16 @@ def test_tls(server, tmp_path):
 
 
 @pytest.mark.parametrize("place, words", [
-    ("s3://", "no name of a bucket"), ("s3://ab", "no name of a bucket"), ("s3://a b", "no name of a bucket"),
+    ("s3://", "valid bucket name"), ("s3://ab", "valid bucket name"), ("s3://a b", "valid bucket name"),
     ("s3://bucket/a//b", "prefix"), ("s3://bucket/../b", "prefix"), ("s3://bucket/%20", "prefix"),
     ("s3://bucket?endpoint=ftp://there", "endpoint"), ("s3://bucket?endpoint=there", "endpoint"),
     ("s3://bucket?endpoint=http://127.0.0.1:1/path", "endpoint"), ("s3://bucket?endpoint=http://me:word@127.0.0.1:1", "endpoint"),
-    ("s3://bucket?region=", "region"), ("s3://bucket?region=a/b", "region"), ("s3://bucket?secret=hidden", "a target is"),
+    ("s3://bucket?region=", "region"), ("s3://bucket?region=a/b", "region"), ("s3://bucket?secret=hidden", "not a valid parameter"),
     ("s3://bucket?addressing=host", "path or virtual"), ("s3://bucket?addressing=virtual&endpoint=http://127.0.0.1:1", "needs a host name"),
     ("s3://bucket?sse=aes", "AES256"), ("s3://bucket?sse=AES256&sse_kms_key=k", "needs sse=aws:kms"), ("s3://bucket?sse_kms_key=k%0D%0Ax:y", "ARN"),
-    ("ftp://bucket", "a target is"), ("file:///mnt/backups", "by its path alone"), ("", "no target"),
-    ("~/backups", "~"), ("/etc/redoubt/~/backups", "~"), ("/etc/redoubt/nas:/backups", "of this machine"), ("s3:/bucket/prefix", "s3://BUCKET"),
-    ("file:/mnt/backups", "of this machine")])
+    ("ftp://bucket", "a target must be"), ("file:///mnt/backups", "the path of a folder"), ("", "no backup target"),
+    ("~/backups", "~"), ("/etc/redoubt/~/backups", "~"), ("/etc/redoubt/nas:/backups", "a local folder"), ("s3:/bucket/prefix", "s3://BUCKET"),
+    ("file:/mnt/backups", "a local folder")])
 @pytest.mark.tier_all
 def test_bad_places(server, place, words):
     with refused(INVALID, words) as caught:
@@ -368,8 +368,8 @@ def test_a_mistyped_folder_is_not_taken_for_an_empty_target(node, tmp_path):
 
 
 @pytest.mark.parametrize("gone, words", [
-    ("state", "/rows-00000000 is not there"), ("state/00000002-*/rows-*", "/rows-00000000 is not there"),
-    ("backups", "no backup of region us-east-1"), ("log", "the log behind backup 00000002-"), ("log/*/*05-*", "of the log is missing")])
+    ("state", "/rows-00000000 does not exist"), ("state/00000002-*/rows-*", "/rows-00000000 does not exist"),
+    ("backups", "no backup of region us-east-1"), ("log", "the log after backup 00000002-"), ("log/*/*05-*", "of the log is missing")])
 def test_half_of_a_target(node, tmp_path, gone, words):
     """A proof names what somebody has removed."""
     target = shutil.copytree(node.folder / "target", tmp_path / "target")
@@ -497,9 +497,9 @@ def test_what_passes_is_tried_again(server, between, tmp_path):
 @pytest.mark.tier_all
 def test_what_does_not_pass_is_told_at_once(server, between, tmp_path):
     bucket = server.make_bucket("lasting")
-    cases = [(refusal(301, "PermanentRedirect"), IO, "another region"), (lambda handler: Between.say(handler, 307), IO, "another region"),
+    cases = [(refusal(301, "PermanentRedirect"), IO, "different region"), (lambda handler: Between.say(handler, 307), IO, "different region"),
              (refusal(400, "AuthorizationHeaderMalformed", "<Region>eu-central-1</Region>"), IO, "eu-central-1"),
-             (refusal(400, "ExpiredToken"), ACCESS_DENIED, "put a new key"), (refusal(403, "AccountProblem"), ACCESS_DENIED, "AccountProblem"),
+             (refusal(400, "ExpiredToken"), ACCESS_DENIED, "have expired"), (refusal(403, "AccountProblem"), ACCESS_DENIED, "AccountProblem"),
              (refusal(507, "XMinioStorageFull"), IO, "full"), (refusal(404, "Nothing"), IO, "Nothing"),
              (lambda handler: Between.say(handler, 404, b"no such page"), IO, "404")]
     with between.open(bucket) as target:
@@ -517,8 +517,8 @@ def test_lists_that_are_none(server, between):
     page = "<ListBucketResult><Contents><Key>eu-west-1/{}</Key></Contents><IsTruncated>true</IsTruncated>{}</ListBucketResult>"
     token = "<NextContinuationToken>a+b/c=&amp;</NextContinuationToken>"
     with between.open(server.make_bucket("unlisted")) as target:
-        for body, words in (("<html>Welcome</html>", "does not answer as S3 does"), (page.format("1", ""), "how its list goes on"),
-                            ("<ListBucketResult><Contents><Key>eu-west-1/1</Key></Con", "cut off")):
+        for body, words in (("<html>Welcome</html>", "did not return an S3 listing"), (page.format("1", ""), "new continuation token"),
+                            ("<ListBucketResult><Contents><Key>eu-west-1/1</Key></Con", "incomplete listing")):
             between.faults.append(lambda handler, body=body: Between.say(handler, 200, body.encode()))
             with refused(IO, words):
                 target.do("list", "eu-west-1/")

@@ -338,8 +338,9 @@ static void test_cut_off(void **state) {
     assert_true(record("Third"));
     stop();
     assert_int_equal(truncate(file, st.st_size), 0);
-    assert_int_equal(count("First", "the end is cut off: record 2 is the last one here, and 4 were "
-                                    "written;"),
+    assert_int_equal(count("First",
+                           "the end is cut off: record 2 is the last one in the trail, but 4 were "
+                           "written;"),
                      1);
     start();
     assert_true(record("Later"));

@@ -151,7 +151,7 @@ static void test_moved(void **state) {
     give(5);
     give(4);
     give_from(7, RECORDS);
-    expect("f:5: record 5 stands behind record 6;");
+    expect("f:5: record 5 is out of order: it follows record 6;");
     /* A record in the place of another: its own is empty. */
     begin();
     give_from(1, 9);
@@ -171,7 +171,7 @@ static void test_cut_off(void **state) {
     begin();
     verify.head = &end;
     give_from(1, 9);
-    expect("the end is cut off: record 9 is the last one here, and 12 were written;");
+    expect("the end is cut off: record 9 is the last one in the trail, but 12 were written;");
     begin();
     give_from(1, 8);
     assert_true(verify_line(&verify, &torn));
@@ -189,7 +189,7 @@ static void test_no_record(void **state) {
     begin();
     (void)snprintf(lines[4], LINE, "{\"eventName\":\"GetSecretValue\"}");
     give_from(1, RECORDS);
-    expect("f:5: this is no record;record 5 is missing;");
+    expect("f:5: this line is not an audit record;record 5 is missing;");
 }
 
 /* A sink that was away lacks records, and the trail says so in a record: of that sink, in that

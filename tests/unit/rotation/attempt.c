@@ -124,7 +124,8 @@ static void test_a_function_that_finishes_nothing(void **state) {
     fake.is_idle = true;
     let_run();
     expect_calls(ALL_STEPS);
-    expect_told("RotationFailed ( finishSecret: the new version is not AWSCURRENT )");
+    expect_told("RotationFailed ( finishSecret: the rotation function did not move AWSCURRENT to "
+                "the new version )");
     assert_true(is_under_way("a"));
 }
 

@@ -293,15 +293,15 @@ static void test_settings_that_are_none(void **state) {
     list("rotate", FUNCTION_LAMBDA, "example.com");
     refuse("function rotate: must be https://");
     list("rotate me", FUNCTION_LAMBDA, url);
-    refuse("function rotate me: is no ARN");
+    refuse("function rotate me: must be a function's name");
     list("rotate", FUNCTION_LAMBDA, url);
     list("rotate", FUNCTION_LAMBDA, url);
     refuse("function rotate: is given twice");
     list("rotate", FUNCTION_LAMBDA, "http://example.com/");
     (void)snprintf(listed[0].key, sizeof(listed[0].key), "%s", key_path);
-    refuse("must begin with https:// for credentials");
+    refuse("must begin with https:// when credentials are set");
     list("rotate", FUNCTION_WEBHOOK, url);
-    refuse("a webhook needs a key");
+    refuse("a webhook needs a signing key");
     list("rotate", FUNCTION_WEBHOOK, "http://example.com/");
     (void)snprintf(listed[0].key, sizeof(listed[0].key), "%s", key_path);
     refuse("must begin with https://");

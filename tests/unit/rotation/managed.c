@@ -241,7 +241,7 @@ static void test_a_host_is_not_repeated(void **state) {
            "\"password\":\"old\"}",
            SINGLE);
     said = step(SINGLE, ROTATION_CREATE);
-    assert_non_null(strstr(said, "must be a name or an address"));
+    assert_non_null(strstr(said, "must be only a host name"));
     assert_null(strstr(said, "canary"));
 }
 
@@ -285,7 +285,9 @@ static void test_a_former_password_ends_last(void **state) {
 static void test_what_fails_can_be_repeated(void **state) {
     rotate(POSTGRES, SINGLE);
     fake.is_away = true;
-    assert_string_equal(step(SINGLE, ROTATION_CREATE), "the change of the secret was not decided");
+    assert_string_equal(
+        step(SINGLE, ROTATION_CREATE),
+        "the change to the secret was not confirmed, possibly because the leader changed");
     fake.is_away = false;
     assert_string_equal(step(SINGLE, ROTATION_CREATE), "");
     fake.answer = ERR_UNAVAILABLE;
@@ -293,7 +295,9 @@ static void test_what_fails_can_be_repeated(void **state) {
     expect_at("AWSCURRENT", FIRST);
     fake.answer = OK;
     fake.is_away = true;
-    assert_string_equal(step(SINGLE, ROTATION_FINISH), "the change of the secret was not decided");
+    assert_string_equal(
+        step(SINGLE, ROTATION_FINISH),
+        "the change to the secret was not confirmed, possibly because the leader changed");
     expect_at("AWSCURRENT", FIRST);
     fake.is_away = false;
     assert_string_equal(step(SINGLE, ROTATION_FINISH), "");
@@ -310,7 +314,7 @@ static void test_only_where_it_may(void **state) {
     expect_ok(do_stage(&fake.m, &abandon));
     for (int i = 0; i < ROTATION_STEPS; i++) {
         assert_string_equal(step(SINGLE, (enum rotation_step)i),
-                            "the rotation's version is not there any more");
+                            "the rotation's new version was removed or has lost its label");
     }
     expect_calls("");
 }
@@ -387,11 +391,11 @@ static void expect_refused(const char *master, const char *secret, const char *p
 }
 
 static void test_a_master_of_another_host(void **state) {
-    expect_refused(MASTER("127.0.0.2", "root"), WITH_MASTER, "another engine, host or port");
+    expect_refused(MASTER("127.0.0.2", "root"), WITH_MASTER, "different engine, host or port");
 }
 
 static void test_a_master_is_not_rotated(void **state) {
-    expect_refused(MASTER("127.0.0.1", "app_clone"), WITH_MASTER, "master's secret's own");
+    expect_refused(MASTER("127.0.0.1", "app_clone"), WITH_MASTER, "is the master secret's user");
 }
 
 static void test_a_master_of_another_account(void **state) {

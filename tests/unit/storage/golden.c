@@ -480,7 +480,6 @@ static void test_key_parsing(void **state) {
     char region[LIMIT_REGION_NAME + 1];
     struct outbox_key place;
     struct key key;
-    uint64_t seq = 0;
 
     assert_true(key_outbox(&key, "eu-west-1", key_outbox_order[1], ACCOUNT, "app/db", "AbCdEf"));
     assert_true(key_parse_outbox(key.data, key.len, region, &place));
@@ -492,10 +491,6 @@ static void test_key_parsing(void **state) {
     for (size_t len = 0; len < key.len - 5; len++) {
         assert_false(key_parse_outbox(key.data, len, region, &place));
     }
-    assert_true(key_order(&key, ACCOUNT, 77));
-    assert_true(key_parse_order(key.data, key.len, &seq));
-    assert_int_equal(seq, 77);
-    assert_false(key_parse_order(key.data, key.len - 1, &seq));
     assert_false(key_outbox(&key, "eu-west-1", (Redoubt__OutboxKind)6, ACCOUNT, "a", "b"));
     assert_false(key_outbox(&key, "eu-west-1", key_outbox_order[0], ACCOUNT, "a", ""));
 }

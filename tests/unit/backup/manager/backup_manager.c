@@ -225,7 +225,7 @@ static void test_another_history(void **state) {
     pass(LIMIT_BACKUP_LOOK_MS);
     turn(manager);
     backup_manager_status(manager, &status);
-    assert_non_null(strstr(status.error, "another history of this region"));
+    assert_non_null(strstr(status.error, "another copy of this region"));
     assert_int_equal(status.backups, 2);
     write_some(3);
     pass(INTERVAL_MS);

@@ -204,8 +204,8 @@ static void test_an_answer_is_a_number_and_a_code(void **state) {
     memset(&answer, 0, sizeof(answer));
     assert_true(database_answer_read(text, strlen(text), &answer));
     assert_int_equal(database_answer_judge(&answer, &err), ERR_INVALID_REQUEST);
-    assert_string_equal(err.message, "the database does not let the user in with the secret's "
-                                     "password, which is wrong or has expired (its error 28P01)");
+    assert_string_equal(err.message, "the database refused the login: the secret's "
+                                     "password is wrong or has expired (database error 28P01)");
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
         assert_false(database_answer_read(bad[i], strlen(bad[i]), &answer));
     }

@@ -128,7 +128,7 @@ static void test_newer_write_version(void **state) {
 
     write_format(1, 2, false);
     assert_int_equal(try_open(path, &err), ERR_LEVEL);
-    assert_non_null(strstr(err.message, "must not write"));
+    assert_non_null(strstr(err.message, "can write only"));
 }
 
 static void test_damaged_format(void **state) {
