@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- reading a cursor --- */
-
 static bool read_entry(const char *entry, size_t len, struct events_source *ret) {
     char id[NODE_ID_TEXT + 1];
     const char *cursor;
@@ -59,8 +57,6 @@ bool events_sources_read(const char *after, const uint64_t *nodes, size_t n_node
     } while (*at == ',');
     return true;
 }
-
-/* --- the merge --- */
 
 static void give_up(struct events_source *source, const char *why) {
     (void)snprintf(source->missing, sizeof(source->missing), "%s", why);
@@ -131,8 +127,6 @@ static void take_events(struct events_source *sources, size_t n, struct events_p
         source->n_taken++;
     }
 }
-
-/* --- writing the cursor --- */
 
 static const char *next_cursor(const struct events_source *source, char out[EVENTS_CURSOR]) {
     const struct events_part *part = &source->part;

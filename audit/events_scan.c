@@ -74,7 +74,7 @@ static bool copy_if_wanted(struct events_scan *scan, const struct audit_line *li
     return ret->record != NULL;
 }
 
-/* --- in the order of the files --- */
+/* --- scanning in file order --- */
 
 static void append(struct events_scan *scan, const struct audit_line *line) {
     struct events_part *part = &scan->part;
@@ -96,7 +96,7 @@ static void append(struct events_scan *scan, const struct audit_line *line) {
     scan->bytes += line->len;
 }
 
-/* --- in the order of time and id --- */
+/* --- scanning by time and id, for former releases --- */
 
 static int order(const struct event *a, const struct event *b) {
     const int by_time = strcmp(a->time, b->time);
@@ -176,8 +176,6 @@ static void end_by_time(struct events_scan *scan, bool is_at_beginning) {
         }
     }
 }
-
-/* --- the scan --- */
 
 static void end_part(struct events_scan *scan, bool is_at_beginning) {
     if (audit_recent_has_failed(scan->recent)) {

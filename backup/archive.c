@@ -272,7 +272,7 @@ enum errc archive_send(struct archive *archive, struct err *err) {
     }
     while (code == OK && archive->sent < applied) {
         code = send_segment(archive, applied, err);
-        /* the entries were compacted away before they were sent */
+        /* The log was compacted before these entries were sent, so begin a new series. */
         if (code == ERR_RESOURCE_NOT_FOUND) {
             code = find_series(archive, applied, false, err);
         }

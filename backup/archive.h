@@ -34,8 +34,7 @@ void archive_begin_anew(struct archive *archive);
 
 /* Returns the series that is being written, or "" before the first successful send. */
 const char *archive_series(const struct archive *archive);
-/* Returns the index of the last entry in the target. The node must keep its log from that index on.
- */
+/* Returns the index of the last entry in the target. The node keeps its log from that index on. */
 uint64_t archive_sent(const struct archive *archive);
 
 #endif

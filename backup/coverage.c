@@ -38,8 +38,7 @@ static bool is_faulty(const struct inventory_object *object) {
     return !object->is_listed || object->state >= OBJECT_DAMAGED;
 }
 
-/* A restore works around a missing or damaged object if possible. Any other error ends the restore.
- */
+/* A restore works around a missing or damaged object if possible. Other errors end the restore. */
 static bool ends_restore(const struct inventory_object *object) {
     return object != NULL && object->is_listed && object->state > OBJECT_DAMAGED;
 }
@@ -117,8 +116,7 @@ static void describe_cut(const struct run *run, const char *series, char out[COV
     }
 }
 
-/* Returns whether the run, which belongs to `series`, holds every entry up to the backup at `at`.
- */
+/* Returns whether the run of `series` holds every entry up to the backup at `at`. */
 static bool leads_to(const struct judge *judge, const struct run *run, const char *series,
                      size_t at) {
     return at < judge->survey->names.n && series[0] != '\0' &&

@@ -35,8 +35,7 @@ static bool is_same(const struct point *left, const struct point *right) {
     return left->code == right->code && strcmp(left->series, right->series) == 0;
 }
 
-/* Finds the last backup of a span by binary search, since the backups of a series are consecutive.
- */
+/* Finds the span's last backup by binary search, since a series' backups are consecutive. */
 static enum errc find_last(struct repository *repository, const struct history *history,
                            const struct point *first, size_t at, size_t *ret, struct err *err) {
     size_t last = at, other = history->backups.n;

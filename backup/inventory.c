@@ -123,8 +123,6 @@ void inventory_prune(struct inventory *inventory) {
     inventory->sorted = inventory->n = n;
 }
 
-/* --- the saved copy --- */
-
 static void merge_object(struct inventory *inventory, const struct inventory_object *saved) {
     struct inventory_object *object = inventory_add(inventory, saved->name);
 

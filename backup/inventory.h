@@ -60,8 +60,7 @@ void inventory_prune(struct inventory *inventory);
 
 /* Searches the sorted objects only. Returns NULL if the name is not among them. */
 struct inventory_object *inventory_find(const struct inventory *inventory, const char *name);
-/* Returns the next object whose name begins with `prefix`. Pass NULL as `after` to get the first.
- */
+/* Returns the next object whose name begins with `prefix`, or the first if `after` is NULL. */
 struct inventory_object *inventory_next(const struct inventory *inventory, const char *prefix,
                                         const struct inventory_object *after);
 

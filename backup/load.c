@@ -16,8 +16,7 @@ static enum errc check_level(const char *name, const Redoubt__Backup *backup, st
             "supports levels up to %u. Install the release that the region was running",
             name, level, command_levels.newest);
     }
-    /* Level 0 is the empty state before the region's first command, which every release can load.
-     */
+    /* Level 0 is the empty state before the region's first command. Every release can load it. */
     if (level != 0 && level < command_levels.oldest) {
         return err_set(err, ERR_LEVEL,
                        "backup %s is at level %u, and this release needs level %u or higher. "

@@ -96,8 +96,8 @@ enum { NUMBERED_NAME = 64 };
 /* Writes NUMBER-MILLISECONDS-RANDOM, in hexadecimal digits. */
 void numbered_name(char out[NUMBERED_NAME], uint64_t number, int64_t at_ms,
                    const struct world *world);
-/* Returns false if `name` is not a numbered name. Allows a trailing '/'. `ret_at_ms` may be NULL.
- */
+/* Parses a numbered name, which may end with '/'. Returns false for any other name. `ret_at_ms` may
+ * be NULL. */
 MUSTCHECK bool numbered_name_read(const char *name, uint64_t *ret_number, int64_t *ret_at_ms);
 /* Returns the date in a numbered name, or 0 if `name` is not a numbered name. */
 int64_t numbered_name_ms(const char *name);

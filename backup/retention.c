@@ -104,8 +104,6 @@ static enum errc remove_backups(struct needs *needs, struct err *err) {
     return code;
 }
 
-/* --- layers --- */
-
 static bool is_needed(const struct needs *needs, const char *layer) {
     uint64_t number = 0, first = 0;
 
@@ -170,8 +168,6 @@ static enum errc remove_layers(struct needs *needs, struct err *err) {
     name_list_free(&layers);
     return code;
 }
-
-/* --- the log --- */
 
 /* Returns the first entry of `series` that a kept backup needs, or UINT64_MAX if no kept backup
  * belongs to the series. If the oldest kept backup belongs to another series, its replay may
@@ -248,8 +244,7 @@ static enum errc trim_log(struct needs *needs, struct err *err) {
     if (code == OK && needs->first_lacks_root) {
         code = trim_before_root(needs, &series, err);
     }
-    /* If a kept backup is unreadable, the entries that it needs are unknown, so keep all of them.
-     */
+    /* If a kept backup is unreadable, its log position is unknown, so keep all entries. */
     for (size_t i = 0; code == OK && needs->unknown == 0 && i < series.n; i++) {
         const uint64_t from = needed_from(needs, series.names[i]);
         /* A series without a kept backup may still be needed. The newest series may be waiting for

@@ -23,8 +23,6 @@ void layer_page(char out[TARGET_NAME], const char *layer, enum row_kind kind, ui
                    kind == ROW_RECORDS ? "rows" : "digests", page);
 }
 
-/* --- writing --- */
-
 void row_writer_init(struct row_writer *writer, struct repository *repository, const char *layer,
                      enum row_kind kind) {
     *writer = (struct row_writer){.repository = repository, .layer = layer, .kind = kind};
@@ -79,8 +77,6 @@ enum errc row_writer_add(struct row_writer *writer, const struct row *row, struc
     writer->rows++;
     return page->len >= page_soft[writer->kind] ? row_writer_end(writer, err) : OK;
 }
-
-/* --- reading --- */
 
 /* A reader iterates over one layer. */
 struct reader {

@@ -284,7 +284,7 @@ enum errc series_read(struct repository *repository, const char *series, uint64_
     while (code == OK && !reading.is_over &&
            (segment = find_segment(&segments, reading.next)) != NULL) {
         if (segment != following) {
-            /* the prefetched segments are another leader's */
+            /* The reading has switched to another leader's segments, so discard the prefetches. */
             repository_expect_nothing(repository);
         }
         code = read_segment(repository, &segments, segment, &reading, &content, err);

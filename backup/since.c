@@ -142,8 +142,6 @@ static struct note note_of(const Redoubt__DirectoryEntry *entry) {
     return note;
 }
 
-/* --- commands --- */
-
 static void note_directory(struct reading *reading, Redoubt__DirectoryEntry **puts, size_t n_puts,
                            char **deletes, size_t n_deletes) {
     struct directory_name name;

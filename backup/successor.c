@@ -10,8 +10,7 @@ struct junction {
     uint64_t index;
     uint8_t digest[DIGEST_SIZE]; /* digest of the entry at `index` */
     bool is_known;
-    /* Whether the candidate series has the same entry at `index`, and whether more entries follow.
-     */
+    /* Whether the candidate series has the same entry at `index`, and entries after it. */
     bool is_same, has_more;
 };
 

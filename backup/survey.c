@@ -432,8 +432,6 @@ static enum errc read_objects(struct pass *pass, bool required, struct err *err)
     return code;
 }
 
-/* --- the whole pass --- */
-
 static void count_objects(const struct inventory *inventory, struct survey *survey) {
     for (size_t i = 0; i < inventory->n; i++) {
         struct inventory_object *object = &inventory->objects[i];

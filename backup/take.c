@@ -100,8 +100,6 @@ static enum errc find_last(struct take *take, bool is_full, struct err *err) {
     return code;
 }
 
-/* --- the rows --- */
-
 static enum errc send_row(struct take *take, const struct row *row, const uint8_t *digest,
                           struct err *err) {
     struct row short_row = *row;
@@ -240,7 +238,7 @@ static enum errc write_manifest(struct take *take, struct err *err) {
     backup.index = take->ret->index;
     backup.rows = take->ret->rows;
     backup.secrets = take->ret->secrets;
-    /* packing does not modify the string */
+    /* Packing does not modify the string. */
     backup.series = (char *)(uintptr_t)take->options->series;
     backup.release = (char *)(uintptr_t)REDOUBT_VERSION;
     code = log_store_vote(take->options->engine, &backup.term, &voted_for, err);
@@ -279,8 +277,7 @@ static enum errc take_one(const struct take_options *options, bool is_full, stru
     if (take.view == NULL) {
         code = err_default(err, ERR_NO_MEMORY);
     } else {
-        /* Read the clock after creating the view, so that no change in the view has a later date.
-         */
+        /* The clock is read after the view is created, so no change in the view is dated later. */
         ret->made_ms = date_now(options);
         code = view_applied(take.view, &ret->index);
         code = code == OK ? OK : err_set(err, code, "cannot read the state");

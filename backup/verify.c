@@ -18,8 +18,6 @@ struct verify {
     enum errc code;
 };
 
-/* --- values --- */
-
 static bool was_cancelled(const struct verify *verify) {
     const atomic_bool *is_cancelled = verify->options->is_cancelled;
 
@@ -112,8 +110,6 @@ static enum errc open_values(struct verify *verify, struct engine *engine) {
                ? OK
                : err_set(verify->err, code, "cannot read the accounts of the restored backup");
 }
-
-/* --- the log --- */
 
 /* Finds the previous backup of the same series. `ret` is "" if there is none. */
 static enum errc find_before(const struct verify *verify, const Redoubt__Backup *backup,

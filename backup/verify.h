@@ -25,7 +25,7 @@ struct proof {
     char backup[NUMBERED_NAME];
     int64_t made_ms;
     uint64_t secrets, values; /* secrets that were read, and values that were decrypted */
-    /* values that cannot be decrypted because their KMS key is disabled or deleted */
+    /* Counts the values that cannot be decrypted because their KMS key is disabled or deleted. */
     uint64_t closed;
     int64_t moment_ms; /* date of the last change that the log replay restored */
     /* True if the previous backup and the log lead to the same state. False if the series has no

@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* --- Names ---------------------------------------------------------------------------------- */
-
 static bool put_who(struct grant_who *ret, const char *account, const char *kind, const char *name,
                     size_t len) {
     int n = snprintf(ret->text, sizeof(ret->text), "%s%s%.*s", account, kind, (int)len, name);
@@ -89,8 +87,6 @@ bool grant_has_operation(const Redoubt__Grant *grant, const char *name) {
     return false;
 }
 
-/* --- Keys of the state ---------------------------------------------------------------------- */
-
 /* Appends to the key. Returns false if the key would be too long to be stored. */
 static bool add(struct key *key, const void *data, size_t len) {
     if (len > KEY_MAX - key->len) {
@@ -138,8 +134,6 @@ static bool read_place(const uint8_t *data, size_t len, struct grant_place *ret)
     ret->grant_id[GRANT_ID] = '\0';
     return true;
 }
-
-/* --- Reading -------------------------------------------------------------------------------- */
 
 enum errc view_grant(const struct view *view, const char *account, const char *key_id,
                      const char *grant_id, Redoubt__Grant **ret) {
@@ -193,8 +187,6 @@ enum errc view_each_retirable(const struct view *view, const struct grant_who *w
     }
     return scan_outcome(&scan, "reading grants by retiring principal");
 }
-
-/* --- Writing -------------------------------------------------------------------------------- */
 
 /* Returns false if the grant has no retiring principal. */
 static bool retiring_key(const char *account, const char *key_id, const Redoubt__Grant *grant,

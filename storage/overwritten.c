@@ -28,8 +28,6 @@ static bool key_of_value(struct key *out, uint64_t id, const char *version_id) {
     return key_add_text(out, version_id, LIMIT_TOKEN);
 }
 
-/* --- Reading -------------------------------------------------------------------------------- */
-
 void overwritten_release(Redoubt__Overwritten **entry) {
     redoubt__overwritten__free_unpacked(*entry, NULL);
 }
@@ -80,8 +78,6 @@ enum errc view_each_overwritten(const struct view *view, uint64_t after,
     }
     return scan_outcome(&scan, "reading overwritten secrets");
 }
-
-/* --- Writing -------------------------------------------------------------------------------- */
 
 static void change_count(struct txn *txn, const char *account, bool is_added) {
     uint64_t count = 0;

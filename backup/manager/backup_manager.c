@@ -174,7 +174,7 @@ uint64_t manager_add_job(struct backup_manager *manager, const char *target) {
         return 0;
     }
     *added = (struct manager_job){.number = ++manager->last_job};
-    /* ids are random, so that a client cannot mistake another job for its own after a restart */
+    /* Ids are random, so that a client cannot mistake another job for its own after a restart. */
     do {
         world_random(manager->options.world, &added->job.id, sizeof(added->job.id));
     } while (added->job.id == 0);

@@ -38,8 +38,7 @@ struct backup_manager_options {
     uint64_t verify_interval_ms; /* 0 disables verification */
 };
 
-/* The caller owns *ret. Returns ERR_INVALID_PARAMETER if the target or its credentials are invalid.
- */
+/* The caller owns *ret. Returns ERR_INVALID_PARAMETER for an invalid target or credentials. */
 MUSTCHECK enum errc backup_manager_new(const struct backup_manager_options *options,
                                        struct backup_manager **ret, struct err *err);
 void backup_manager_start(struct backup_manager *manager);

@@ -175,8 +175,7 @@ static enum errc look(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* A change of the root key makes a backup due, so that the new key alone restores the latest state.
- */
+/* A backup is also due after a root key change, so that a restore needs only the new key. */
 static bool is_due(const struct backup_manager *manager, const char *series) {
     const struct manager_backups *backups = &manager->backups;
 

@@ -127,8 +127,7 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
         backups->is_bad = backups->is_bad || has_current(coverage, FINDING_BACKUP);
         manager_lock(manager);
         /* A damaged backup ends its series too, so that no verification compares the new backup
-         * with the damaged one. If a new series has begun already, its first backup is due anyway.
-         */
+         * with the damaged one. If a new series has begun, a backup is due anyway. */
         if (checks->has_hole && strcmp(backups->series, series) == 0) {
             manager->is_broken = true;
         }

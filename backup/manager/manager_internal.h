@@ -14,7 +14,7 @@ struct manager_log {
     struct repository *repository; /* NULL on a follower and after a failure */
     struct archive *archive;
     struct recovery recovery;
-    /* after a failure, the root keys are not written again before this time */
+    /* After a failure, the root keys are not written again before this time. */
     uint64_t recovery_ms;
     bool leads;
     uint64_t pause_ms; /* the pause after the last failure, or 0 */
@@ -107,8 +107,7 @@ bool manager_is_due(const struct backup_manager *manager, int64_t last_ms, uint6
 MUSTCHECK bool manager_run_job(struct backup_manager *manager, struct backup_job *ret);
 /* Sets `base` from the newest backup. Call on the backup thread, with the lock held. */
 void manager_note_base(struct backup_manager *manager);
-/* Checks the target if a check is due. A failure appears in the status and does not delay backups.
- */
+/* Checks the target if a check is due. A failure shows in the status, but delays no backup. */
 void manager_check(struct backup_manager *manager);
 /* Exchanges the state of the sealed root keys with the checks. Call on the log thread. */
 void manager_share_keys(struct backup_manager *manager);

@@ -116,7 +116,7 @@ static void rest(struct backup_manager *manager) {
 
     manager_forget_log(manager);
     if (manager->log.leads || manager->log.look_ms == 0) {
-        /* this node may become the leader soon */
+        /* Delay the first poll, because this node may become the leader soon. */
         manager->log.look_ms = now_ms + LIMIT_BACKUP_LOOK_MS;
     } else if (now_ms >= manager->log.look_ms) {
         hold_log(manager);

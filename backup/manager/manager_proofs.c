@@ -229,7 +229,7 @@ void manager_prove(struct backup_manager *manager) {
             return;
         }
         backups->is_proof_known = true;
-        /* the former leader may have just written the record */
+        /* The former leader may have just written the record, so wait before replacing it. */
         if (manager->status.proven_ms != 0) {
             backups->proof_next_ms =
                 world_mono_ms(manager->options.world) + LIMIT_TARGET_REWRITE_MS;

@@ -94,7 +94,7 @@ static enum errc folder_get(struct target *target, const char *name, struct buf 
 static bool is_unfinished(const char *name) {
     const size_t len = strlen(name);
 
-    /* a temporary file of crypto/key_file.c */
+    /* crypto/key_file.c writes a file under this suffix, and then renames it. */
     return len > 4 && strcmp(name + len - 4, ".new") == 0;
 }
 

@@ -91,8 +91,7 @@ int folder_worker_run(const char *path) {
     if (folder_target_open(&options, &folder, &err) != OK) {
         return EXIT_FAILURE;
     }
-    /* systemd signals every process of a service that it stops. The parent ends its worker itself.
-     */
+    /* systemd signals all processes of a stopping service, but the parent must end the worker. */
     (void)signal(SIGTERM, SIG_IGN);
     while (receive_all(&request, sizeof(request)) && serve(folder, &request)) {
     }

@@ -16,8 +16,7 @@
 /* Opens a folder like folder_target_open, but accesses it through the child process. */
 MUSTCHECK enum errc folder_worker_open(const struct target_options *options, struct target **ret,
                                        struct err *err);
-/* The child's main function. It serves requests until its input ends, and returns the exit status.
- */
+/* The child's main function. Serves requests until its input ends, and returns the exit status. */
 int folder_worker_run(const char *path);
 
 #endif

@@ -80,8 +80,6 @@ enum errc s3_client_new(const struct target_options *options, struct s3_client *
     return OK;
 }
 
-/* --- one attempt --- */
-
 struct attempt {
     struct s3_client *client;
     const struct s3_call *call;
@@ -100,7 +98,7 @@ static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
 
     (void)curl_easy_getinfo(attempt->client->easy, CURLINFO_RESPONSE_CODE, &status);
     if (status / 100 != 2) { /* keep only the start of an error response */
-        /* leave room for a NUL */
+        /* Leave room for a NUL. */
         const size_t room = attempt->refusal.cap - attempt->refusal.len - 1;
         buf_append(&attempt->refusal, data, len < room ? len : room);
         return size * n;

@@ -48,8 +48,6 @@ static enum errc s3_remove(struct target *target, const char *name, struct err *
     return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
 }
 
-/* --- lists --- */
-
 struct listing {
     struct s3_client *client;
     const char *folder;
@@ -58,8 +56,7 @@ struct listing {
     char token[TOKEN]; /* the continuation token for the next page, or "" */
 };
 
-/* Adds a key to the listing, without its prefix and folder. Skips names that Redoubt never writes.
- */
+/* Adds a key to the listing, without its prefix and folder. Skips names of other programs. */
 static void keep_name(struct listing *listing, const char *key) {
     const size_t begin = strlen(s3_client_prefix(listing->client)) + strlen(listing->folder);
     size_t len = strlen(key);
@@ -201,8 +198,7 @@ static bool stop_listing(void *arg, const char *name) {
     return false;
 }
 
-/* Only a write shows whether the bucket's policy, encryption rules and Object Lock allow uploads.
- */
+/* Only a write shows whether the bucket's policy, encryption and Object Lock allow uploads. */
 static enum errc s3_check(struct target *target, const char *folder, struct err *err) {
     static const char content[] =
         "Redoubt wrote this object to check its access. Delete it freely.\n";

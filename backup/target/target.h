@@ -56,8 +56,7 @@ MUSTCHECK enum errc target_list(struct target *target, const char *folder, targe
  * changed. In a bucket, a small object is written, read and removed again. */
 MUSTCHECK enum errc target_check(struct target *target, const char *folder, struct err *err);
 
-/* Each kind of target implements these operations. The rest of this header is for backup/target/.
- */
+/* Each kind of target implements these operations. Only backup/target/ uses the rest. */
 struct target_kind {
     enum errc (*put)(struct target *target, const char *name, const void *data, size_t len,
                      struct err *err);

@@ -36,8 +36,7 @@ struct sigv4_call {
     int64_t now_ms;
 };
 
-/* The "Name: value" header lines to send. Wipe this struct after use, because the token is secret.
- */
+/* The "Name: value" header lines to send. Wipe them after use, because the token is secret. */
 struct sigv4_lines {
     char date[64];
     char authorization[1024];

@@ -49,8 +49,6 @@ static struct {
 #undef X
 } my;
 
-/* --- the connection --- */
-
 /* The library's built-in socket plugin is declared here, because its own declaration needs a header
  * that Debian does not ship. */
 enum { PVIO_PLUGIN = 101, PVIO_PLUGIN_VERSION = 0x0100 };
@@ -158,8 +156,6 @@ static unsigned session_connect(const struct database_task *task, bool tls,
     session_close(session);
     return error != 0 ? error : CR_UNKNOWN_ERROR;
 }
-
-/* --- statements --- */
 
 unsigned sql_error(const struct database_session *session) {
     return (unsigned)strtoul(session->code, NULL, 10);
@@ -270,8 +266,6 @@ bool sql_show(struct database_session *session, const char *what, const char *na
     buf_fini(&statement);
     return is_done;
 }
-
-/* --- the login --- */
 
 static enum database_outcome outcome_of_login(unsigned error) {
     switch (error) {

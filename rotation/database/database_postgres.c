@@ -77,8 +77,6 @@ static bool load(void) {
     return database_library("libpq.so.5", names, &pq);
 }
 
-/* --- the connection --- */
-
 /* A pooler discards a server connection that is left inside a transaction, so end it first. */
 static void session_close(struct database_session *session) {
     if (session->connection != NULL) {
@@ -178,7 +176,7 @@ static bool session_start(const struct database_task *task, const char *sslmode,
         values[i] = settings[i][1];
     }
     if (login->tls != DATABASE_TLS_VERIFIED && pq.PQlibVersion() >= KNOWS_REQUIRE_AUTH) {
-        /* never send a plaintext password to an unverified server */
+        /* Never send a plaintext password to an unverified server. */
         names[MOST - 1] = "require_auth";
         values[MOST - 1] = "scram-sha-256,md5,none";
     }
@@ -204,8 +202,6 @@ static enum database_outcome session_connect(const struct database_task *task, c
     }
     return outcome;
 }
-
-/* --- statements --- */
 
 /* Appends the first column to `ret` (may be NULL), each row with a NUL after it. */
 static bool finish(struct database_session *session, PGresult *result, struct buf *ret) {
@@ -284,8 +280,6 @@ static enum database_outcome commit_password(struct database_session *session, c
     pq.PQfreemem(hash);
     return is_done ? DATABASE_DONE : DATABASE_CHANGE_REFUSED;
 }
-
-/* --- the driver --- */
 
 /* A login without a password is refused, because the new password could not be tested. */
 static enum database_outcome session_begin(struct database_session *session) {

@@ -153,8 +153,7 @@ static bool copy_grants(struct pair *pair) {
 
 /* --- account options --- */
 
-/* A clause of SHOW CREATE USER, identified by its first words, and the SQL that resets the clause.
- */
+/* The first words of a clause in SHOW CREATE USER, and the SQL that resets the clause. */
 struct term {
     const char *first;
     const char *second;
@@ -193,8 +192,7 @@ static bool copy_term(struct pair *pair, const struct term *term) {
     return is_done;
 }
 
-/* The clauses from DEFAULT ROLE on exist only in MySQL. MariaDB lists the default role as a grant.
- */
+/* The clauses from DEFAULT ROLE on exist only in MySQL. MariaDB lists that role as a grant. */
 static bool copy_terms(struct pair *pair) {
     static const struct term terms[] = {
         {"REQUIRE", NULL, "REQUIRE NONE"},

@@ -298,8 +298,6 @@ static bool set_in_mysql(struct database_session *session, const char *password,
             alter_own(session, password, present, ending));
 }
 
-/* --- the driver --- */
-
 static enum database_outcome replace(struct database_session *session, const char *password,
                                      const char *present) {
     if (session->is_mariadb) {

@@ -153,7 +153,7 @@ static enum database_outcome prepare_pair(struct pair *pair) {
     if (!query(pair, relation)) {
         return DATABASE_CHANGE_REFUSED;
     }
-    /* the role does not exist yet */
+    /* The query returns no row if the next role does not exist yet. */
     kind = pair->rows.len > 0 ? (const char *)pair->rows.data : "second";
     if (strcmp(kind, "stronger") == 0) {
         return DATABASE_OTHER_HAS_MORE;

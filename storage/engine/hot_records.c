@@ -82,8 +82,6 @@ void hot_free(struct hot_records *hot) {
     free(hot);
 }
 
-/* ---- buckets ---- */
-
 static struct place enter_bucket(struct hot_records *hot, size_t number) {
     const struct place place = {.bucket = &hot->buckets[number],
                                 .lock = &hot->locks[number % LOCKS].mutex};
@@ -127,8 +125,7 @@ static void drop(struct hot_records *hot, struct record **record) {
     }
 }
 
-/* Replaces the record at `place`. The old record is dropped even if the new row cannot be cached.
- */
+/* Replaces the record at `place`. Drops the old record even if the new row cannot be cached. */
 static void store(struct hot_records *hot, const struct place *place, const struct hot_row *row) {
     const size_t len = row->data != NULL ? row->len : 0, size = size_of(row->key_len, len);
     struct record *record = size <= hot->bytes_max / SHARE_MAX ? malloc(size) : NULL;
@@ -185,8 +182,6 @@ static void make_room(struct hot_records *hot) {
     }
 }
 
-/* ---- readers ---- */
-
 uint64_t hot_epoch(struct hot_records *hot) {
     return atomic_load(&hot->epoch);
 }
@@ -223,8 +218,6 @@ void hot_keep(struct hot_records *hot, uint64_t epoch, const struct hot_row *row
     leave(&place);
     make_room(hot);
 }
-
-/* ---- the writer ---- */
 
 void hot_change(struct hot_records *hot, const struct hot_row *row) {
     const struct place place = enter(hot, row);
