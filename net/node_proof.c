@@ -19,7 +19,8 @@ static bool compute(struct keyring *keyring, const uint8_t *root_id, const struc
                                           {call->body->data, call->body->len}};
     uint8_t key[KEYRING_KEY];
 
-    if (keyring == NULL || keyring_node_key(keyring, root_id, ret->root_id, key) != OK) {
+    if (keyring == NULL ||
+        keyring_derived_key(keyring, KEYRING_FOR_NODE_PROOFS, root_id, ret->root_id, key) != OK) {
         return false;
     }
     put_be64(head, call->from_node);

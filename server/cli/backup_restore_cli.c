@@ -162,22 +162,17 @@ static void find_gap(struct restore *restore, const struct name_list *backups) {
 }
 
 static enum errc read_history(struct restore *restore, struct err *err) {
+    const struct rebuilt *rebuilt = &restore->result.rebuilt;
     struct history history;
     enum errc code = history_read(restore->source.repository, &history, err);
 
-    restore->highest_term = restore->result.rebuilt.term;
-    restore->result.last_ms = restore->result.rebuilt.moment_ms;
-    for (size_t i = 0; i < history.n; i++) {
-        const struct history_span *span = &history.spans[i];
-        restore->highest_term =
-            span->term > restore->highest_term ? span->term : restore->highest_term;
-        restore->result.last_ms =
-            span->to_ms > restore->result.last_ms ? span->to_ms : restore->result.last_ms;
-    }
+    restore->highest_term = history.term > rebuilt->term ? history.term : rebuilt->term;
+    restore->result.last_ms =
+        history.last_ms > rebuilt->moment_ms ? history.last_ms : rebuilt->moment_ms;
     if (code == OK && !restore->result.rebuilt.is_exact) {
         find_gap(restore, &history.backups);
     }
-    history_free(&history);
+    name_list_free(&history.backups);
     return code;
 }
 

@@ -151,8 +151,8 @@ def test_tampering_is_found(one):
         return done.stdout
     verify([line.replace("s/4", "s/x") for line in lines], "record 6 was changed")
     verify(lines[:5] + lines[6:], "record 6 is missing")
-    verify(lines[:5] + [lines[6], lines[5]] + lines[7:], "record 6 stands behind record 7")
-    assert "nothing is wrong" in verify(lines[:8], "the end is cut off: record 8 is the last one here, and 10 were written")
+    verify(lines[:5] + [lines[6], lines[5]] + lines[7:], "record 6 is out of order: it follows record 7")
+    assert "nothing is wrong" in verify(lines[:8], "the end is cut off: record 8 is the last one in the trail, but 10 were written")
     verify(lines)
 
 

@@ -127,7 +127,7 @@ def test_with_the_recovery_key_nothing_else_is_needed(world):
     burn(world, EAST)
     root_key.write_text(first)
     why = backup(world, EAST, "restore", fails=True)
-    assert "lies under root key" in why and "--recovery-key" in why
+    assert "is encrypted with root key" in why and "--recovery-key" in why
     root_key.unlink()
     assert "root.key" in backup(world, EAST, "restore", fails=True)
     other, _ = make_recovery_key(new_folder(world, "other"))
@@ -277,7 +277,7 @@ def test_what_cannot_come_back_is_told_with_what_to_do(world):
     assert "--at must be a time" in backup(world, EAST, "restore", "--at", "yesterday", fails=True)
     tomorrow = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
     assert "is in the future" in backup(world, EAST, "restore", "--at", tomorrow.date(), fails=True)
-    assert "the first moment that can come back" in backup(world, EAST, "restore", "--at", "2020-01-01", fails=True)
+    assert "its oldest backup in the target is from" in backup(world, EAST, "restore", "--at", "2020-01-01", fails=True)
     # Targets that are none of this region's.
     for target, why in ((world.target / EAST, "own folder"), (new_folder(world, "empty"), f"region {EAST}\n")):
         assert why in backup(world, EAST, "restore", "--from", target, fails=True)
@@ -330,7 +330,7 @@ def test_damage_is_named_and_passed_where_it_can_be(world):
     spoil(pieces[-1])
     why = backup(world, EAST, "restore", fails=True)
     assert pieces[-1].name in why
-    backup(world, EAST, "restore", "--at", re.search(r"until (\S+) can come back", why).group(1))
+    backup(world, EAST, "restore", "--at", re.search(r"can be restored up to (\S+Z)", why).group(1))
     for name in [path.name for path in (region / "backups").iterdir()]:
         (region / "backups" / name).unlink()
     assert "no backup of region" in backup(world, EAST, "restore", fails=True)
@@ -406,10 +406,10 @@ def test_another_release_is_named(world):
     backup(world, EAST, "create")
     burn(world, EAST)
     world.binaries[EAST] = ahead(2)
-    assert "restore it with release" in backup(world, EAST, "restore", "--from", kept, fails=True)
+    assert "Restore it with release" in backup(world, EAST, "restore", "--from", kept, fails=True)
     del world.binaries[EAST]
     for target in (kept, world.target):
-        assert "of a newer release" in backup(world, EAST, "restore", "--from", target, fails=True)
+        assert "needs a newer release" in backup(world, EAST, "restore", "--from", target, fails=True)
 
 
 def test_a_passphrase_is_asked_for():
@@ -425,5 +425,5 @@ def test_a_passphrase_is_asked_for():
         wait_safe(cluster, EAST)
         burn(cluster, EAST)
         config.write_text(typed)
-        assert "that is not the passphrase" in backup(cluster, EAST, "restore", text="another passphrase", fails=True)
+        assert "is wrong" in backup(cluster, EAST, "restore", text="another passphrase", fails=True)
         assert "is back as it was" in backup(cluster, EAST, "restore", text="a long passphrase")

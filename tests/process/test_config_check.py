@@ -164,7 +164,7 @@ def test_sources_of_the_root_key(config):
     assert check(config) == ([], [])
     program.write_text("#!/bin/sh\necho top-secret\n")
     errors, _ = check(config)
-    assert_found(errors, r"^\[keys\] root_key: what the program prints is not a root key")
+    assert_found(errors, r"^\[keys\] root_key: the program's output is not a root key")
     assert "top-secret" not in errors[0]
     edit(config, keys={"root_key": "passphrase:nowhere"})
     assert_found(check(config)[0], r"^\[keys\] root_key: cannot read")

@@ -83,7 +83,7 @@ def test_members_come_and_go(three):
         token, ca = new_token(three, follower)
         # Refusals, none of which spends the token.
         reason = join(three, fourth, follower, token, "00" * 32, fails=True)
-        assert "does not have the authority" in reason and not (three.node_folder(fourth) / "ca.crt").exists(), reason
+        assert "does not match the fingerprint" in reason and not (three.node_folder(fourth) / "ca.crt").exists(), reason
         wrong = token[:-1] + ("0" if token[-1] != "0" else "1")
         reason = join(three, fourth, follower, wrong, ca, fails=True)
         assert "token is not known" in reason and len(members(three, follower)) == 3, reason
