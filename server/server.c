@@ -10,7 +10,7 @@
 #include "net/proxy.h"
 #include "server/config/members_file.h"
 #include "server/full_disk_exit.h"
-#include "server/node_rebuild.h"
+#include "server/node/node_rebuild.h"
 #include "server/reload.h"
 #include "server/subsystems.h"
 

@@ -4,7 +4,7 @@
  * Members report to each other several times an election timeout. A node that learns that its store
  * is older than its promises, or that it has a twin, writes that down and takes no part in Raft any
  * more: neither its votes nor its acknowledgements may count. Its server rebuilds it
- * (server/node_rebuild.c), as a learner that the group sends its data. */
+ * (server/node/node_rebuild.c), as a learner that the group sends its data. */
 #include "cluster/raft/node_internal.h"
 
 #include "base/log.h"

@@ -1,4 +1,4 @@
-#include "server/node_rebuild.h"
+#include "server/node/node_rebuild.h"
 
 #include "base/crashpoint.h"
 #include "base/folder.h"

@@ -1,6 +1,6 @@
 /* Gives a node another store, while no server runs on its data folder. */
-#ifndef SERVER_NODE_REBUILD_H
-#define SERVER_NODE_REBUILD_H
+#ifndef SERVER_NODE_NODE_REBUILD_H
+#define SERVER_NODE_NODE_REBUILD_H
 
 #include "cluster/raft/installer.h"
 #include "server/config/config.h"

@@ -21,7 +21,7 @@
 #include "cluster/raft/transport/member.h"
 #include "crypto/key_file.h"
 #include "crypto/tls/tls.h"
-#include "server/cli/founding_record.h"
+#include "server/node/founding_record.h"
 #include "server/config/node_identity.h"
 #include "storage/checkpoint/checkpoint.h"
 

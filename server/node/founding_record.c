@@ -1,4 +1,4 @@
-#include "server/cli/founding_record.h"
+#include "server/node/founding_record.h"
 
 #include "api/admin/admin_wire.h"
 #include "base/text_file.h"

@@ -4,8 +4,8 @@
  *
  * Its place is the path of a file, or "configmap:NAME": a ConfigMap in the namespace of the
  * Kubernetes pod that runs this process, written with the pod's service account. Waits. */
-#ifndef SERVER_CLI_FOUNDING_RECORD_H
-#define SERVER_CLI_FOUNDING_RECORD_H
+#ifndef SERVER_NODE_FOUNDING_RECORD_H
+#define SERVER_NODE_FOUNDING_RECORD_H
 
 #include "base/errc.h"
 
