@@ -13,8 +13,8 @@
 #include "crypto/root_key/root_source.h"
 #include "server/cli/age_text.h"
 #include "server/cli/backup_advice.h"
-#include "server/cli/node_cli_internal.h"
 #include "server/cli/restored_text.h"
+#include "server/node/local_node.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/open.h"
 
@@ -26,8 +26,8 @@
 enum { TELL_MS = 5000 };
 
 struct restore {
-    struct node_cli node;
-    const char *from, *at, *recovery_key;
+    struct local_node node;
+    const char *config_path, *from, *at, *recovery_key;
     char address[LIMIT_ADDRESS + 1];
     char place[PATH_MAX];   /* where the new store is built */
     struct engine *present; /* the empty store: open, so that no server starts on it */
@@ -42,7 +42,7 @@ struct restore {
 static enum errc open_present(struct restore *restore, struct err *err) {
     const char *data = restore->node.config->data;
     bool never_ran = false;
-    enum errc code = node_cli_open_store(&restore->node, &restore->present, err);
+    enum errc code = local_node_open_store(&restore->node, &restore->present, err);
 
     if (code == OK) {
         code = node_never_ran(restore->present, &never_ran, err);
@@ -58,12 +58,12 @@ static enum errc open_present(struct restore *restore, struct err *err) {
 }
 
 static enum errc prepare(struct restore *restore, struct err *err) {
-    struct node_cli *node = &restore->node;
+    const struct local_node *node = &restore->node;
     char incoming[PATH_MAX];
-    enum errc code = node_cli_must_not_run(node, err);
+    enum errc code = local_node_check_stopped(node, err);
 
     if (code == OK) {
-        code = node_cli_own_address(node, false, restore->address, err);
+        code = local_node_address(node, false, restore->address, err);
     }
     if (code == OK) {
         code = open_present(restore, err);
@@ -198,7 +198,7 @@ static enum errc begin(struct restore *restore, struct err *err) {
 /* Interrupted here the node has no store: the next restore begins anew. */
 static enum errc put_in_place(struct restore *restore, struct err *err) {
     char store[PATH_MAX];
-    enum errc code = node_cli_store_path(&restore->node, store, err);
+    enum errc code = local_node_store_path(&restore->node, store, err);
 
     engine_close(restore->present);
     restore->present = NULL;
@@ -291,9 +291,9 @@ static enum errc restore_region(struct restore *restore, struct err *err) {
 int backup_restore_cli(const char *name, int argc, char **argv) {
     struct restore restore = {.at = NULL};
     const char *json = NULL;
-    struct node_cli *node = &restore.node;
+    struct config *config = NULL;
     const struct option_slot slots[] = {
-        {"config", &node->config_path, OPTION_NEEDED},
+        {"config", &restore.config_path, OPTION_NEEDED},
         {"from", &restore.from, OPTION_FREE},
         {"at", &restore.at, OPTION_FREE},
         {"recovery-key", &restore.recovery_key, OPTION_FREE},
@@ -310,18 +310,20 @@ int backup_restore_cli(const char *name, int argc, char **argv) {
     if (!backup_source_moment(restore.at, &restore.result.at_ms)) {
         return CLI_USAGE;
     }
-    code = node_cli_open(node, NODE_MAY_BE_NEW, &err);
+    code = config_load(restore.config_path, &config, &err);
+    if (code == OK) {
+        code = local_node_open(config, NODE_ID_CERTIFICATE_OR_RANDOM, &restore.node, &err);
+    }
     if (code == OK) {
         code = restore_region(&restore, &err);
     }
     if (code == OK && json != NULL) {
         restored_print_json(&restore.result, restore.node.config, restore.node.id);
     } else if (code == OK) {
-        restored_print(&restore.result, restore.node.config, restore.node.config_path,
-                       restore.node.id);
+        restored_print(&restore.result, restore.node.config, restore.config_path, restore.node.id);
     }
     since_free(&restore.result.since);
-    status = cli_hand_over(node->config != NULL ? node->config->data : NULL, cli_end(code, &err));
-    config_free(node->config);
+    status = cli_hand_over(config != NULL ? config->data : NULL, cli_end(code, &err));
+    config_free(config);
     return status;
 }

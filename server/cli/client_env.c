@@ -2,8 +2,8 @@
 
 #include <ctype.h>
 
-/* Of a shell that was used for something else: each of these would win over what is exported here,
- * or make clients refuse an endpoint of one's own. */
+/* These variables may be left over from earlier work in the shell. They would override the exported
+ * variables, or make clients refuse a custom endpoint. */
 #define IN_THE_WAY                                                                                 \
     "AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT "   \
     "AWS_USE_DUALSTACK_ENDPOINT AWS_SECURITY_TOKEN"
@@ -68,7 +68,7 @@ void client_env_write(struct buf *out, const struct client_env *env) {
     if (env->token != NULL) {
         export_secret(out, "AWS_SESSION_TOKEN", env->token);
     }
-    /* The one for the CLI and boto3, the other for the SDKs for JavaScript and Go. */
+    /* The AWS CLI and boto3 read AWS_DEFAULT_REGION. The JavaScript and Go SDKs read AWS_REGION. */
     client_env_export(out, "AWS_DEFAULT_REGION", "", env->region);
     client_env_export(out, "AWS_REGION", "", env->region);
     if (env->ca != NULL) {

@@ -1,30 +1,30 @@
-/* Lines for a shell that lead AWS's clients to a region: `export NAME=value`. */
+/* Writes the `export NAME=value` lines that point AWS clients at a region. */
 #ifndef SERVER_CLI_CLIENT_ENV_H
 #define SERVER_CLI_CLIENT_ENV_H
 
 #include "base/buf.h"
 #include "base/wipe.h"
 
-/* As a profile's section of services calls them, and AWS_ENDPOINT_URL_... in capitals. SDKs that
- * know only the variables of services would send the others' requests, an identity provider's token
- * among them, to Amazon. */
+/* The services that Redoubt serves, as a profile's `services` section and AWS_ENDPOINT_URL_* name
+ * them. Every service needs its own variable: some SDKs ignore AWS_ENDPOINT_URL, and would send
+ * requests to Amazon, including an identity provider's token. */
 enum { CLIENT_SERVICES = 4, CLIENT_ENV_MAX = 64 * 1024 };
 extern const char *const client_services[CLIENT_SERVICES];
 
-/* All borrowed. */
+/* All members are borrowed. */
 struct client_env {
     const char *key_id;
     const struct secret *key;
-    const struct secret *token; /* NULL: the key is a lasting one */
+    const struct secret *token; /* the session token, or NULL for a long-term key */
     const char *region, *url;
-    const char *ca; /* absolute path of the authority to trust; NULL: as before */
+    const char *ca; /* the absolute path of the CA certificate, or NULL to export none */
 };
 
-/* These append (look at out->failed). */
+/* These functions append to `out`. The caller checks out->failed. */
 void client_env_write(struct buf *out, const struct client_env *env);
-/* The variable is `begin`, then `name` in capitals: us-east-1 is US_EAST_1. */
+/* The variable's name is `begin` followed by `name` in upper case: us-east-1 becomes US_EAST_1. */
 void client_env_export(struct buf *out, const char *begin, const char *name, const char *value);
-/* The text as one word for a shell: in quotes, where it needs them. */
+/* Writes the text as one shell word, quoted if necessary. */
 void shell_word_write(struct buf *out, const char *text, size_t len);
 
 #endif

@@ -12,142 +12,34 @@
 #include "server/cli/options.h"
 #include "server/cli/server_place.h"
 #include "server/cli/signed_client.h"
-#include "server/config/member_list.h"
-#include "server/config/node_identity.h"
-#include "storage/checkpoint/checkpoint.h"
-#include "storage/open.h"
+#include "server/node/prepare.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-/* --- what the offline ones need --- */
-
-enum errc node_cli_must_not_run(const struct node_cli *cli, struct err *err) {
-    char path[PATH_MAX];
-    struct buf answer;
-    struct err ignored;
-    int status = 0;
-    enum errc code;
-
-    if (!admin_client_path(cli->config->data, path, sizeof(path))) {
-        return err_set(err, ERR_IO, "the path of the data folder is too long");
-    }
-    code = admin_client_call(path, "GET", "/v1/status", NULL, &answer, &status, &ignored);
-    buf_fini(&answer);
-    if (code != ERR_UNAVAILABLE) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "a server runs on %s: stop it first (this needs the data for itself)",
-                       cli->config->data);
-    }
-    return OK;
-}
-
-enum errc node_cli_store_path(const struct node_cli *cli, char out[PATH_MAX], struct err *err) {
-    return folder_path(out, cli->config->data, "store", NULL, err);
-}
-
-enum errc node_cli_open_store(const struct node_cli *cli, struct engine **ret, struct err *err) {
-    char path[PATH_MAX];
-    const struct engine_options options = {.path = path};
-    bool was_switched = false;
-    enum errc code = node_cli_store_path(cli, path, err);
-
-    /* What was fetched may wait for its switch, or be cut off in the middle of it. What is written
-       now must go into the store that the server will open. */
-    if (code == OK) {
-        code = store_switch(cli->config->data, &was_switched, err);
-    }
-    return code == OK ? engine_open(&options, ret, err) : code;
-}
-
-enum errc node_cli_own_address(const struct node_cli *cli, bool is_learner,
-                               char out[LIMIT_ADDRESS + 1], struct err *err) {
-    const struct config *config = cli->config;
-    const char *raft = config->raft_address[0] != '\0' ? config->raft_address : config->raft_listen;
-    const char *peer = config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen;
-    struct member_address address = {.is_learner = is_learner};
-
-    if (raft[0] == '\0') {
-        (void)snprintf(out, LIMIT_ADDRESS + 1, "self");
-        return OK;
-    }
-    (void)snprintf(address.raft, sizeof(address.raft), "%.*s", LIMIT_ADDRESS, raft);
-    (void)snprintf(address.peer, sizeof(address.peer), "%.*s", LIMIT_ADDRESS, peer);
-    if (strlen(raft) > LIMIT_ADDRESS || strlen(peer) > LIMIT_ADDRESS ||
-        member_address_format(&address, out) != OK) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s and %s cannot be told to other nodes: give [raft] address and [peer] "
-                       "address",
-                       raft, peer);
-    }
-    return OK;
-}
-
 /* --- id --- */
 
 int node_cli_id(struct node_cli *cli) {
-    print(stdout, "%016" PRIx64 "\n", cli->id);
+    print(stdout, "%016" PRIx64 "\n", cli->node.id);
     return EXIT_SUCCESS;
 }
 
 /* --- bootstrap --- */
 
-/* This node is one of them, with the address that its own configuration gives it. */
-static enum errc first_members_check(const struct member_list *members, uint64_t id,
-                                     const char *own_address, struct err *err) {
-    for (size_t i = 0; i < members->n; i++) {
-        if (members->servers[i].id != id) {
-            continue;
-        }
-        return strcmp(members->servers[i].address, own_address) == 0
-                   ? OK
-                   : err_set(err, ERR_INVALID_PARAMETER,
-                             "--members gives this node the address %s, its configuration %s",
-                             members->servers[i].address, own_address);
-    }
-    return err_set(err, ERR_INVALID_PARAMETER,
-                   "--members does not name this node, which is %016" PRIx64, id);
-}
-
-enum errc node_cli_bootstrap_store(const struct node_cli *cli, struct err *err) {
-    static struct member_list members;
-    char own[LIMIT_ADDRESS + 1];
-    struct engine *engine = NULL;
-    enum errc code = node_cli_own_address(cli, false, own, err);
-
-    if (code == OK && cli->members != NULL) {
-        code = member_list_read("--members", cli->members, &members, err);
-        if (code == OK) {
-            code = first_members_check(&members, cli->id, own, err);
-        }
-    } else if (code == OK) {
-        members.servers[0] = (struct core_server){cli->id, own};
-        members.n = 1;
-    }
-    if (code == OK) {
-        code = node_cli_open_store(cli, &engine, err);
-    }
-    if (code == OK) {
-        code = node_bootstrap(engine, members.servers, members.n, err);
-    }
-    engine_close(engine);
-    return code;
-}
-
 int node_cli_bootstrap(struct node_cli *cli) {
     struct err err;
-    enum errc code = node_cli_must_not_run(cli, &err);
+    enum errc code = local_node_check_stopped(&cli->node, &err);
 
     if (code == OK) {
-        code = node_cli_bootstrap_store(cli, &err);
+        code = local_node_bootstrap(&cli->node, cli->members, &err);
     }
     if (code != OK) {
         return cli_fail(&err);
     }
     print(stdout, "Node %016" PRIx64 " is a first member of region %s. Start its server.\n",
-          cli->id, cli->config->region);
+          cli->node.id, cli->config->region);
     return EXIT_SUCCESS;
 }
 
@@ -164,8 +56,6 @@ static const char recover_warning[] =
     "*** let them join anew when this node runs.\n\n";
 
 int node_cli_recover(struct node_cli *cli) {
-    char own[LIMIT_ADDRESS + 1];
-    struct engine *engine = NULL;
     struct err err;
     enum errc code;
 
@@ -177,24 +67,84 @@ int node_cli_recover(struct node_cli *cli) {
               recover_word);
         return CLI_USAGE;
     }
-    code = node_cli_must_not_run(cli, &err);
-    if (code == OK) {
-        code = node_cli_own_address(cli, false, own, &err);
-    }
-    if (code == OK) {
-        code = node_cli_open_store(cli, &engine, &err);
-    }
-    if (code == OK) {
-        code = node_force_single(engine, cli->id, own, &err);
-    }
-    engine_close(engine);
+    code = local_node_check_stopped(&cli->node, &err);
+    code = code == OK ? local_node_recover(&cli->node, &err) : code;
     if (code != OK) {
         return cli_fail(&err);
     }
     (void)print_bytes(stderr, recover_warning, strlen(recover_warning));
-    print(stdout, "Node %016" PRIx64 " goes on alone in region %s. Start its server.\n", cli->id,
-          cli->config->region);
+    print(stdout, "Node %016" PRIx64 " goes on alone in region %s. Start its server.\n",
+          cli->node.id, cli->config->region);
     return EXIT_SUCCESS;
+}
+
+/* --- join, rebuild, prepare --- */
+
+int node_cli_join(struct node_cli *cli) {
+    char token[JOIN_TOKEN_TEXT + 1];
+    const struct join_options options = {cli->address, token, cli->ca_sha256, cli->learner != NULL};
+    struct err err;
+    enum errc code;
+
+    if (cli->address == NULL || cli->token_file == NULL || cli->ca_sha256 == NULL) {
+        print(stderr, "redoubt: --address, --token-file and --ca-sha256 are needed\n");
+        return CLI_USAGE;
+    }
+    code = local_node_check_stopped(&cli->node, &err);
+    code = code == OK ? join_token_read(cli->token_file, token, &err) : code;
+    code = code == OK ? join_region(&cli->node, &options, &err) : code;
+    wipe(token, sizeof(token));
+    if (code != OK) {
+        return cli_fail(&err);
+    }
+    print(stdout,
+          "Node %016" PRIx64 " has joined region %s. Start its server: it gets the data, and "
+          "becomes a voter when it has them%s.\n",
+          cli->node.id, cli->config->region,
+          cli->learner != NULL ? " and is promoted (redoubt node promote)" : "");
+    return EXIT_SUCCESS;
+}
+
+static void print_moved(const char *place) {
+    print(stdout, "The old store is %s; delete it when nobody needs it any more.\n", place);
+}
+
+int node_cli_rebuild(struct node_cli *cli) {
+    struct err err;
+
+    if (local_node_check_stopped(&cli->node, &err) != OK ||
+        join_again(&cli->node, cli->address, print_moved, &err) != OK) {
+        return cli_fail(&err);
+    }
+    print(stdout,
+          "Node %016" PRIx64 " is a spare of region %s. Start its server: it gets the data, "
+          "and becomes a voter when it has them.\n",
+          cli->node.id, cli->config->region);
+    return EXIT_SUCCESS;
+}
+
+int node_cli_prepare(const char *name, int argc, char **argv) {
+    struct prepare_options options = {.nodes = NULL};
+    const char *path = NULL;
+    const struct option_slot slots[] = {
+        {"config", &path, OPTION_NEEDED},
+        {"nodes", &options.nodes, OPTION_NEEDED},
+        {"record", &options.record, OPTION_FREE},
+        {"hold", &options.hold, OPTION_FREE},
+    };
+    struct config *config = NULL;
+    struct err err;
+    int status;
+
+    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
+        return CLI_USAGE;
+    }
+    if (config_load(path, &config, &err) != OK) {
+        return cli_fail(&err);
+    }
+    status = cli_hand_over(config->data, cli_end(node_prepare(config, &options, &err), &err));
+    config_free(config);
+    return status;
 }
 
 /* --- the table --- */
@@ -231,44 +181,18 @@ static const struct verb *find_verb(const char *name) {
     return NULL;
 }
 
-/* A node that lost its whole data folder is still who its certificate says: so that the same one
- * comes back, instead of a stranger beside a member that never does. */
-static enum errc remember_who(const struct node_cli *cli, enum node_cli_who who, struct err *err) {
-    struct tls_name name;
-    enum errc code;
-
-    if (who == NODE_MAY_BE_NEW && access(cli->config->peer_cert, F_OK) != 0) {
-        return OK; /* it gets its certificate when its id is known */
-    }
-    code = tls_cert_name(cli->config->peer_cert, &name, err);
-    if (code != OK || name.node == 0 || strcmp(name.region, cli->config->region) != 0) {
-        return code; /* what is wrong with it is said when it is used */
-    }
-    return node_identity_restore(cli->config->data, name.node, err);
-}
-
-enum errc node_cli_open(struct node_cli *cli, enum node_cli_who who, struct err *err) {
-    enum errc code = config_load(cli->config_path, &cli->config, err);
-
-    if (code == OK) {
-        code = folder_make(cli->config->data, err);
-    }
-    if (code == OK && who != NODE_KNOWN) {
-        code = remember_who(cli, who, err);
-    }
-    return code == OK ? node_identity_load(cli->config->data, &cli->id, err) : code;
-}
-
 static int run_with_config(const struct verb *verb, struct node_cli *cli) {
     struct err err;
-    const enum node_cli_who who = verb->run == node_cli_rebuild ? NODE_LOST
-                                  : verb->run == node_cli_join  ? NODE_MAY_BE_NEW
-                                                                : NODE_KNOWN;
+    const enum node_id_source source = verb->run == node_cli_rebuild ? NODE_ID_CERTIFICATE
+                                       : verb->run == node_cli_join  ? NODE_ID_CERTIFICATE_OR_RANDOM
+                                                                     : NODE_ID_RANDOM;
     const bool is_away = verb->asks_server && signed_client_is_for(cli->config_path);
     enum errc code = is_away ? server_place_open(cli->config_path, &cli->config, &err)
-                             : node_cli_open(cli, who, &err);
-    int status = code == OK ? verb->run(cli) : cli_fail(&err);
+                             : config_load(cli->config_path, &cli->config, &err);
+    int status;
 
+    code = code == OK && !is_away ? local_node_open(cli->config, source, &cli->node, &err) : code;
+    status = code == OK ? verb->run(cli) : cli_fail(&err);
     if (!verb->asks_server && cli->config != NULL) {
         status = cli_hand_over(cli->config->data, status);
     }

@@ -200,7 +200,7 @@ static void print_token(const struct node_cli *cli, const char *token, const cha
     bool has_listener;
 
     if (!signed_client_is_for(place)) {
-        has_listener = node_cli_own_address(cli, false, own, &err) == OK;
+        has_listener = local_node_address(&cli->node, false, own, &err) == OK;
     } else { /* any node takes the new one in */
         has_listener = admin_client_fetch(place, "/v1/members", NULL, NULL, &admin_status_json,
                                           &report, &err) == OK &&

@@ -1,9 +1,9 @@
 #include "server/node/founding_record.h"
 
-#include "api/admin/admin_wire.h"
 #include "base/text_file.h"
 #include "base/wipe.h"
 #include "crypto/key_file.h"
+#include "model/json_text.h"
 #include "net/curl_library.h"
 #include "net/http_call.h"
 
@@ -22,7 +22,7 @@ static enum errc founded_before(const char *place, struct err *err) {
 
 /* --- a file --- */
 
-/* The file appears whole, and never in the place of another. */
+/* key_file_create is atomic and never replaces an existing file. */
 static enum errc claim_file(const char *path, const char *attempt, struct err *err) {
     struct secret line = {NULL, 0};
     enum errc code = key_file_create(path, KEY_FILE_PUBLIC, attempt, FOUNDING_ATTEMPT, err);
@@ -55,7 +55,7 @@ static enum errc write_url(const char *name, const char *attempt, char out[REQUE
 
     if (host == NULL || port == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "a ConfigMap is a record only in a pod: KUBERNETES_SERVICE_HOST or "
+                       "--record configmap:NAME works only in a pod: KUBERNETES_SERVICE_HOST or "
                        "KUBERNETES_SERVICE_PORT is not set");
     }
     code = text_line_read(SERVICE_ACCOUNT "namespace", OBJECT_NAME, &space, err);
@@ -70,9 +70,9 @@ static enum errc write_url(const char *name, const char *attempt, char out[REQUE
     return code;
 }
 
-/* Server-side apply, with the attempt as the field's manager: it creates the object, may be
- * repeated, and conflicts with any other attempt. Unlike a POST it can be permitted for one name.
- */
+/* Uses server-side apply with the attempt id as the field manager. The request creates the
+ * ConfigMap, can be repeated, and conflicts with any other attempt. Unlike a POST, RBAC can allow
+ * it for a single object name. */
 static enum errc apply(const char *url, const char *name, const char *attempt, const char *token,
                        struct http_answer *answer, struct err *err) {
     char body[REQUEST], bearer[LINE + 32];
@@ -97,15 +97,14 @@ static enum errc apply(const char *url, const char *name, const char *attempt, c
     code = curl_library_setup() == CURLE_OK ? http_call(&call, answer, &why)
                                             : err_default(&why, ERR_NO_MEMORY);
     wipe(bearer, sizeof(bearer));
-    return code == OK ? OK
-                      : err_set(err, code, "the API of Kubernetes is not reached: %s", why.message);
+    return code == OK ? OK : err_set(err, code, "cannot reach the Kubernetes API: %s", why.message);
 }
 
 static enum errc claim_configmap(const char *place, const char *attempt, struct err *err) {
     const char *name = place + strlen(CONFIGMAP);
     struct http_answer answer = {.status = 0};
     struct secret token = {NULL, 0};
-    char url[REQUEST], reason[REASON];
+    char url[REQUEST];
     enum errc code = is_object_name(name) ? write_url(name, attempt, url, err)
                                           : err_set(err, ERR_INVALID_PARAMETER,
                                                     "'%s' is not the name of a ConfigMap", name);
@@ -120,9 +119,12 @@ static enum errc claim_configmap(const char *place, const char *attempt, struct 
     if (code == OK && answer.status == 409) {
         code = founded_before(place, err);
     } else if (code == OK && answer.status != 200 && answer.status != 201) {
-        const bool has_reason = admin_text_read(&answer.body, "message", reason, sizeof(reason));
-        code = err_set(err, ERR_UNAVAILABLE, "Kubernetes refuses %s with HTTP status %ld: %s",
-                       place, answer.status, has_reason ? reason : "it gives no reason");
+        AUTO(json_text_release) json_t *body = NULL;
+        const char *reason = json_text_parse(answer.body.data, answer.body.len, &body, NULL) == OK
+                                 ? json_string_value(json_object_get(body, "message"))
+                                 : NULL;
+        code = err_set(err, ERR_UNAVAILABLE, "Kubernetes refuses %s with HTTP status %ld: %.*s",
+                       place, answer.status, REASON, reason != NULL ? reason : "no reason given");
     }
     secret_fini(&token);
     buf_fini(&answer.body);

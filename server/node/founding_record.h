@@ -1,18 +1,19 @@
-/* The record that a region was founded. It lies outside the volumes of the region's nodes, so that
- * a node that has lost its volume can tell that from a first start. It is written once and names
- * the attempt that wrote it.
+/* The record that a region was founded. The record is stored outside the nodes' volumes, so that
+ * a node can distinguish a lost volume from a first start. It is written once, and contains the id
+ * of the attempt that wrote it.
  *
- * Its place is the path of a file, or "configmap:NAME": a ConfigMap in the namespace of the
- * Kubernetes pod that runs this process, written with the pod's service account. Waits. */
+ * `place` is the path of a file, or "configmap:NAME" for a ConfigMap in the namespace of this
+ * Kubernetes pod. The ConfigMap is written with the pod's service account. Calls block. */
 #ifndef SERVER_NODE_FOUNDING_RECORD_H
 #define SERVER_NODE_FOUNDING_RECORD_H
 
 #include "base/errc.h"
 
-enum { FOUNDING_ATTEMPT = 32 }; /* hexadecimal digits, random */
+enum { FOUNDING_ATTEMPT = 32 }; /* the length of an attempt id, in hexadecimal digits */
 
-/* OK: the record names this attempt, since now or an earlier call. ERR_RESOURCE_EXISTS: it names
- * another attempt. ERR_INVALID_PARAMETER: `place` is none. Any other error: ask again. */
+/* Writes the record unless it exists. Returns OK if the record contains this attempt id,
+ * ERR_RESOURCE_EXISTS if it contains another id, and ERR_INVALID_PARAMETER if `place` is invalid.
+ * Any other error can be retried. */
 MUSTCHECK enum errc founding_record_claim(const char *place, const char *attempt, struct err *err);
 
 #endif

@@ -1,65 +1,109 @@
-/* `redoubt node join` and `rebuild`: an empty store, and a place in the group for it. */
-#include "server/cli/node_cli.h"
-#include "server/cli/node_cli_internal.h"
+#include "server/node/join.h"
 
+#include "api/admin/admin_wire.h"
 #include "base/bytes.h"
 #include "base/crashpoint.h"
 #include "base/folder.h"
-#include "base/print.h"
+#include "base/node_id.h"
 #include "base/text_file.h"
 #include "base/wipe.h"
 #include "base/world.h"
 #include "cluster/raft/bootstrap.h"
-#include "cluster/raft/join_client.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/key_file.h"
-#include "crypto/tls/tls.h"
-#include "server/cli/admin_client.h"
+#include "model/json_guard.h"
+#include "server/config/members_file.h"
 #include "storage/checkpoint/checkpoint.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
-    DAMAGED_MOST = 1000,
+    DAMAGED_MAX = 1000,
     REASON = 512,
-    CERTIFICATE = 64 * 1024,
     CALL_MS = LIMIT_ADMIN_MS + 10 * 1000,
-    TOKEN_FILE = 4096, /* bytes: a line, however it was saved */
+    TOKEN_FILE = 4096, /* bytes; enough for one line in any encoding */
 };
 
 static bool is_there(const char *path) {
     return access(path, F_OK) == 0;
 }
 
-/* --- the token --- */
-
-static enum errc read_token(const char *path, char out[ADMIN_TOKEN_TEXT + 1], struct err *err) {
+enum errc join_token_read(const char *path, char out[JOIN_TOKEN_TEXT + 1], struct err *err) {
     struct secret line = {NULL, 0};
     enum errc code = text_line_read(path, TOKEN_FILE, &line, err);
 
     if (code != OK) {
         return code;
     }
-    if (line.len == ADMIN_TOKEN_TEXT &&
-        strspn((const char *)line.data, "0123456789abcdef") == ADMIN_TOKEN_TEXT) {
-        memcpy(out, line.data, ADMIN_TOKEN_TEXT + 1);
+    if (line.len == JOIN_TOKEN_TEXT &&
+        strspn((const char *)line.data, "0123456789abcdef") == JOIN_TOKEN_TEXT) {
+        memcpy(out, line.data, JOIN_TOKEN_TEXT + 1);
     } else {
-        code = err_set(err, ERR_INVALID_PARAMETER, "%s does not hold a join token: %d characters",
-                       strcmp(path, "-") == 0 ? "standard input" : path, ADMIN_TOKEN_TEXT);
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "%s does not hold a join token, which has %d hexadecimal digits",
+                       strcmp(path, "-") == 0 ? "standard input" : path, JOIN_TOKEN_TEXT);
     }
     secret_fini(&line);
     return code;
 }
 
-/* --- the authority --- */
+/* --- calls to a member --- */
 
-enum errc node_cli_fetch_authority(const char *address, const char *region, const char *fingerprint,
-                                   const char *path, struct err *err) {
+enum errc join_refusal(const struct join_call *call, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const enum errc code = call->status >= 500   ? ERR_UNAVAILABLE
+                           : call->status == 403 ? ERR_ACCESS_DENIED
+                                                 : ERR_INVALID_REQUEST;
+    const char *reason = json_text_parse(call->answer.data, call->answer.len, &response, NULL) == OK
+                             ? json_string_value(json_object_get(response, "reason"))
+                             : NULL;
+
+    return reason != NULL ? err_set(err, code, "%s: %.*s", call->address, REASON, reason)
+                          : err_set(err, code, "%s: HTTP status %d", call->address, call->status);
+}
+
+enum errc join_post(struct join_call *call, const json_t *request, json_t **ret, struct err *err) {
+    struct buf body;
+    enum errc code;
+
+    buf_init(&body, LIMIT_ADMIN_BODY);
+    call->method = "POST";
+    call->body = &body;
+    code = json_text_write(&body, request, JSON_COMPACT) ? join_call_run(call, err)
+                                                         : err_default(err, ERR_NO_MEMORY);
+    if (code == OK && call->status != 200) {
+        code = join_refusal(call, err);
+    } else if (code == OK && ret != NULL &&
+               json_text_parse(call->answer.data, call->answer.len, ret, NULL) != OK) {
+        code = err_set(err, ERR_MALFORMED, "the response of %s is not JSON", call->address);
+    }
+    call->body = NULL;
+    buf_fini(&body);
+    buf_fini(&call->answer);
+    return code;
+}
+
+static enum errc ask_member(const struct config *config, const char *address, const char *path,
+                            bool with_certificate, const json_t *request, json_t **ret,
+                            struct err *err) {
+    struct join_call call = {.address = address,
+                             .region = config->region,
+                             .ca_path = config->peer_ca,
+                             .cert_path = with_certificate ? config->peer_cert : NULL,
+                             .key_path = with_certificate ? config->peer_key : NULL,
+                             .path = path,
+                             .timeout_ms = CALL_MS};
+
+    return join_post(&call, request, ret, err);
+}
+
+/* --- certificates --- */
+
+enum errc join_fetch_ca(const char *address, const char *region, const char *fingerprint,
+                        const char *path, struct err *err) {
     struct join_call call = {.address = address,
                              .region = region,
                              .method = "GET",
@@ -68,8 +112,9 @@ enum errc node_cli_fetch_authority(const char *address, const char *region, cons
     enum errc code = join_call_run(&call, err);
 
     if (code == OK && call.status != 200) {
-        code = err_set(err, ERR_UNAVAILABLE, "%s: is no peer listener of a region (HTTP status %d)",
-                       address, call.status);
+        code = err_set(err, ERR_UNAVAILABLE,
+                       "%s is not the peer listener of a Redoubt node (HTTP status %d)", address,
+                       call.status);
     }
     if (code == OK) {
         code = tls_authority_keep(call.answer.data, call.answer.len, fingerprint, path, err);
@@ -78,71 +123,65 @@ enum errc node_cli_fetch_authority(const char *address, const char *region, cons
     return code;
 }
 
-/* The file is the authority that the operator means: it was, or it is fetched. */
-static enum errc have_authority(const struct node_cli *cli, struct err *err) {
+/* Downloads the CA certificate if the node has none. An existing file must have the fingerprint. */
+static enum errc ensure_ca(const struct config *config, const struct join_options *options,
+                           struct err *err) {
     char fingerprint[65];
     enum errc code;
 
-    if (!is_there(cli->config->peer_ca)) {
-        return node_cli_fetch_authority(cli->address, cli->config->region, cli->ca_sha256,
-                                        cli->config->peer_ca, err);
+    if (!is_there(config->peer_ca)) {
+        return join_fetch_ca(options->address, config->region, options->ca_sha256, config->peer_ca,
+                             err);
     }
-    code = tls_fingerprint(cli->config->peer_ca, fingerprint, err);
-    if (code == OK && strcasecmp(fingerprint, cli->ca_sha256) != 0) {
-        code = err_set(err, ERR_ACCESS_DENIED, "%s is another authority: its fingerprint is %s",
-                       cli->config->peer_ca, fingerprint);
+    code = tls_fingerprint(config->peer_ca, fingerprint, err);
+    if (code == OK && strcasecmp(fingerprint, options->ca_sha256) != 0) {
+        code = err_set(err, ERR_ACCESS_DENIED,
+                       "%s belongs to another certificate authority: its fingerprint is %s",
+                       config->peer_ca, fingerprint);
     }
     return code;
 }
 
-/* --- this node's certificate --- */
-
-static enum errc check_certificate(const struct node_cli *cli, const char *path, struct err *err) {
+static enum errc check_certificate(const struct local_node *node, const char *path,
+                                   struct err *err) {
     struct tls_name name;
     enum errc code = tls_cert_name(path, &name, err);
 
-    if (code == OK && (strcmp(name.region, cli->config->region) != 0 || name.node != cli->id)) {
-        code =
-            err_set(err, ERR_INVALID_PARAMETER,
-                    "%s is not the certificate of node %016" PRIx64 " of region %s. Move it away, "
-                    "or make the right one: redoubt region cert --node",
-                    path, cli->id, cli->config->region);
+    if (code == OK && (strcmp(name.region, node->config->region) != 0 || name.node != node->id)) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "%s is not the certificate of node %016" PRIx64 " of region %s. Move the "
+                       "file away, or create the right certificate: redoubt region cert --node",
+                       path, node->id, node->config->region);
     }
     return code;
 }
 
-/* "PATH.joining": what becomes the key, or the certificate, once the group has agreed. */
+/* A new key and certificate are kept at "PATH.joining" until the region has accepted the node. */
 static enum errc waiting_path(const char *path, char out[PATH_MAX], struct err *err) {
     return snprintf(out, PATH_MAX, "%s.joining", path) < PATH_MAX
                ? OK
                : err_set(err, ERR_IO, "the path %s is too long", path);
 }
 
-/* A new key, and the request for its certificate. *ret is owned: wipe_free. */
-static enum errc make_request(const struct node_cli *cli, char **ret, struct err *err) {
+/* Creates a private key, and adds a certificate signing request for that key to `request`. */
+static enum errc add_signing_request(const struct config *config, json_t *request,
+                                     struct err *err) {
     char key[PATH_MAX];
-    struct buf request;
-    enum errc code = waiting_path(cli->config->peer_key, key, err);
-    size_t len = 0;
-    uint8_t *text = NULL;
+    struct buf pem;
+    enum errc code = waiting_path(config->peer_key, key, err);
 
     if (code != OK) {
         return code;
     }
-    (void)unlink(key); /* of an attempt that came to nothing */
-    buf_init(&request, LIMIT_ADMIN_BODY);
-    code = tls_request_create(key, &request, err);
-    buf_append_u8(&request, '\0');
-    if (code == OK && request.failed) {
+    (void)unlink(key); /* A failed attempt may have left a key. */
+    buf_init(&pem, LIMIT_ADMIN_BODY);
+    code = tls_request_create(key, &pem, err);
+    if (code == OK &&
+        (pem.failed || json_object_set_new(request, "request",
+                                           json_stringn((const char *)pem.data, pem.len)) != 0)) {
         code = err_default(err, ERR_NO_MEMORY);
     }
-    buf_take(&request, &text, &len);
-    buf_fini(&request);
-    if (code == OK) {
-        *ret = (char *)text;
-    } else {
-        wipe_free(text);
-    }
+    buf_fini(&pem);
     return code;
 }
 
@@ -151,27 +190,19 @@ static enum errc rename_file(const char *from, const char *to, struct err *err) 
                                  : err_set(err, ERR_IO, "cannot write %s: %s", to, strerror(errno));
 }
 
-static enum errc keep_certificate(const struct node_cli *cli, const struct buf *answer,
+static enum errc keep_certificate(const struct local_node *node, const json_t *response,
                                   struct err *err) {
-    const struct config *config = cli->config;
-    char key[PATH_MAX], waiting[PATH_MAX], pem[CERTIFICATE];
+    const struct config *config = node->config;
+    const char *pem = json_string_value(json_object_get(response, "certificate"));
+    char key[PATH_MAX], waiting[PATH_MAX];
     enum errc code = waiting_path(config->peer_key, key, err);
 
-    if (code == OK) {
-        code = waiting_path(config->peer_cert, waiting, err);
+    if (pem == NULL) {
+        return err_set(err, ERR_MALFORMED, "the region sent no certificate for this node");
     }
-    if (code != OK) {
-        return code;
-    }
-    if (!admin_text_read(answer, "certificate", pem, sizeof(pem))) {
-        code = err_set(err, ERR_MALFORMED, "the answer holds no certificate");
-    }
-    if (code == OK) {
-        code = key_file_replace(waiting, KEY_FILE_PRIVATE, pem, strlen(pem), err);
-    }
-    if (code == OK) {
-        code = check_certificate(cli, waiting, err);
-    }
+    code = code == OK ? waiting_path(config->peer_cert, waiting, err) : code;
+    code = code == OK ? key_file_replace(waiting, KEY_FILE_PRIVATE, pem, strlen(pem), err) : code;
+    code = code == OK ? check_certificate(node, waiting, err) : code;
     if (code == OK) {
         CRASHPOINT(JOIN_CERTIFICATE_WAITING);
         code = rename_file(key, config->peer_key, err);
@@ -187,144 +218,87 @@ static enum errc keep_certificate(const struct node_cli *cli, const struct buf *
     return code;
 }
 
-/* --- asking --- */
+/* --- joining --- */
 
-/* OK: *answer is the group's. Else the reason; ERR_UNAVAILABLE: another node may know better;
- * ERR_ACCESS_DENIED: who asks is not known, or the token. */
-static enum errc ask_group(const struct node_cli *cli, const char *address, const char *path,
-                           bool with_certificate, const struct admin_ask *ask, struct buf *answer,
-                           struct err *err) {
-    const struct config *config = cli->config;
-    struct buf body;
-    struct join_call call = {.address = address,
-                             .region = config->region,
-                             .ca_path = config->peer_ca,
-                             .cert_path = with_certificate ? config->peer_cert : NULL,
-                             .key_path = with_certificate ? config->peer_key : NULL,
-                             .method = "POST",
-                             .path = path,
-                             .body = &body,
-                             .timeout_ms = CALL_MS};
-    char reason[REASON];
-    enum errc code;
-
-    buf_init(&body, LIMIT_ADMIN_BODY);
-    admin_ask_write(&body, ask);
-    code = body.failed ? err_default(err, ERR_NO_MEMORY) : join_call_run(&call, err);
-    buf_fini(&body);
-    if (code == OK && call.status != 200) {
-        admin_client_reason(&call.answer, reason, sizeof(reason));
-        code = err_set(err,
-                       call.status >= 500   ? ERR_UNAVAILABLE
-                       : call.status == 403 ? ERR_ACCESS_DENIED
-                                            : ERR_INVALID_REQUEST,
-                       "%s: %s", address, reason);
-    }
-    *answer = call.answer;
-    return code;
-}
-
-/* The group has this node's place: its store waits to be filled, and knows whom to ask later. */
-static enum errc take_place(const struct node_cli *cli, struct engine *engine,
-                            const struct buf *answer, struct err *err) {
+/* Marks the store as waiting for the leader's data, and saves the member list for a rebuild. */
+static enum errc record_membership(const struct config *config, struct engine *engine,
+                                   const json_t *response, struct err *err) {
     static struct admin_status status;
-    enum errc code = json_struct_read(&admin_status_json, answer->data, answer->len, &status, NULL);
+    char *text = json_guard_dump(response, JSON_COMPACT);
+    enum errc code = text != NULL ? json_struct_read(&admin_status_json, (const uint8_t *)text,
+                                                     strlen(text), &status, NULL)
+                                  : ERR_NO_MEMORY;
 
-    if (code != OK || strcmp(status.region, cli->config->region) != 0) {
-        return err_set(err, ERR_MALFORMED, "the answer is not region %s's", cli->config->region);
+    wipe_free(text);
+    if (code != OK || strcmp(status.region, config->region) != 0) {
+        return err_set(err, ERR_MALFORMED, "the member's response does not describe region %s",
+                       config->region);
     }
     code = node_await_join(engine, err);
     CRASHPOINT(JOIN_PLACE_TAKEN);
-    return code == OK ? members_file_write(cli->config->data, &status.status, err) : code;
+    return code == OK ? members_file_write(config->data, &status.status, err) : code;
 }
 
-/* --- join --- */
+/* Returns owned, or NULL without memory. An `id` of 0 is left out. */
+static json_t *new_request(uint64_t id, const char *address, const char *token) {
+    char text[NODE_ID_TEXT + 1];
 
-static enum errc join_with(const struct node_cli *cli, struct engine *engine, struct admin_ask *ask,
-                           struct err *err) {
-    bool has_certificate = is_there(cli->config->peer_cert);
-    struct buf answer;
-    enum errc code = has_certificate ? check_certificate(cli, cli->config->peer_cert, err)
-                                     : make_request(cli, &ask->request, err);
+    json_guard_setup();
+    return json_pack("{s:s*,s:s,s:s}", "id", id != 0 ? node_id_text(id, text) : NULL, "address",
+                     address, "token", token);
+}
+
+static enum errc request_join(const struct local_node *node, const struct join_options *options,
+                              const char *own_address, struct engine *engine, struct err *err) {
+    const struct config *config = node->config;
+    const bool has_certificate = is_there(config->peer_cert);
+    AUTO(json_text_release) json_t *request = new_request(node->id, own_address, options->token);
+    AUTO(json_text_release) json_t *response = NULL;
+    enum errc code = has_certificate ? check_certificate(node, config->peer_cert, err)
+                                     : add_signing_request(config, request, err);
 
     if (code != OK) {
         return code;
     }
     CRASHPOINT(JOIN_REQUESTED);
-    code = ask_group(cli, cli->address, "/v1/join", has_certificate, ask, &answer, err);
+    code =
+        ask_member(config, options->address, "/v1/join", has_certificate, request, &response, err);
     CRASHPOINT(JOIN_ANSWERED);
     if (code == OK && !has_certificate) {
-        code = keep_certificate(cli, &answer, err);
+        code = keep_certificate(node, response, err);
     }
-    if (code == OK) {
-        code = take_place(cli, engine, &answer, err);
-    }
-    buf_fini(&answer);
-    return code;
+    return code == OK ? record_membership(config, engine, response, err) : code;
 }
 
-enum errc node_cli_join_store(const struct node_cli *cli, const char *token, struct err *err) {
-    struct admin_ask ask = {.id = cli->id};
+enum errc join_region(const struct local_node *node, const struct join_options *options,
+                      struct err *err) {
+    char own[LIMIT_ADDRESS + 1];
     struct engine *engine = NULL;
-    enum errc code = node_cli_own_address(cli, cli->learner != NULL, ask.address, err);
+    bool has_beginning = true;
+    enum errc code = local_node_address(node, options->is_learner, own, err);
 
-    if (code == OK && strcmp(ask.address, "self") == 0) {
+    if (code == OK && strcmp(own, "self") == 0) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "[raft] listen must be given: other nodes have to reach this one");
+                       "[raft] listen must be set, so that other nodes can reach this node");
     }
-    if (token != NULL) {
-        (void)snprintf(ask.token, sizeof(ask.token), "%s", token);
-    } else if (code == OK) {
-        code = read_token(cli->token_file, ask.token, err);
-    }
-    if (code == OK) {
-        code = node_cli_open_store(cli, &engine, err);
-    }
-    if (code == OK) {
-        bool has_beginning = true;
-        code = node_has_beginning(engine, &has_beginning, err);
-        /* One that waits already may ask again; one that has lived says so. */
-        code = code == OK && has_beginning ? node_await_join(engine, err) : code;
-    }
+    code = code == OK ? local_node_open_store(node, &engine, err) : code;
+    code = code == OK ? node_has_beginning(engine, &has_beginning, err) : code;
+    /* This call accepts a store that is already waiting to join, and refuses any other used store.
+     */
+    code = code == OK && has_beginning ? node_await_join(engine, err) : code;
     CRASHPOINT(JOIN_AWAITING);
-    if (code == OK) {
-        code = have_authority(cli, err);
-    }
+    code = code == OK ? ensure_ca(node->config, options, err) : code;
     if (code == OK) {
         CRASHPOINT(JOIN_AUTHORITY);
-        code = join_with(cli, engine, &ask, err);
+        code = request_join(node, options, own, engine, err);
     }
     engine_close(engine);
-    admin_ask_fini(&ask);
     return code;
 }
 
-int node_cli_join(struct node_cli *cli) {
-    struct err err;
-    enum errc code;
+/* --- rejoining --- */
 
-    if (cli->address == NULL || cli->token_file == NULL || cli->ca_sha256 == NULL) {
-        print(stderr, "redoubt: --address, --token-file and --ca-sha256 are needed\n");
-        return CLI_USAGE;
-    }
-    code = node_cli_must_not_run(cli, &err);
-    if (code == OK) {
-        code = node_cli_join_store(cli, NULL, &err);
-    }
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    print(stdout,
-          "Node %016" PRIx64 " has joined region %s. Start its server: it gets the data, and "
-          "becomes a voter when it has them%s.\n",
-          cli->id, cli->config->region,
-          cli->learner != NULL ? " and is promoted (redoubt node promote)" : "");
-    return EXIT_SUCCESS;
-}
-
-/* --- rebuild --- */
-
-/* A process that we do not hear at the administrator's listener may still have it open. */
+/* Tests RocksDB's lock, because a process can have the store open without serving the socket. */
 static bool store_is_open(const char *store) {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     char path[PATH_MAX + 8];
@@ -341,10 +315,11 @@ static bool store_is_open(const char *store) {
     return is_open;
 }
 
-/* Out of the way, for whoever wants to look at it. */
-static enum errc move_store(const struct node_cli *cli, struct err *err) {
-    char store[PATH_MAX], place[NODE_CLI_PLACE];
-    enum errc code = node_cli_store_path(cli, store, err);
+/* The old store is renamed and not deleted, so that an operator can still examine it. */
+static enum errc move_store(const struct local_node *node, void (*moved_cb)(const char *path),
+                            struct err *err) {
+    char store[PATH_MAX], target[PATH_MAX + 32];
+    enum errc code = local_node_store_path(node, store, err);
 
     if (code != OK || !is_there(store)) {
         return code;
@@ -352,175 +327,128 @@ static enum errc move_store(const struct node_cli *cli, struct err *err) {
     if (store_is_open(store)) {
         return err_set(err, ERR_INVALID_REQUEST, "a process has %s open: stop it first", store);
     }
-    for (int i = 1; i <= DAMAGED_MOST; i++) {
-        (void)snprintf(place, sizeof(place), "%s.damaged-%d", store, i);
-        if (is_there(place)) {
+    for (int i = 1; i <= DAMAGED_MAX; i++) {
+        (void)snprintf(target, sizeof(target), "%s.damaged-%d", store, i);
+        if (is_there(target)) {
             continue;
         }
-        if (rename(store, place) != 0) {
+        if (rename(store, target) != 0) {
             return err_set(err, ERR_IO, "cannot move %s: %s", store, strerror(errno));
         }
-        cli->moved_cb(place);
+        moved_cb(target);
         return folder_sync_of(store, err);
     }
-    return err_set(err, ERR_IO, "%s: too many damaged stores lie beside it", store);
+    return err_set(err, ERR_IO, "cannot move %s: delete some of the old stores %s.damaged-*", store,
+                   store);
 }
 
-/* It stays what it was told to be when it joined. */
-static bool was_learner(const struct node_cli *cli, const struct members_file *known) {
-    struct member_address address;
+/* The peer listeners at which a node can rejoin. */
+struct contacts {
+    char addresses[LIMIT_PEERS][LIMIT_ADDRESS + 1];
+    size_t n;
+    bool was_learner; /* A node that joined as a learner also rejoins as a learner. */
+};
 
-    for (size_t i = 0; i < known->n; i++) {
-        if (known->members[i].id == cli->id) {
-            return member_address_parse(known->members[i].address, &address) == OK &&
-                   address.is_learner;
+static enum errc find_contacts(const struct local_node *node, const char *address,
+                               struct contacts *ret, struct err *err) {
+    struct members_file known;
+    const enum errc code = members_file_read(node->config->data, &known, err);
+
+    for (size_t i = 0; code == OK && i < known.n; i++) {
+        struct member_address member;
+        if (member_address_parse(known.members[i].address, &member) != OK) {
+            continue;
+        }
+        if (known.members[i].id == node->id) {
+            ret->was_learner = member.is_learner;
+        } else {
+            memcpy(ret->addresses[ret->n++], member.peer, sizeof(member.peer));
         }
     }
-    return false;
+    if (address != NULL) {
+        (void)snprintf(ret->addresses[0], sizeof(ret->addresses[0]), "%s", address);
+        ret->n = 1;
+    }
+    if (code == OK && ret->n == 0) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "this node knows no other member of its region: name one with --address");
+    }
+    return code;
 }
 
-static bool knows_another(const struct node_cli *cli, const struct members_file *known) {
-    struct member_address address;
+/* The leader first removes this node and then adds it again. If the leader fails between the two
+ * steps, this token lets the node join. The file is kept until the node is a member again. */
+static enum errc rejoin_token(const char *path, char out[JOIN_TOKEN_TEXT + 1], struct err *err) {
+    uint8_t raw[JOIN_TOKEN_TEXT / 2];
 
-    for (size_t i = 0; i < known->n; i++) {
-        if (known->members[i].id != cli->id &&
-            member_address_parse(known->members[i].address, &address) == OK) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* What lets this node join if the leader that took it out of the group dies before it has taken it
- * in again. Kept until it is in, so that the command can be given again. */
-static enum errc rejoin_token(const struct node_cli *cli, char path[PATH_MAX],
-                              char out[ADMIN_TOKEN_TEXT + 1], struct err *err) {
-    uint8_t raw[ADMIN_TOKEN_TEXT / 2];
-    const enum errc code = folder_path(path, cli->config->data, "rejoin", NULL, err);
-
-    if (code != OK) {
-        return code;
-    }
-    if (is_there(path) && read_token(path, out, err) == OK) {
+    if (is_there(path) && join_token_read(path, out, err) == OK) {
         return OK;
     }
     world_random(world_system(), raw, sizeof(raw));
     hex_encode(raw, sizeof(raw), out);
     wipe(raw, sizeof(raw));
-    return key_file_replace(path, KEY_FILE_PRIVATE, out, ADMIN_TOKEN_TEXT, err);
+    return key_file_replace(path, KEY_FILE_PRIVATE, out, JOIN_TOKEN_TEXT, err);
 }
 
-/* A member leaves and comes back; one that was taken out and not in again joins, with its token. */
-static enum errc ask_back(const struct node_cli *cli, const char *address, struct admin_ask *ask,
-                          struct buf *answer, struct err *err) {
-    enum errc code;
+/* A member rejoins by its certificate. A node that was already removed joins with its token. */
+static enum errc rejoin_at(const struct local_node *node, const char *address, const char *own,
+                           const char *token, json_t **ret, struct err *err) {
+    AUTO(json_text_release) json_t *as_member = new_request(0, own, token);
+    AUTO(json_text_release) json_t *as_new = new_request(node->id, own, token);
     struct err refusal;
+    enum errc code = ask_member(node->config, address, "/v1/rejoin", true, as_member, ret, err);
 
-    ask->id = 0; /* the certificate says it */
-    code = ask_group(cli, address, "/v1/rejoin", true, ask, answer, err);
     if (code != ERR_ACCESS_DENIED) {
         return code;
     }
-    buf_fini(answer);
-    ask->id = cli->id;
-    code = ask_group(cli, address, "/v1/join", true, ask, answer, &refusal);
+    code = ask_member(node->config, address, "/v1/join", true, as_new, ret, &refusal);
     return code == OK ? OK
                       : err_set(err, code,
-                                "this node is no member of its region any more, and its own token "
-                                "is no good (%s). Let it join: redoubt node join, with a token, "
-                                "or [raft] join_by_certificate on the members",
-                                refusal.message);
+                                "this node is no longer a member of region %s, and its saved join "
+                                "token was not accepted (%s). Run `redoubt node join` with a new "
+                                "token, or set [raft] join_by_certificate on the members",
+                                node->config->region, refusal.message);
 }
 
-/* Each that may know the leader, until one answers. */
-static enum errc rejoin(const struct node_cli *cli, const struct members_file *known,
-                        struct buf *answer, struct err *err) {
-    struct admin_ask ask = {.id = 0};
-    char token_path[PATH_MAX];
-    enum errc code = node_cli_own_address(cli, was_learner(cli, known), ask.address, err);
+static enum errc rejoin(const struct local_node *node, const struct contacts *contacts,
+                        json_t **ret, struct err *err) {
+    char own[LIMIT_ADDRESS + 1], token_path[PATH_MAX], token[JOIN_TOKEN_TEXT + 1];
+    enum errc code = local_node_address(node, contacts->was_learner, own, err);
 
-    if (code == OK) {
-        code = rejoin_token(cli, token_path, ask.token, err);
-    }
-    if (code == OK && cli->address != NULL) {
-        code = ask_back(cli, cli->address, &ask, answer, err);
-    } else if (code == OK) {
-        code = err_default(err, ERR_UNAVAILABLE);
-    }
-    for (size_t i = 0; cli->address == NULL && i < known->n; i++) {
-        struct member_address listener;
+    code = code == OK ? folder_path(token_path, node->config->data, "rejoin", NULL, err) : code;
+    code = code == OK ? rejoin_token(token_path, token, err) : code;
+    for (size_t i = 0, n = code == OK ? contacts->n : 0; i < n; i++) {
+        code = rejoin_at(node, contacts->addresses[i], own, token, ret, err);
         if (code != ERR_UNAVAILABLE && code != ERR_OUTCOME_UNKNOWN) {
             break;
-        }
-        if (known->members[i].id != cli->id &&
-            member_address_parse(known->members[i].address, &listener) == OK) {
-            buf_fini(answer);
-            code = ask_back(cli, listener.peer, &ask, answer, err);
         }
     }
     if (code == OK) {
         (void)unlink(token_path);
     }
-    admin_ask_fini(&ask);
+    wipe(token, sizeof(token));
     return code;
 }
 
-/* The old store goes first: from the moment at which the group takes this node for an empty one, it
- * must not start with what it had. */
-enum errc node_cli_rebuild_store(const struct node_cli *cli, struct err *err) {
-    struct members_file known;
+/* The old store is moved before the request is sent: once the region treats this node as empty, the
+ * node must never start with its old data. */
+enum errc join_again(const struct local_node *node, const char *address,
+                     void (*moved_cb)(const char *path), struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct contacts contacts = {.n = 0};
     struct engine *engine = NULL;
-    struct buf answer;
-    enum errc code = check_certificate(cli, cli->config->peer_cert, err);
+    enum errc code = check_certificate(node, node->config->peer_cert, err);
 
-    buf_init(&answer, JOIN_ANSWER_MAX);
-    if (code == OK) {
-        code = members_file_read(cli->config->data, &known, err);
-    }
-    if (code == OK && cli->address == NULL && !knows_another(cli, &known)) {
-        code = err_set(err, ERR_INVALID_PARAMETER,
-                       "no other member is known here: say where one is with --address");
-    }
-    if (code == OK) {
-        code = store_forget_fetched(cli->config->data, err);
-    }
-    if (code == OK) {
-        code = move_store(cli, err);
-    }
+    code = code == OK ? find_contacts(node, address, &contacts, err) : code;
+    code = code == OK ? store_forget_fetched(node->config->data, err) : code;
+    code = code == OK ? move_store(node, moved_cb, err) : code;
     if (code == OK) {
         CRASHPOINT(REBUILD_MOVED);
-        code = rejoin(cli, &known, &answer, err);
+        code = rejoin(node, &contacts, &response, err);
     }
     CRASHPOINT(REBUILD_REJOINED);
-    if (code == OK) {
-        code = node_cli_open_store(cli, &engine, err);
-    }
-    if (code == OK) {
-        code = take_place(cli, engine, &answer, err);
-    }
+    code = code == OK ? local_node_open_store(node, &engine, err) : code;
+    code = code == OK ? record_membership(node->config, engine, response, err) : code;
     engine_close(engine);
-    buf_fini(&answer);
     return code;
-}
-
-static void print_moved(const char *place) {
-    print(stdout, "The old store is %s; delete it when nobody needs it any more.\n", place);
-}
-
-int node_cli_rebuild(struct node_cli *cli) {
-    struct err err;
-    enum errc code = node_cli_must_not_run(cli, &err);
-
-    cli->moved_cb = print_moved;
-    if (code == OK) {
-        code = node_cli_rebuild_store(cli, &err);
-    }
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    print(stdout,
-          "Node %016" PRIx64 " is a spare of region %s. Start its server: it gets the data, "
-          "and becomes a voter when it has them.\n",
-          cli->id, cli->config->region);
-    return EXIT_SUCCESS;
 }

@@ -3,8 +3,8 @@
 #include "base/crashpoint.h"
 #include "base/folder.h"
 #include "base/log.h"
-#include "server/cli/node_cli_internal.h"
 #include "server/config/node_identity.h"
+#include "server/node/join.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/engine/engine.h"
 #include "storage/engine/log_store.h"
@@ -29,10 +29,10 @@ bool node_rebuild_is_pending(const struct config *config) {
 
 static void log_moved(const char *place) {
     LOG_INFO("server.store_moved", F_STR("place", place),
-             F_STR("detail", "delete it when nobody needs it any more"));
+             F_STR("detail", "delete the old store when you no longer need it"));
 }
 
-/* False: a signal came. */
+/* Returns false if SIGTERM or SIGINT arrived. */
 static bool pause_a_while(void) {
     const struct timespec pause = {.tv_sec = PAUSE_S};
     sigset_t signals;
@@ -43,17 +43,20 @@ static bool pause_a_while(void) {
 }
 
 bool node_rebuild(const struct config *config) {
-    struct node_cli cli = {.config = (struct config *)(uintptr_t)config, /* only read */
-                           .moved_cb = log_moved};
+    struct local_node node = {.config = config};
     struct err err;
 
     for (;;) {
-        enum errc code = node_identity_load(config->data, &cli.id, &err);
+        enum errc code = node_identity_load(config->data, &node.id, &err);
         if (code == OK) {
-            code = node_cli_rebuild_store(&cli, &err);
+            code = join_again(&node, NULL, log_moved, &err);
         }
         if (code == OK) {
-            LOG_INFO("server.rebuilt", F_STR("detail", "the group sends this node its data"));
+            LOG_INFO(
+                "server.rebuilt",
+                F_STR(
+                    "detail",
+                    "the node has rejoined its region and will receive the data from the leader"));
             return true;
         }
         LOG_ERROR("server.rebuild_failed", F_STR("error", err.message));
@@ -71,7 +74,7 @@ void node_install(const struct config *config, const struct installer *installer
     const struct engine_options options = {.path = path};
     const char *id;
     const struct core_snapshot *fetched = installer_fetched(installer, &id);
-    /* Without the manifest: it names files of another node. */
+    /* The snapshot's manifest is left out, because it lists the files of another node. */
     const struct log_snapshot row = {.index = fetched->index,
                                      .term = fetched->term,
                                      .configuration_index = fetched->configuration_index,

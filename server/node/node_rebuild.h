@@ -1,4 +1,4 @@
-/* Gives a node another store, while no server runs on its data folder. */
+/* Replaces a node's store between two runs of the server in one process. */
 #ifndef SERVER_NODE_NODE_REBUILD_H
 #define SERVER_NODE_NODE_REBUILD_H
 
@@ -7,16 +7,16 @@
 
 #include <stdbool.h>
 
-/* Of a node whose store must not be used any more (node_is_outdated in cluster/raft/node.h), as
- * `redoubt node rebuild` does. The server's signals are blocked. When this returns true, the node
- * is a spare whose store is empty, or has the store that it had: then it may be tried again later.
- * An attempt that is cut short is finished by the next call, also of another process. False: a
- * signal has told the process to end. */
+/* Does the work of `redoubt node rebuild` for an outdated node (node_is_outdated in
+ * cluster/raft/node.h). The caller has blocked SIGTERM and SIGINT, and the result is false if one
+ * of them arrived. Otherwise the node is now a spare with an empty store, or still has its old
+ * store and may try again later. The next call finishes an interrupted rebuild, even after a
+ * restart. */
 bool node_rebuild(const struct config *config);
-/* The last attempt was cut short: there is no store. */
+/* Returns true if an interrupted rebuild has left the node without a store. */
 bool node_rebuild_is_pending(const struct config *config);
-/* Makes the snapshot that was fetched the store. Nobody votes any more, so that the vote which the
- * new store is given is the last one. When it fails the old store is opened again, and the leader
+/* Turns the downloaded snapshot into the node's store. Raft has stopped, so the vote that is copied
+ * from the old store is final. After a failure the server reopens the old store, and the leader
  * offers its snapshot again. */
 void node_install(const struct config *config, const struct installer *installer);
 

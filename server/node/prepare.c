@@ -1,15 +1,4 @@
-/* `redoubt node prepare`: gives a node its beginning without an operator, before each start of its
- * server. The node is the one that its certificate names.
- *
- *   it has a store                 the store stays as it is
- *   a node of the region answers   it joins as a learner, also when it was a voter before
- *   it is the first of --nodes     it founds the region, unless the record says that this was done
- *   else                           it waits, says why, and looks again
- *
- * Only the record keeps a node from founding the region again: silence of the other nodes proves
- * nothing. Every step may be cut short and repeated. */
-#include "server/cli/node_cli.h"
-#include "server/cli/node_cli_internal.h"
+#include "server/node/prepare.h"
 
 #include "base/bytes.h"
 #include "base/folder.h"
@@ -17,12 +6,11 @@
 #include "base/text_file.h"
 #include "base/world.h"
 #include "cluster/raft/bootstrap.h"
-#include "cluster/raft/join_client.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/key_file.h"
-#include "crypto/tls/tls.h"
-#include "server/node/founding_record.h"
 #include "server/config/node_identity.h"
+#include "server/node/founding_record.h"
+#include "server/node/join.h"
 #include "storage/checkpoint/checkpoint.h"
 
 #include <errno.h>
@@ -37,16 +25,14 @@
 enum { PAUSE_S = 1, PROBE_MS = 5000, WALK_FILES = 16 };
 
 struct preparation {
-    struct node_cli cli;
-    const char *record, *hold; /* NULL: not given */
+    struct local_node node;
+    const struct prepare_options *options;
     char nodes[LIMIT_PEERS][LIMIT_ADDRESS + 1];
     size_t n_nodes;
-    size_t next;                 /* of the nodes: the one that is asked first in the next round */
-    bool may_found;              /* this node is the first of them, and there is a record */
-    char attempt_path[PATH_MAX]; /* of an attempt to found the region that has not ended */
+    size_t next;                 /* the index in `nodes` at which the next round starts */
+    bool may_found;              /* This node is first in `nodes`, and a record is configured. */
+    char attempt_path[PATH_MAX]; /* the file with the id of an unfinished founding attempt */
 };
-
-/* --- the options --- */
 
 static enum errc read_nodes(struct preparation *self, const char *text, struct err *err) {
     char host[LIMIT_ADDRESS + 1], port[6];
@@ -72,18 +58,18 @@ static enum errc read_nodes(struct preparation *self, const char *text, struct e
 static enum errc find_self(struct preparation *self, struct err *err) {
     char own[LIMIT_ADDRESS + 1];
     struct member_address address;
-    const enum errc code = node_cli_own_address(&self->cli, false, own, err);
+    const enum errc code = local_node_address(&self->node, false, own, err);
 
     if (code != OK) {
         return code;
     }
     if (member_address_parse(own, &address) != OK) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "[raft] listen must be given: other nodes have to reach this one");
+                       "[raft] listen must be set, so that other nodes can reach this node");
     }
     for (size_t i = 0; i < self->n_nodes; i++) {
         if (strcmp(self->nodes[i], address.peer) == 0) {
-            self->may_found = i == 0 && self->record != NULL;
+            self->may_found = i == 0 && self->options->record != NULL;
             return OK;
         }
     }
@@ -99,22 +85,24 @@ static int close_one(const char *path, const struct stat *st, int kind, struct F
     return is_ours ? chmod(path, st->st_mode & S_IRWXU) : 0;
 }
 
-/* Kubernetes opens all files of a volume to the pod's group when it finds the volume's root with
- * another group, and the server refuses keys that are open. The folder itself is closed last. */
+/* Kubernetes makes all files of a volume accessible to the pod's group if the volume's root belongs
+ * to another group. The server refuses such key files, so remove the group's permissions. The
+ * folder itself is changed last, so that an interrupted walk is repeated. */
 static enum errc make_data(const char *data, struct err *err) {
     struct stat st;
     const enum errc code = folder_make(data, err);
 
     if (code == OK && stat(data, &st) == 0 && (st.st_mode & S_IRWXG) != 0 &&
         nftw(data, close_one, WALK_FILES, FTW_DEPTH | FTW_PHYS) != 0) {
-        return err_set(err, ERR_IO, "cannot close %s to its group: %s", data, strerror(errno));
+        return err_set(err, ERR_IO, "cannot remove the group's permissions from %s: %s", data,
+                       strerror(errno));
     }
     return code;
 }
 
 /* The certificate may be issued after the node has started. */
-static enum errc learn_id(struct node_cli *cli, struct err *err) {
-    const struct config *config = cli->config;
+static enum errc learn_id(struct local_node *node, struct err *err) {
+    const struct config *config = node->config;
     struct tls_name name;
     enum errc code;
 
@@ -133,32 +121,33 @@ static enum errc learn_id(struct node_cli *cli, struct err *err) {
         code = node_identity_restore(config->data, name.node, err);
     }
     if (code == OK) {
-        code = node_identity_load(config->data, &cli->id, err);
+        code = node_identity_load(config->data, &node->id, err);
     }
-    if (code == OK && cli->id != name.node) {
+    if (code == OK && node->id != name.node) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "%s is the data folder of node %016" PRIx64 ", but %s names node "
                        "%016" PRIx64,
-                       config->data, cli->id, config->peer_cert, name.node);
+                       config->data, node->id, config->peer_cert, name.node);
     }
     return code;
 }
 
-/* A server that was started on an empty folder leaves a store without a beginning. */
-static enum errc has_store(const struct node_cli *cli, bool *ret, struct err *err) {
+/* A server that was started on an empty folder leaves an uninitialized store, which does not count.
+ */
+static enum errc has_store(const struct local_node *node, bool *ret, struct err *err) {
     char path[PATH_MAX];
     struct engine *engine = NULL;
     bool was_switched = false;
-    enum errc code = node_cli_store_path(cli, path, err);
+    enum errc code = local_node_store_path(node, path, err);
 
     *ret = false;
     if (code == OK) {
-        code = store_switch(cli->config->data, &was_switched, err);
+        code = store_switch(node->config->data, &was_switched, err);
     }
     if (code != OK || (access(path, F_OK) != 0 && errno == ENOENT)) {
         return code;
     }
-    code = node_cli_open_store(cli, &engine, err);
+    code = local_node_open_store(node, &engine, err);
     if (code == OK) {
         code = node_has_beginning(engine, ret, err);
     }
@@ -175,7 +164,8 @@ static void make_attempt(char out[FOUNDING_ATTEMPT + 1]) {
     hex_encode(raw, sizeof(raw), out);
 }
 
-/* On disk before the record names it, so that a founding that is cut short can go on. */
+/* The attempt id is saved before the founding record is written, so that an interrupted founding
+ * can resume with the same id. */
 static enum errc keep_attempt(const char *path, char out[FOUNDING_ATTEMPT + 1], struct err *err) {
     struct secret line = {NULL, 0};
     const bool is_kept = text_line_read(path, FOUNDING_ATTEMPT + 1, &line, err) == OK &&
@@ -196,46 +186,47 @@ static enum errc found(struct preparation *self, struct err *err) {
     enum errc code = keep_attempt(self->attempt_path, attempt, err);
 
     if (code == OK) {
-        code = founding_record_claim(self->record, attempt, err);
+        code = founding_record_claim(self->options->record, attempt, err);
     }
     if (code == ERR_RESOURCE_EXISTS) {
         return err_set(err, ERR_UNAVAILABLE,
                        "this node has no store and no other node answers, but %s says that the "
                        "region was founded before. Start the other nodes, or restore a backup. To "
                        "begin an empty region, delete that record",
-                       self->record);
+                       self->options->record);
     }
     if (code == OK) {
-        code = node_cli_bootstrap_store(&self->cli, err);
+        code = local_node_bootstrap(&self->node, NULL, err);
     }
     if (code == OK) {
-        print(stdout, "Node %016" PRIx64 " has founded region %s.\n", self->cli.id,
-              self->cli.config->region);
+        print(stdout, "Node %016" PRIx64 " has founded region %s.\n", self->node.id,
+              self->node.config->region);
     }
     return code;
 }
 
-/* A region that came from a backup, or moved here with its volumes, gets its record too. A node
- * that has its beginning starts even when that fails. */
+/* Writes the founding record for a region that was restored from a backup or moved with its
+ * volumes. A failure does not prevent the start, because the node already has a store. */
 static void renew_record(const struct preparation *self) {
     char attempt[FOUNDING_ATTEMPT + 1];
     struct err err;
     enum errc code;
 
     make_attempt(attempt);
-    code = founding_record_claim(self->record, attempt, &err);
+    code = founding_record_claim(self->options->record, attempt, &err);
     if (code != OK && code != ERR_RESOURCE_EXISTS) {
-        print(stderr, "redoubt: the record of the founding is not checked: %s\n", err.message);
+        print(stderr, "redoubt: cannot check the founding record: %s\n", err.message);
     }
 }
 
 /* --- joining --- */
 
-/* Anything but silence counts: a node with another authority is a reason to stop and look. */
-static bool answers(const struct node_cli *cli, const char *address) {
+/* A certificate from another authority also counts as an answer: an operator must investigate
+ * before a second region is founded. */
+static bool answers(const struct local_node *node, const char *address) {
     struct join_call call = {.address = address,
-                             .region = cli->config->region,
-                             .ca_path = cli->config->peer_ca,
+                             .region = node->config->region,
+                             .ca_path = node->config->peer_ca,
                              .method = "GET",
                              .path = "/v1/ca",
                              .timeout_ms = PROBE_MS};
@@ -246,12 +237,13 @@ static bool answers(const struct node_cli *cli, const char *address) {
     return code == OK || code == ERR_ACCESS_DENIED;
 }
 
-/* In turn, so that a node that is cut off from the leader is not asked for ever. NULL: none. */
+/* Returns the address of a node that answers, or NULL. The nodes take turns, because a node that is
+ * cut off from the leader answers but cannot admit a member. */
 static const char *find_node(struct preparation *self) {
     for (size_t i = 0; i < self->n_nodes; i++) {
         const char *address = self->nodes[self->next];
         self->next = (self->next + 1) % self->n_nodes;
-        if (answers(&self->cli, address)) {
+        if (answers(&self->node, address)) {
             return address;
         }
     }
@@ -259,56 +251,59 @@ static const char *find_node(struct preparation *self) {
 }
 
 static void print_moved(const char *place) {
-    print(stdout, "A store that never had a beginning is now %s.\n", place);
+    print(stdout, "An uninitialized store was moved to %s.\n", place);
 }
 
-static enum errc join(struct node_cli *cli, struct err *err) {
+static enum errc join(const struct local_node *node, const char *address, struct err *err) {
     struct err why;
 
-    cli->moved_cb = print_moved;
-    if (node_cli_rebuild_store(cli, &why) != OK) {
-        return err_set(err, ERR_UNAVAILABLE, "the region does not take this node in: %s",
+    if (join_again(node, address, print_moved, &why) != OK) {
+        return err_set(err, ERR_UNAVAILABLE, "this node could not join its region: %s",
                        why.message);
     }
     print(stdout, "Node %016" PRIx64 " has joined region %s. It votes when it has the data.\n",
-          cli->id, cli->config->region);
+          node->id, node->config->region);
     return OK;
 }
 
 /* --- the rounds --- */
 
-/* ERR_UNAVAILABLE: the next round may do better. */
+/* Returns ERR_UNAVAILABLE if a later round may succeed. */
 static enum errc prepare(struct preparation *self, struct err *err) {
-    struct node_cli *cli = &self->cli;
+    struct local_node *node = &self->node;
+    const char *address;
     bool is_stored = false;
-    /* First, because a command that somebody runs while the node is held would invent an id. */
-    enum errc code = learn_id(cli, err);
+    /* The id is stored even while the node is held. Otherwise a command that an operator runs in
+     * the meantime would create a random id. */
+    enum errc code = learn_id(node, err);
 
-    if (self->hold != NULL && access(self->hold, F_OK) == 0) {
-        return err_set(err, ERR_UNAVAILABLE, "this node is held while %s exists", self->hold);
+    if (self->options->hold != NULL && access(self->options->hold, F_OK) == 0) {
+        return err_set(err, ERR_UNAVAILABLE, "this node is held while %s exists",
+                       self->options->hold);
     }
     if (code == OK) {
-        code = has_store(cli, &is_stored, err);
+        code = has_store(node, &is_stored, err);
     }
     if (code != OK) {
         return code;
     }
     if (is_stored) {
-        print(stdout, "Node %016" PRIx64 " of region %s has its store.\n", cli->id,
-              cli->config->region);
+        print(stdout, "Node %016" PRIx64 " of region %s has its store.\n", node->id,
+              node->config->region);
         return OK;
     }
-    cli->address = find_node(self);
-    if (cli->address != NULL) {
-        return join(cli, err);
+    address = find_node(self);
+    if (address != NULL) {
+        return join(node, address, err);
     }
     return self->may_found ? found(self, err)
                            : err_set(err, ERR_UNAVAILABLE,
                                      "this node has no store, and no node of region %s answers",
-                                     cli->config->region);
+                                     node->config->region);
 }
 
-/* Signals are taken between rounds: as process 1 of a container it would ignore them otherwise. */
+/* Signals are received explicitly between rounds, because process 1 of a container ignores signals
+ * for which it has no handler. */
 static enum errc prepare_until_done(struct preparation *self, struct err *err) {
     const struct timespec pause = {.tv_sec = PAUSE_S};
     struct err said = {.code = OK};
@@ -323,54 +318,29 @@ static enum errc prepare_until_done(struct preparation *self, struct err *err) {
             said = *err;
         }
         if (sigtimedwait(&signals, NULL, &pause) > 0) {
-            return err_set(err, ERR_UNAVAILABLE, "stopped before the node had its beginning");
+            return err_set(err, ERR_UNAVAILABLE, "interrupted before the node had a store");
         }
     }
     return code;
 }
 
-static enum errc run(struct preparation *self, const char *nodes, struct err *err) {
-    struct node_cli *cli = &self->cli;
-    enum errc code = read_nodes(self, nodes, err);
+enum errc node_prepare(const struct config *config, const struct prepare_options *options,
+                       struct err *err) {
+    struct preparation self = {.node.config = config, .options = options};
+    enum errc code = read_nodes(&self, options->nodes, err);
 
-    code = code == OK ? config_load(cli->config_path, &cli->config, err) : code;
-    code = code == OK ? find_self(self, err) : code;
-    code = code == OK ? node_cli_must_not_run(cli, err) : code;
-    code = code == OK ? make_data(cli->config->data, err) : code;
-    if (code == OK) {
-        code = folder_path(self->attempt_path, cli->config->data, "founding", NULL, err);
-    }
-    code = code == OK ? prepare_until_done(self, err) : code;
-    if (code != OK || !self->may_found) {
+    code = code == OK ? find_self(&self, err) : code;
+    code = code == OK ? local_node_check_stopped(&self.node, err) : code;
+    code = code == OK ? make_data(config->data, err) : code;
+    code = code == OK ? folder_path(self.attempt_path, config->data, "founding", NULL, err) : code;
+    code = code == OK ? prepare_until_done(&self, err) : code;
+    if (code != OK || !self.may_found) {
         return code;
     }
-    renew_record(self);
-    /* With its attempt, a node that loses only its store would found the region again. */
-    if (unlink(self->attempt_path) != 0 && errno != ENOENT) {
-        return err_set(err, ERR_IO, "cannot remove %s: %s", self->attempt_path, strerror(errno));
+    renew_record(&self);
+    /* If the attempt id stayed, a node that later lost its store would found the region again. */
+    if (unlink(self.attempt_path) != 0 && errno != ENOENT) {
+        return err_set(err, ERR_IO, "cannot remove %s: %s", self.attempt_path, strerror(errno));
     }
-    return folder_sync(cli->config->data, err);
-}
-
-int node_cli_prepare(const char *name, int argc, char **argv) {
-    struct preparation self = {.cli.verb = name};
-    const char *nodes = NULL;
-    const struct option_slot slots[] = {
-        {"config", &self.cli.config_path, OPTION_NEEDED},
-        {"nodes", &nodes, OPTION_NEEDED},
-        {"record", &self.record, OPTION_FREE},
-        {"hold", &self.hold, OPTION_FREE},
-    };
-    struct err err;
-    int status;
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    status = cli_end(run(&self, nodes, &err), &err);
-    if (self.cli.config != NULL) {
-        status = cli_hand_over(self.cli.config->data, status);
-    }
-    config_free(self.cli.config);
-    return status;
+    return folder_sync(config->data, err);
 }

@@ -1,4 +1,4 @@
-/* Tells the regions of a deployment of a new one. */
+/* Announces a new region to the existing regions of a deployment. */
 #ifndef SERVER_SETUP_ANNOUNCE_H
 #define SERVER_SETUP_ANNOUNCE_H
 

@@ -8,7 +8,7 @@
 
 enum { NAME = 128 };
 
-/* Each machine has its own, or gets them otherwise. */
+/* These settings are specific to a machine, or reach the new node in another way. */
 static const char *const not_inherited[] = {
     "node region",     "node data",       "api listen",     "api tls_cert", "api tls_key",
     "api credentials", "peer listen",     "peer address",   "peer ca",      "peer cert",
@@ -26,7 +26,8 @@ static bool is_regular(const char *path) {
     return stat(path, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-/* The file travels, and lies beside the configuration there: "section key" as section-key. */
+/* Copies the file that a setting names into the setup. On the new machine the file of the setting
+ * "section key" is called section-key, and is stored beside the configuration. */
 static enum errc add_named_file(struct setup *setup, const char *name, const char *path,
                                 struct err *err) {
     char file[NAME];
@@ -57,13 +58,14 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
         if (is_regular(path)) {
             return add_named_file(inheriting->setup, name, path, err);
         }
-        value = path; /* a folder, which all nodes see in the same place */
+        value = path; /* A folder must have the same path on all nodes. */
     }
     setup_add_text(inheriting->setup, SETUP_SETTING, name, value);
     return OK;
 }
 
-/* A program or a token must be there already. */
+/* Key files are copied. A helper program or a hardware token must already exist on the new machine.
+ */
 static enum errc add_root_key(struct setup *setup, const struct config *config, struct err *err) {
     struct root_source source;
     enum errc code = OK;

@@ -1,5 +1,5 @@
-/* What a new node takes over from the node that invites it: all settings but those of that machine
- * alone, and the files that they name. */
+/* Copies the inviting node's settings, and the files that they name, into the setup of a new node.
+ * Settings that are specific to a machine are left out. */
 #ifndef SERVER_SETUP_INHERIT_H
 #define SERVER_SETUP_INHERIT_H
 

@@ -8,9 +8,9 @@
 #include "crypto/tls/tls.h"
 #include "server/cli/admin_client.h"
 #include "server/cli/client_env.h"
-#include "server/cli/node_cli_internal.h"
 #include "server/cli/options.h"
 #include "server/dev/probe.h"
+#include "server/node/join.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -45,13 +45,14 @@ static enum errc own_address(const struct setup *setup, struct setup_address *re
     const char *address = setup_find(setup, SETUP_FACT, "address");
 
     if (address == NULL || setup_find(setup, SETUP_FACT, "region") == NULL) {
-        (void)err_set(err, ERR_MALFORMED, "the invitation is of another release");
+        (void)err_set(err, ERR_MALFORMED,
+                      "the invitation was created by an incompatible release of Redoubt");
         return ERR_MALFORMED;
     }
     return setup_address_read(address, ret, err);
 }
 
-/* The node either creates a credentials file, or is given one, or does without. */
+/* A node has a credentials file if it creates the file itself or receives it in the setup. */
 static bool has_credentials(const struct setup *setup) {
     return setup_find(setup, SETUP_FACT, "account") != NULL ||
            setup_find(setup, SETUP_PRIVATE, SETUP_CREDENTIALS) != NULL;
@@ -65,15 +66,14 @@ static enum errc add_listener(struct setup *all, const char *name, const char *h
 
     (void)snprintf(text, sizeof(text), "%s:%u", host, port);
     setup_add_text(all, SETUP_SETTING, name, text);
-    return probe_port_is_free(host, port)
-               ? OK
-               : err_set(err, ERR_IO,
-                         "cannot listen on %s: the port is taken, or the address is not this "
-                         "machine's",
-                         text);
+    return probe_port_is_free(host, port) ? OK
+                                          : err_set(err, ERR_IO,
+                                                    "cannot listen on %s: the port is taken, or "
+                                                    "the address does not belong to this machine",
+                                                    text);
 }
 
-/* All addresses of the machine, unless the node is for the machine alone. */
+/* By default the node listens on all addresses, unless its own address is a loopback address. */
 static const char *bind_of(const struct setup_address *own, const struct install_options *options) {
     if (options->bind != NULL || host_is_loopback(own->host)) {
         return options->bind != NULL ? options->bind : own->host;
@@ -97,7 +97,7 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
                : code;
 }
 
-/* This machine's own settings come first, and so count before those that the setup brings. */
+/* This machine's settings come first, so they override the inherited settings. */
 static enum errc make_config(const struct site *site, const struct setup *setup,
                              const struct setup_address *own, const struct install_options *options,
                              struct buf *out, struct err *err) {
@@ -186,23 +186,25 @@ static enum errc put_admin_env(struct site *site, const char *region,
 /* --- the store --- */
 
 static enum errc begin_store(struct site *site, const struct setup *setup, struct err *err) {
-    const char *token = setup_find(setup, SETUP_FACT, "token");
     char fingerprint[65], ca[PATH_MAX];
-    struct node_cli cli = {.config_path = site->config,
-                           .address = setup_find(setup, SETUP_FACT, "member"),
-                           .ca_sha256 = fingerprint};
+    const struct join_options join = {.address = setup_find(setup, SETUP_FACT, "member"),
+                                      .token = setup_find(setup, SETUP_FACT, "token"),
+                                      .ca_sha256 = fingerprint};
+    struct config *config = NULL;
+    struct local_node node;
     enum errc code = tls_fingerprint(site_path(site, SETUP_CA, ca), fingerprint, err);
 
     site_claim_data(site);
     code = code == OK ? act_as_owner(site->data, err) : code;
-    code = code == OK ? node_cli_open(&cli, NODE_LOST, err) : code;
-    code = code == OK ? node_cli_must_not_run(&cli, err) : code;
+    code = code == OK ? config_load(site->config, &config, err) : code;
+    code = code == OK ? local_node_open(config, NODE_ID_CERTIFICATE, &node, err) : code;
+    code = code == OK ? local_node_check_stopped(&node, err) : code;
     if (code == OK) {
-        code = token != NULL ? node_cli_join_store(&cli, token, err)
-                             : node_cli_bootstrap_store(&cli, err);
+        code = join.token != NULL ? join_region(&node, &join, err)
+                                  : local_node_bootstrap(&node, NULL, err);
     }
     act_as_self();
-    config_free(cli.config);
+    config_free(config);
     return code;
 }
 
@@ -257,10 +259,9 @@ static enum errc start_service(const struct site *site, struct err *err) {
     return err_set(err, ERR_UNAVAILABLE,
                    "the node is set up and started, but %s. See `redoubt node status` and "
                    "`journalctl -u redoubt`",
-                   report.status.is_sealed
-                       ? "it is sealed: `redoubt key status` says why"
-                       : "does not serve yet. It may still get its region's data, or "
-                         "a firewall keeps the other nodes from its ports");
+                   report.status.is_sealed ? "it is sealed: `redoubt key status` says why"
+                                           : "it is not ready yet. It may still be receiving the "
+                                             "region's data, or a firewall may block its ports");
 }
 
 enum errc install_start(const struct site *site, const struct setup *setup,

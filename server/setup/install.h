@@ -1,5 +1,5 @@
-/* Makes a setup a node of this machine: its files, its configuration, the beginning of its store,
- * and its start. What `redoubt init` and `redoubt join` share. One thread. */
+/* Installs a setup on this machine: writes the files and the configuration, initializes the store,
+ * and starts the node. Used by `redoubt init` and `redoubt join`. One thread. */
 #ifndef SERVER_SETUP_INSTALL_H
 #define SERVER_SETUP_INSTALL_H
 
@@ -13,8 +13,8 @@ struct install_options {
 /* Prints the reason and returns false if an option is wrong. */
 bool install_options_read(struct install_options *options);
 
-/* With a token in the setup the node joins its region. Without one it begins a new region, which
- * gets a root key here. */
+/* If the setup has a join token, the node joins its region. Otherwise the node founds a new region
+ * and creates the region's root key. */
 MUSTCHECK enum errc install_node(struct site *site, const struct setup *setup,
                                  const struct install_options *options, struct err *err);
 /* Starts the service and waits for it, or prints the command that starts the node. */

@@ -20,7 +20,7 @@ void invitation_write(const struct invitation *invitation, struct buf *out) {
     wipe(secret, sizeof(secret));
 }
 
-/* The text up to one of `ends`, or to its own end; *text is behind that then. */
+/* Copies the text up to the first character in `ends`, and advances *text past that character. */
 static bool take_part(const char **text, const char *ends, char *out, size_t size) {
     const size_t len = strcspn(*text, ends);
 
@@ -37,8 +37,8 @@ enum errc invitation_read(const char *line, struct invitation *ret, struct err *
 
     if (at == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "the input has no invitation: `redoubt invite` prints one, on the first "
-                       "machine of a region");
+                       "the input has no invitation. To create one, run `redoubt invite` on the "
+                       "first machine of a region");
     }
     at += strlen(INVITATION_PREFIX);
     is_whole = take_part(&at, "-", secret, sizeof(secret)) &&
@@ -50,9 +50,10 @@ enum errc invitation_read(const char *line, struct invitation *ret, struct err *
                take_part(&at, " \t'\"|", ret->address, sizeof(ret->address)) &&
                member_address_split(ret->address, host, port);
     wipe(secret, sizeof(secret));
-    return is_whole ? OK
-                    : err_set(err, ERR_INVALID_PARAMETER,
-                              "the invitation is cut or changed: copy the whole line again");
+    return is_whole
+               ? OK
+               : err_set(err, ERR_INVALID_PARAMETER,
+                         "the invitation is incomplete or was changed: copy the whole line again");
 }
 
 void invitation_ticket(const struct invitation *invitation, uint8_t out[DIGEST_SIZE]) {
@@ -70,8 +71,8 @@ enum errc invitation_seal(const struct invitation *invitation, const struct setu
 
     if (setup->entries.failed) {
         return err_set(err, ERR_LIMIT_EXCEEDED,
-                       "the files that the configuration names are larger than an invitation "
-                       "holds (%d KiB)",
+                       "the files that the configuration names are too large for an invitation (at "
+                       "most %d KiB)",
                        LIMIT_INVITATION / 1024);
     }
     key_of(invitation, key);

@@ -1,10 +1,10 @@
-/* The line that a person carries to a new machine, and the setup that it opens.
+/* An invitation is the line that an operator pastes on a new machine:
  *
  *   redoubt1-SECRET-FINGERPRINT-REGION@HOST:PEERPORT
  *
- * The secret gives a key and a ticket. The setup waits at that node, sealed under the key
- * (api/admin/invitations.h). The new machine shows the ticket only to a node of that region and of
- * the authority with that fingerprint. No server learns the key. */
+ * An encryption key and a ticket are derived from SECRET. The node at HOST stores the new machine's
+ * setup, encrypted with the key (api/admin/invitations.h). No server learns the key. The new
+ * machine sends the ticket only to a node of REGION whose CA has this FINGERPRINT. */
 #ifndef SERVER_SETUP_INVITATION_H
 #define SERVER_SETUP_INVITATION_H
 
@@ -15,7 +15,7 @@
 
 enum { INVITATION_SECRET = 16, INVITATION_LINE = 1024 };
 
-/* To be wiped. */
+/* The caller wipes this struct after use. */
 struct invitation {
     uint8_t secret[INVITATION_SECRET];
     char fingerprint[2 * DIGEST_SIZE + 1];
@@ -23,17 +23,17 @@ struct invitation {
     char address[LIMIT_ADDRESS + 1];
 };
 
-/* Appends it, with a zero behind. */
+/* Appends the line and a terminating zero. */
 void invitation_write(const struct invitation *invitation, struct buf *out);
-/* Finds it in a line, which may be the whole command around it. ERR_INVALID_PARAMETER, with nothing
- * of the line in the message. */
+/* Finds an invitation anywhere in `line`. The message of ERR_INVALID_PARAMETER never quotes the
+ * line, because the line is secret. */
 MUSTCHECK enum errc invitation_read(const char *line, struct invitation *ret, struct err *err);
 
 void invitation_ticket(const struct invitation *invitation, uint8_t out[DIGEST_SIZE]);
-/* Appends at most LIMIT_INVITATION bytes. ERR_LIMIT_EXCEEDED: the setup is larger. */
+/* Encrypts the setup. Returns ERR_LIMIT_EXCEEDED if the result would exceed LIMIT_INVITATION. */
 MUSTCHECK enum errc invitation_seal(const struct invitation *invitation, const struct setup *setup,
                                     struct buf *out, struct err *err);
-/* Into an empty setup. False: this invitation does not open these bytes. */
+/* Decrypts into an empty setup. Returns false if the bytes belong to another invitation. */
 MUSTCHECK bool invitation_open(const struct invitation *invitation, const uint8_t *sealed,
                                size_t len, struct setup *ret);
 

@@ -7,7 +7,7 @@
 #include "cluster/raft/join_client.h"
 #include "crypto/key_file.h"
 #include "server/cli/admin_client.h"
-#include "server/cli/node_cli_internal.h"
+#include "server/node/join.h"
 #include "server/setup/install.h"
 #include "server/setup/invitation.h"
 
@@ -61,7 +61,7 @@ static enum errc fetch(const struct site *site, const struct invitation *invitat
 
     invitation_ticket(invitation, ticket);
     (void)unlink(ca); /* of an attempt that was killed */
-    code = node_cli_fetch_authority(call.address, call.region, invitation->fingerprint, ca, err);
+    code = join_fetch_ca(call.address, call.region, invitation->fingerprint, ca, err);
     code = code == OK ? join_call_run(&call, err) : code;
     (void)unlink(ca);
     if (code == OK && call.status >= 500) {

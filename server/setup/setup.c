@@ -26,10 +26,11 @@ static enum errc read_one(const char *text, struct setup_address *ret, struct er
     const size_t host_len = bracket != NULL ? (size_t)(bracket + 1 - text) : strcspn(text, ":,");
 
     if (host_len > SETUP_HOST || !tls_host_is_valid(text, host_len)) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "'%.*s' is no name or address of a machine: write it as vault1.example.org, "
-                       "192.0.2.7 or [2001:db8::7], in at most %d characters",
-                       (int)len, text, SETUP_HOST);
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "'%.*s' is not a valid host name or address: write it like vault1.example.org, "
+            "192.0.2.7 or [2001:db8::7], in at most %d characters",
+            (int)len, text, SETUP_HOST);
     }
     (void)snprintf(ret->host, sizeof(ret->host), "%.*s", (int)host_len, text);
     ret->port = SETUP_PORT;
@@ -57,7 +58,7 @@ const char *setup_address_text(const struct setup_address *address, unsigned abo
     return out;
 }
 
-/* --- entries: the kind, the value's length, the name and a zero, the value and a zero --- */
+/* --- entries: kind (1 byte), value length (4 bytes), name, zero byte, value, zero byte --- */
 
 void setup_init(struct setup *setup) {
     buf_init(&setup->entries, LIMIT_INVITATION - GCM_OVERHEAD);
@@ -126,7 +127,7 @@ const char *setup_find(const struct setup *setup, enum setup_kind kind, const ch
 
 /* --- a new node --- */
 
-/* For the certificate: without their ports, and with the names by which a machine asks itself. */
+/* Lists the host names for the API certificate: `hosts` without ports, and the loopback names. */
 static enum errc write_hosts(struct buf *out, const char *hosts, struct err *err) {
     do {
         struct setup_address address;
@@ -139,7 +140,9 @@ static enum errc write_hosts(struct buf *out, const char *hosts, struct err *err
     } while (*hosts++ == ',');
     buf_append_str(out, "localhost,127.0.0.1,[::1]");
     buf_append_u8(out, '\0');
-    return out->failed ? err_set(err, ERR_INVALID_PARAMETER, "these are too many host names") : OK;
+    return out->failed ? err_set(err, ERR_INVALID_PARAMETER,
+                                 "there are too many host names for one certificate")
+                       : OK;
 }
 
 static enum errc add_certificate(struct setup *setup, const struct tls_order *order,
@@ -202,8 +205,10 @@ static enum errc write_setting(struct buf *out, const struct setup_entry *entry,
     const char *quote = is_plain ? "" : strchr(value, '"') == NULL ? "\"" : "'";
 
     if (strpbrk(value, "\r\n") != NULL || (!is_plain && strstr(value, quote) != NULL)) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "the value of %s has a line break, or quotes of both kinds", key);
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "cannot write the setting %s: its value contains a line break, or both kinds of quotes",
+            key);
     }
     buf_printf(out, "%s = %s%s%s\n", key, quote, value, quote);
     return OK;
@@ -228,7 +233,7 @@ enum errc setup_write_config(const struct setup *setup, struct buf *out, struct 
     struct setup_entry entry;
     enum errc code = OK;
 
-    buf_append_str(out, "; Relative paths count from this file's folder. `redoubt config example` "
+    buf_append_str(out, "; Paths are relative to this file's folder. `redoubt config example` "
                         "prints every setting,\n; `redoubt config check` tests this file.\n");
     for (size_t at = 0; code == OK && setup_next(setup, &at, &entry);) {
         if (strchr(entry.name, ' ') != NULL && begins_section(setup, &entry)) {

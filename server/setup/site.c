@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* As packaging/redoubt.service has them. */
+/* These values must match packaging/redoubt.service. */
 #define SERVICE_USER  "redoubt"
 #define SERVICE_STATE "/var/lib/redoubt"
 
-enum { NAME_ROOM = 128 }; /* behind the folder, for any file of ours */
+enum { NAME_ROOM = 128 }; /* the bytes that a path reserves for the file name */
 
 static enum errc fail(struct err *err, const char *what, const char *path) {
     return err_set(err, ERR_IO, "cannot %s %s: %s", what, path, strerror(errno));
@@ -30,7 +30,7 @@ enum errc act_as_owner(const char *folder, struct err *err) {
     struct stat st;
 
     if (stat(folder, &st) != 0) {
-        return fail(err, "look at", folder);
+        return fail(err, "access", folder);
     }
     if (getuid() == 0 && (setegid(st.st_gid) != 0 || seteuid(st.st_uid) != 0)) {
         const enum errc code = fail(err, "act as the owner of", folder);
@@ -44,7 +44,7 @@ void act_as_self(void) {
     CHECK(seteuid(getuid()) == 0 && setegid(getgid()) == 0);
 }
 
-/* One that is there stays as it is. */
+/* An existing folder keeps its owner and mode. */
 static enum errc make_folder(const char *path, mode_t mode, uid_t uid, gid_t gid, struct err *err) {
     enum errc code;
 
@@ -109,7 +109,7 @@ enum errc site_open(struct site *site, const char *folder, const char *data, str
                : OK;
 }
 
-/* The folder may have other things: only what a node makes goes. */
+/* Deletes only the node's own files, because the folder may contain other files. */
 static void remove_data(const char *data) {
     static const char *const names[] = {"store", "members", "node-id"};
     char path[PATH_MAX];
@@ -144,7 +144,7 @@ static bool has_data(const struct site *site) {
 enum errc site_check_new(const struct site *site, struct err *err) {
     if (is_there(site->config) || has_data(site)) {
         return err_set(err, ERR_RESOURCE_EXISTS,
-                       "this machine has a node already (%s), which is left as it is",
+                       "this machine has a node already (%s). Nothing was changed",
                        is_there(site->config) ? site->config : site->data);
     }
     return OK;
@@ -187,7 +187,7 @@ enum errc site_put(struct site *site, enum setup_kind kind, const char *name, co
 
     if (name[0] == '\0' || name[0] == '.' || strlen(name) >= NAME_ROOM - 1 ||
         strchr(name, '/') != NULL) {
-        return err_set(err, ERR_MALFORMED, "'%s' is no name for a file of a node", name);
+        return err_set(err, ERR_MALFORMED, "'%s' is not a valid name for a node's file", name);
     }
     code = key_file_create(site_path(site, name, path), KEY_FILE_PRIVATE, data, len, err);
     return site_adopt(site, kind, name, code, err);

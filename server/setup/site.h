@@ -1,6 +1,6 @@
-/* Where a new node's files go on this machine, and whose they are: the places of the systemd
- * service, or one folder. Nothing that is there is overwritten, and what a command has made can be
- * taken back. One thread. */
+/* The location and ownership of a new node's files: either the folders of the systemd service, or a
+ * folder that the user names. Existing files are never overwritten, and a command that fails can
+ * delete the files that it created. One thread. */
 #ifndef SERVER_SETUP_SITE_H
 #define SERVER_SETUP_SITE_H
 
@@ -11,34 +11,35 @@
 
 struct site {
     bool is_service, has_data_inside;
-    struct child_user user; /* of the server */
+    struct child_user user; /* the user that runs the service */
     char folder[PATH_MAX], config[PATH_MAX], data[PATH_MAX];
-    bool is_resumed; /* existing files are kept: an earlier attempt at this setup made them */
+    bool is_resumed; /* Existing files are accepted, because an earlier attempt created them. */
     bool has_made_data;
-    struct buf made; /* paths, a zero behind each */
+    struct buf made; /* the paths of the created files, each terminated by a zero */
 };
 
-/* `folder` NULL: the service's places, for root. `data` NULL: in the folder. Makes the folders.
- * site_close in any case. */
+/* Creates the folders. Without `folder` the service's folders are used, which requires root.
+ * Without `data` the data folder is inside `folder`. Call site_close even after a failure. */
 MUSTCHECK enum errc site_open(struct site *site, const char *folder, const char *data,
                               struct err *err);
-/* Deletes what this command has made, unless `is_kept`. */
+/* Deletes the files that this command created, unless `is_kept`. */
 void site_close(struct site *site, bool is_kept);
-/* ERR_RESOURCE_EXISTS: it has a configuration, or data. */
+/* Returns ERR_RESOURCE_EXISTS if a configuration or a node's data exists already. */
 MUSTCHECK enum errc site_check_new(const struct site *site, struct err *err);
 
-/* The path of a file of that name. Returns `out`. */
+/* Builds the path of a file in the configuration folder. Returns `out`. */
 const char *site_path(const struct site *site, const char *name, char out[PATH_MAX]);
 MUSTCHECK enum errc site_put(struct site *site, enum setup_kind kind, const char *name,
                              const void *data, size_t len, struct err *err);
-/* The same for a file that somebody else has just made at site_path, with the result `made`. */
+/* Sets the owner and mode of a file that the caller created at site_path, and records the file for
+ * site_close. `made` is the result of creating the file. */
 MUSTCHECK enum errc site_adopt(struct site *site, enum setup_kind kind, const char *name,
                                enum errc made, struct err *err);
 /* Lets site_close delete the node's data, unless the folder has data already. */
 void site_claim_data(struct site *site);
 
-/* Root acts as the owner of a folder until act_as_self, so that what it makes there is the owner's,
- * and no link of the owner's leads it elsewhere. Others stay who they are. */
+/* If the process runs as root, switches to the folder's owner until act_as_self. New files then
+ * belong to the owner, and the owner's symbolic links cannot redirect a write by root. */
 MUSTCHECK enum errc act_as_owner(const char *folder, struct err *err);
 void act_as_self(void);
 

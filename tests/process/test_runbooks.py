@@ -48,7 +48,7 @@ def test_lost_node(three):
         assert "node.crt" in three.node_command(first, "rebuild", fails=True) and not (three.node_data(first) / "node-id").exists()
         certificate.with_suffix(".away").rename(certificate)
         reason = three.node_command(first, "rebuild", fails=True)
-        assert "say where one is with --address" in reason, reason
+        assert "name one with --address" in reason, reason
         three.node_command(first, "rebuild", "--address", f"127.0.0.1:{peer_port(three, second)}")
         assert three.node_id(first) == lost
         three.start(first, wait=False)

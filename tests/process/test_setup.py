@@ -145,7 +145,7 @@ def test_an_invitation_is_good_once_and_tells_nobody_else(machines):
     assert c.join(invitation.replace(rest, rest.replace(EAST, WEST)), status=1).stderr
     for cut in (invitation[:20], invitation[:60], invitation[:-5], invitation.replace("@", "")):
         said = c.join(cut, status=1).stderr
-        assert "cut or changed" in said and secret[:8] not in said
+        assert "incomplete or was changed" in said and secret[:8] not in said
     assert "has no invitation" in c.join("", status=1).stderr
     assert secret not in redoubt("join", invitation, status=2).stderr
     assert secret not in redoubt("join", "--dir", c.folder, invitation, status=2).stderr
@@ -273,10 +273,10 @@ def test_init_refuses_and_leaves_nothing(machines):
     a = machines[0]
     for words, why in [([], "--region must be"), (["--region", "Moon"], "--region must be"),
                        *((["--region", EAST, *more], why) for more, why in [
-                           (["--host", "https://x"], "the port must be"), (["--host", "a b"], "no name or address"),
-                           (["--host", "::1"], "[2001:db8::7]"), (["--host", "10.0.0.300"], "no name or address"),
-                           (["--host", f"{WEST}.redoubt"], "no name or address"), (["--port", "65400"], "from 1 to 65235"),
-                           (["--host", f"{a.host},x;y"], "no name or address"),
+                           (["--host", "https://x"], "the port must be"), (["--host", "a b"], "not a valid host"),
+                           (["--host", "::1"], "[2001:db8::7]"), (["--host", "10.0.0.300"], "not a valid host"),
+                           (["--host", f"{WEST}.redoubt"], "not a valid host"), (["--port", "65400"], "from 1 to 65235"),
+                           (["--host", f"{a.host},x;y"], "not a valid host"),
                            (["--account", "12"], "twelve digits"), (["--bind", "x:1"], "--bind must be"), (["--start", "yes"], "systemd")])]:
         assert why in redoubt("init", "--dir", a.folder, *words, status=2).stderr, words
     with socket.create_server((a.host, 7400)):
@@ -299,8 +299,8 @@ def test_invite_refuses_before_it_changes_anything(machines):
     a.start()
     a.run("invite", status=2)
     for guests, why in [([a.host], "is a node already"), ([b.host, b.host], "named twice"), (["Moon=x"], "a region has a name"),
-                        ([f"{WEST}={b.host}", f"{WEST}={c.host}"], "begins with one machine"), ([f"{WEST}={b.host}", "x;y"], "no name or address"),
-                        ([f"{WEST}={b.host}", f"{c.host},x;y"], "no name or address")]:
+                        ([f"{WEST}={b.host}", f"{WEST}={c.host}"], "begins with one machine"), ([f"{WEST}={b.host}", "x;y"], "not a valid host"),
+                        ([f"{WEST}={b.host}", f"{c.host},x;y"], "not a valid host")]:
         assert why in a.run("invite", *guests, status=1).stderr
     safe = (a.folder / "ca.key").rename(a.folder.parent / "safe")
     assert "--ca-key" in a.run("invite", b.host, status=1).stderr
@@ -330,7 +330,7 @@ def test_a_certificate_for_the_api_opens_nothing_between_nodes(machines):
         (a.folder / name).unlink()
     words = ["region", "api-cert", "--ca-cert", a.folder / "ca.crt", "--ca-key", a.folder / "ca.key", "--cert", a.folder / "api.crt",
              "--key", a.folder / "api.key", "--host"]
-    assert "no name or address" in redoubt(*words, f"{WEST}.Redoubt", status=1).stderr
+    assert "not a valid host" in redoubt(*words, f"{WEST}.Redoubt", status=1).stderr
     redoubt(*words, a.host)
     assert client(a.start().admin()).list_secrets()["SecretList"] == []
     for purpose, is_good in (("sslserver", True), ("sslclient", False)):

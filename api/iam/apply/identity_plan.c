@@ -16,7 +16,7 @@ static const struct section {
 } users = {"users", DIRECTORY_USER}, roles = {"roles", DIRECTORY_ROLE},
   policies = {"policies", DIRECTORY_POLICY}, groups = {"groups", DIRECTORY_GROUP},
   profiles = {"instance_profiles", DIRECTORY_INSTANCE_PROFILE};
-/* Policies go last, and groups behind users: others name them. For that they come first. */
+/* Policies and groups are created first and deleted after the entries that refer to them. */
 static const struct section *const sections[] = {&users, &groups, &roles, &profiles, &policies};
 
 static bool comes_first(const struct section *section) {
@@ -303,7 +303,7 @@ static enum errc apply_accounts(struct identity_steps *steps, const json_t *docu
     json_object_foreach((json_t *)(uintptr_t)accounts, id, wanted) {
         size_t place = identity_enter(steps, id);
         if (code == OK && !account_is_valid(id)) {
-            return identity_fail(steps, ERR_MALFORMED, "An account has an id of twelve digits.");
+            return identity_fail(steps, ERR_MALFORMED, "An account id must be twelve digits.");
         }
         steps->account = id;
         if (code == OK) {
@@ -325,8 +325,8 @@ static enum errc parse(const char *text, size_t len, json_t **ret, struct err *e
 
     if (len > LIMIT_IDENTITY_DOCUMENT || !json_is_within(text, len, LIMIT_IDENTITY_VALUES)) {
         return err_set(err, ERR_MALFORMED,
-                       "The document is too long, or nested too deeply. What is not named is left "
-                       "alone: it can be applied in parts.");
+                       "The document is too long or nested too deeply. Split it and apply the "
+                       "parts separately: entries that a part omits stay unchanged.");
     }
     *ret = json_guard_load(text, len, JSON_REJECT_DUPLICATES, &error);
     if (*ret == NULL && json_error_code(&error) == json_error_out_of_memory) {
@@ -334,8 +334,7 @@ static enum errc parse(const char *text, size_t len, json_t **ret, struct err *e
     }
     if (*ret == NULL) {
         return err_set(err, ERR_MALFORMED,
-                       "Line %d, column %d: this is not JSON, or a member is "
-                       "there twice.",
+                       "Line %d, column %d: this is not JSON, or a member is given twice.",
                        error.line, error.column);
     }
     return OK;
@@ -361,10 +360,11 @@ enum errc identity_plan(const struct identity_ground *ground, const char *text, 
         code = apply_accounts(&steps, document, (how & IDENTITY_NEW) != 0);
     }
     if (code == ERR_LIMIT_EXCEEDED) {
-        return err_set(err, code,
-                       "This would change, or look at, more than %d users, roles, policies and "
-                       "keys. What is not named is left alone: it can be applied in parts.",
-                       LIMIT_DIRECTORY_COMMAND);
+        return err_set(
+            err, code,
+            "The document would read or change more than %d users, roles, policies and keys. Split "
+            "it and apply the parts separately: entries that a part omits stay unchanged.",
+            LIMIT_DIRECTORY_COMMAND);
     }
     if (code == OK && (steps.no_memory || !json_text_write(changes, noted, JSON_COMPACT))) {
         return err_default(err, ERR_NO_MEMORY);

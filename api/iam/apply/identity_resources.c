@@ -1,6 +1,5 @@
-/* Users, groups, roles, instance profiles and managed policies of a document (identity_plan.h), the
- * part of identity_steps.h where all are treated alike. What goes goes first, so that what comes
- * finds room within the quotas. */
+/* Reconciles one user, group, role, instance profile or managed policy with its entry in a document
+ * (identity_plan.h). Removals run before additions, so that the additions fit within the quotas. */
 #include "api/access/user_groups.h"
 #include "api/iam/apply/identity_steps.h"
 #include "api/iam/iam_resources.h"
@@ -16,13 +15,13 @@ enum { SESSION_SECONDS = 3600, OPERATION = 64 };
 
 #define MEMBERS    "path tags permissions_boundary policies attached"
 
-/* How one comes to be, with what cannot be left for later. */
+/* How each kind of resource is created and named in IAM requests. */
 static const struct kind {
-    const char *members; /* that the document may have */
+    const char *members; /* the members that an entry may have, separated by spaces */
     const char *create;
-    const char *name;      /* in that operation's request */
-    const char *name_wire; /* in those of the others */
-    const char *document;  /* NULL: none; and in the request */
+    const char *name;      /* the request member for the name in the create operation */
+    const char *name_wire; /* the request member for the name in all other operations */
+    const char *document;  /* the entry's member with the policy that creation requires, or NULL */
     const char *document_wire;
 } kinds[DIRECTORY_KINDS] = {
     [DIRECTORY_USER] = {MEMBERS " groups", "CreateUser", "UserName", "UserName", NULL, NULL},
@@ -36,15 +35,15 @@ static const struct kind {
                           "PolicyArn", "document", "PolicyDocument"},
 };
 
-/* One of them, between what it is and what is wanted. */
+/* The resource that is being reconciled. */
 struct entry {
     struct identity_steps *steps;
     struct iam_resource is;
     bool is_changed;
 };
 
-/* An operation about it: its kind takes the place of the star in the name. `request` has the other
- * members, and is taken. */
+/* Runs an IAM operation on the resource. A * in `operation` stands for the resource's kind, so
+ * "Tag*" becomes TagUser. Takes `request`, and adds the resource's name to it. */
 static enum errc act(struct entry *entry, const char *operation, json_t *request) {
     const struct iam_resource *is = &entry->is;
     const size_t star = strcspn(operation, "*");
@@ -61,7 +60,7 @@ static enum errc act(struct entry *entry, const char *operation, json_t *request
     return identity_do(entry->steps, name, request);
 }
 
-/* --- members of all --- */
+/* --- path, description and tags --- */
 
 static enum errc apply_path(struct entry *entry, const json_t *wanted) {
     const char *former = entry->is.path;
@@ -112,7 +111,7 @@ static bool names_key(const json_t *wanted, const char *key) {
     return false;
 }
 
-/* {"Key", "Value"} to set, and keys to remove. */
+/* Appends the {"Key", "Value"} pairs to add to `set`, and the keys to delete to `remove`. */
 static enum errc compare_tags(struct entry *entry, const json_t *wanted, json_t *set,
                               json_t *remove) {
     struct identity_steps *steps = entry->steps;
@@ -161,7 +160,7 @@ static enum errc apply_tags(struct entry *entry, const json_t *wanted) {
     return code;
 }
 
-/* --- of policies --- */
+/* --- managed policies --- */
 
 static enum errc remove_version(struct entry *entry, size_t at) {
     const unsigned number = entry->is.entry->policy->versions[at]->number;
@@ -170,14 +169,14 @@ static enum errc remove_version(struct entry *entry, size_t at) {
                json_pack("{s:o}", "VersionId", json_sprintf("v%u", number)));
 }
 
-/* The oldest version that is not in force gives way where there are as many as can be. */
+/* If the policy has the maximum number of versions, the oldest non-default version is deleted. */
 static enum errc apply_document(struct entry *entry, const json_t *wanted) {
     const Redoubt__ManagedPolicy *policy = entry->is.entry->policy;
     json_t *text = NULL;
     size_t at = 0;
     enum errc code;
 
-    while (policy->versions[at]->number != policy->default_version) { /* there always is one */
+    while (policy->versions[at]->number != policy->default_version) {
         at++;
     }
     if (identity_is_document(wanted, policy->versions[at]->document)) {
@@ -195,10 +194,10 @@ static enum errc apply_document(struct entry *entry, const json_t *wanted) {
                json_pack("{s:o,s:b}", "PolicyDocument", text, "SetAsDefault", 1));
 }
 
-/* --- of users and roles: policies --- */
+/* --- permissions of users, groups and roles --- */
 
-/* The ARN that a text means, as records hold it: itself, or that of the account's policy of this
- * name. A new reference; ERR_NO_SUCH_ENTITY. */
+/* Converts a policy ARN, or the name of a policy of this account, to the ARN in its stored form.
+ * Returns owned, or ERR_NO_SUCH_ENTITY for an unknown name. */
 static enum errc policy_arn(struct identity_steps *steps, const char *text, json_t **ret) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *entry = NULL;
     const char *rest = arn_behind_partition(text);
@@ -305,13 +304,13 @@ static enum errc apply_attached(struct entry *entry, const json_t *wanted) {
 
     if (!json_is_null(wanted) && !json_is_array(wanted)) {
         return identity_fail(entry->steps, ERR_MALFORMED,
-                             "This must be a list of ARNs, or of names.");
+                             "This must be a list of policy ARNs or names.");
     }
     json_array_foreach(wanted, i, value) {
         AUTO(json_text_release) json_t *meant = NULL;
         if (!json_is_string(value)) {
             return identity_fail(entry->steps, ERR_MALFORMED,
-                                 "This must be a list of ARNs, or of names.");
+                                 "This must be a list of policy ARNs or names.");
         }
         code = policy_arn(entry->steps, json_string_value(value), &meant);
         if (code != OK) {
@@ -333,7 +332,7 @@ static enum errc apply_attached(struct entry *entry, const json_t *wanted) {
     return code;
 }
 
-/* --- of users: groups --- */
+/* --- group memberships --- */
 
 static bool has_name(const json_t *names, const char *name) {
     json_t *value;
@@ -347,7 +346,7 @@ static bool has_name(const json_t *names, const char *name) {
     return false;
 }
 
-/* As an array of names. */
+/* Appends the names of the user's groups to `ret`. */
 static enum errc groups_of(struct entry *entry, json_t *ret) {
     const Redoubt__User *user = entry->is.entry->user;
     enum errc code = OK;
@@ -363,7 +362,7 @@ static enum errc groups_of(struct entry *entry, json_t *ret) {
     return code == OK ? OK : identity_fail(entry->steps, code, "%s", errc_sentence(code));
 }
 
-/* Of those in `names` that are not in `but`. */
+/* Runs `operation` for each group that is in `names` and not in `but`. */
 static enum errc move(struct entry *entry, const char *operation, const json_t *names,
                       const json_t *but) {
     enum errc code = OK;
@@ -385,11 +384,12 @@ static enum errc apply_groups(struct entry *entry, const json_t *wanted) {
     enum errc code;
 
     if (!json_is_null(wanted) && !json_is_array(wanted)) {
-        return identity_fail(entry->steps, ERR_MALFORMED, "This must be a list of names.");
+        return identity_fail(entry->steps, ERR_MALFORMED, "This must be a list of group names.");
     }
     json_array_foreach(wanted, i, name) {
         if (!json_is_string(name)) {
-            return identity_fail(entry->steps, ERR_MALFORMED, "This must be a list of names.");
+            return identity_fail(entry->steps, ERR_MALFORMED,
+                                 "This must be a list of group names.");
         }
     }
     code = groups_of(entry, present);
@@ -399,7 +399,7 @@ static enum errc apply_groups(struct entry *entry, const json_t *wanted) {
     return code == OK ? move(entry, "AddUserToGroup", wanted, present) : code;
 }
 
-/* --- of roles --- */
+/* --- roles --- */
 
 static enum errc apply_trust(struct entry *entry, const json_t *wanted) {
     json_t *text = NULL;
@@ -425,7 +425,7 @@ static enum errc apply_session(struct entry *entry, const json_t *wanted) {
                : act(entry, "UpdateRole", json_pack("{s:I}", "MaxSessionDuration", seconds));
 }
 
-/* --- of instance profiles --- */
+/* --- instance profiles --- */
 
 static enum errc apply_role(struct entry *entry, const json_t *wanted) {
     const char *former = entry->is.entry->instance_profile->role;
@@ -443,14 +443,15 @@ static enum errc apply_role(struct entry *entry, const json_t *wanted) {
                : code;
 }
 
-/* --- who is in a group, or has a role, that goes --- */
+/* --- references to a group or role that is being deleted --- */
 
 struct leaving {
     struct entry *from; /* the group or role */
     enum errc code;
 };
 
-/* `name` is one that was a user, or an instance profile, before the document. */
+/* Removes a user from the group, or the role from an instance profile. `before` is the stored
+ * entry, which earlier steps of the plan may have changed, so the entry is read again. */
 static bool let_go(void *arg, const char *name, const Redoubt__DirectoryEntry *before) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *now = NULL;
     struct leaving *leaving = arg;
@@ -493,7 +494,7 @@ static enum errc let_all_go(struct entry *entry) {
     return code == OK ? leaving.code : identity_fail(entry->steps, code, "%s", errc_sentence(code));
 }
 
-/* --- all of it --- */
+/* --- a whole resource --- */
 
 enum {
     USERS = 1 << DIRECTORY_USER,
@@ -503,11 +504,11 @@ enum {
     PROFILES = 1 << DIRECTORY_INSTANCE_PROFILE,
 };
 
-/* In the order in which they are applied. */
+/* The members of an entry, in the order in which they are applied. */
 static const struct member {
     const char *name;
-    unsigned of;
-    bool has_default; /* that IDENTITY_PRUNE brings back where the document does not say it */
+    unsigned of;      /* the kinds of resources that have the member */
+    bool has_default; /* IDENTITY_PRUNE resets the member if the document omits it. */
     enum errc (*apply)(struct entry *entry, const json_t *wanted);
 } members[] = {
     {"path", USERS | GROUPS, true, apply_path},
@@ -525,7 +526,7 @@ static const struct member {
     {"max_session", ROLES, true, apply_session},
 };
 
-/* Members that are no texts are refused when they are compared. */
+/* A path or description that is not a string is ignored now, and refused later by change(). */
 static enum errc create(struct identity_steps *steps, const struct kind *kind, const char *name,
                         const json_t *wanted) {
     const char *path = json_string_value(json_object_get(wanted, "path"));
@@ -543,7 +544,7 @@ static enum errc create(struct identity_steps *steps, const struct kind *kind, c
         identity_put(steps, request, kind->document_wire, text);
     }
     text = json_object_get(wanted, "description");
-    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) { /* it never changes */
+    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) { /* IAM cannot set it later. */
         identity_put(steps, request, "Description", json_string(json_string_value(text)));
     }
     return identity_do(steps, kind->create, request);
@@ -571,7 +572,7 @@ static enum errc change(struct entry *entry, const json_t *wanted, json_t *chang
     return OK;
 }
 
-/* What policies and others have to do with it. */
+/* Removes the resource's policies, group memberships and ties to instance profiles. */
 static enum errc untie(struct entry *entry) {
     enum errc code = OK;
 
@@ -590,7 +591,8 @@ static enum errc untie(struct entry *entry) {
     return code;
 }
 
-/* With all that belongs to it, which the service wants gone before. */
+/* IAM refuses to delete a resource that still has policies, versions or access keys, so these are
+ * deleted first. */
 static enum errc remove_entry(struct entry *entry) {
     const Redoubt__DirectoryEntry *from = entry->is.entry;
     const bool is_policy = entry->is.kind == DIRECTORY_POLICY;

@@ -62,7 +62,8 @@ enum errc identity_check(struct identity_steps *steps, const json_t *object, con
     json_object_foreach((json_t *)(uintptr_t)object, member, value) {
         if (!is_one_of(members, member)) {
             return identity_fail(steps, ERR_MALFORMED,
-                                 "There is no member \"%.64s\" here, only: %s.", member, members);
+                                 "Unknown member \"%.64s\". The allowed members are: %s.", member,
+                                 members);
         }
     }
     return OK;
@@ -80,7 +81,7 @@ enum errc identity_text(struct identity_steps *steps, const json_t *value, const
     const char *text = json_is_null(value) ? usual : json_string_value(value);
 
     if (text == NULL || (!json_is_null(value) && strlen(text) != json_string_length(value))) {
-        return identity_fail(steps, ERR_MALFORMED, "This must be a text.");
+        return identity_fail(steps, ERR_MALFORMED, "This must be a string.");
     }
     *ret = text;
     return OK;
@@ -89,7 +90,7 @@ enum errc identity_text(struct identity_steps *steps, const json_t *value, const
 /* --- what is there --- */
 
 static enum errc bad_name(struct identity_steps *steps) {
-    return identity_fail(steps, ERR_MALFORMED, "Nothing can have this name.");
+    return identity_fail(steps, ERR_MALFORMED, "This is not a valid name.");
 }
 
 enum errc identity_find(struct identity_steps *steps, enum directory_kind kind, const char *name,
@@ -113,7 +114,7 @@ enum errc identity_name(struct identity_steps *steps, enum directory_kind kind, 
     }
     if (json_object_get(steps->named, full.text) != NULL) {
         return identity_fail(steps, ERR_MALFORMED,
-                             "This is here twice: names are told apart without regard to case.");
+                             "This name appears twice. Names are not case-sensitive.");
     }
     identity_put(steps, steps->named, full.text, json_true());
     return OK;
@@ -137,7 +138,8 @@ enum errc identity_document(struct identity_steps *steps, const json_t *document
     char *text;
 
     if (!json_is_object(document)) {
-        return identity_fail(steps, ERR_MALFORMED, "This must be a policy, as an object.");
+        return identity_fail(steps, ERR_MALFORMED,
+                             "This must be a policy document (a JSON object).");
     }
     text = json_guard_dump(document, JSON_COMPACT);
     *ret = text != NULL ? json_string(text) : NULL;

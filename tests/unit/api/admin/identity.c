@@ -293,7 +293,7 @@ static void an_account_with_secrets_stays(void **state) {
 
     expect_how(bench, ACCOUNT(BENCH_ACCOUNT, "\"name\":\"x\""), 0, "+account " BENCH_ACCOUNT "\n");
     expect_refused(bench, "{\"accounts\":{\"1234\":{}}}",
-                   "accounts.1234: An account has an id of twelve digits.");
+                   "accounts.1234: An account id must be twelve digits.");
     expect_how(bench, ACCOUNT(BENCH_ACCOUNT, "\"name\":\"x\""), IDENTITY_NEW,
                "accounts." BENCH_ACCOUNT ": This account already exists.");
     bench_do(bench, "CreateSecret", CREATE("s", 0, VALUE("v")));
@@ -306,8 +306,9 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
     static const struct {
         const char *is, *sentence;
     } wrong[] = {
-        {"\"user\":{}", ": There is no member \"user\" here, only: name policies groups users "
-                        "roles instance_profiles."},
+        {"\"user\":{}",
+         ": Unknown member \"user\". The allowed members are: name policies groups users "
+         "roles instance_profiles."},
         {"\"users\":{\"a b\":{}}",
          ".users.a b: 1 validation error detected: Value 'a b' at 'userName' failed to satisfy "
          "constraint: Member must satisfy regular expression pattern: [\\w+=,.@-]+"},
@@ -320,10 +321,10 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
          ".users.a.permissions_boundary: Scope ARN: arn:aws:iam::" A1
          ":policy/none does not exist or is not "
          "attachable."},
-        {"\"users\":{\"a\":{\"path\":7}}", ".users.a.path: This must be a text."},
+        {"\"users\":{\"a\":{\"path\":7}}", ".users.a.path: This must be a string."},
         {"\"users\":{\"a\":{},\"A\":{}}",
-         ".users.A: This is here twice: names are told apart without regard to case."},
-        {"\"roles\":{\"r\":{}}", ".roles.r.trust: This must be a policy, as an object."},
+         ".users.A: This name appears twice. Names are not case-sensitive."},
+        {"\"roles\":{\"r\":{}}", ".roles.r.trust: This must be a policy document (a JSON object)."},
         {"\"policies\":{\"p\":{\"document\":" TRUST "}}", ".policies.p: Syntax errors in policy."},
         {"\"policies\":{\"read\":null}",
          ".policies.read: Cannot delete a policy attached to entities."},
@@ -345,7 +346,7 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
         expect_refused(bench, document, sentence);
     }
     expect_refused(bench, "{\"accounts\":{}\n,,}",
-                   "Line 2, column 2: this is not JSON, or a member is there twice.");
+                   "Line 2, column 2: this is not JSON, or a member is given twice.");
     expect_export(bench, NULL, WHOLE);
 }
 
@@ -511,7 +512,7 @@ static void a_large_document(void **state) {
         buf_append_str(&document, "}}}}");
         buf_append_u8(&document, '\0');
         told = apply(bench, (const char *)document.data, 0);
-        assert_int_equal(memcmp(told, more == 0 ? "+user u0\n" : "This would change", 9), 0);
+        assert_int_equal(memcmp(told, more == 0 ? "+user u0\n" : "The document would", 9), 0);
         free(told);
     }
     told = export(bench, A1);
