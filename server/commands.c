@@ -155,7 +155,7 @@ static void print_overview(FILE *out) {
     print(out, "usage: redoubt COMMAND [ARGUMENTS]\n");
     for (const struct command_family *at = NULL; (at = family_next(at)) != NULL;) {
         if (at->section == NULL) {
-            print_bytes(out, separator, strlen(separator));
+            (void)print_bytes(out, separator, strlen(separator));
             print(out, "%s", at->word);
             separator = ", ";
             continue;
@@ -246,9 +246,13 @@ static int refuse_typo(const struct command_family *family, const char *word) {
     return EXIT_WRONG_USAGE;
 }
 
+static bool is_help_option(const char *word) {
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
 static bool has_help_option(char **words) {
     for (; *words != NULL && strcmp(*words, "--") != 0; words++) {
-        if (strcmp(*words, "--help") == 0 || strcmp(*words, "-h") == 0) {
+        if (is_help_option(*words)) {
             return true;
         }
     }
@@ -274,7 +278,8 @@ static int explain(char **words, bool wants_help) {
 int commands_dispatch(int argc, char **argv) {
     static char version[] = "version";
     char **words = argv + (argc > 0 ? 1 : 0), **end = argv + argc;
-    const bool is_help = words[0] != NULL && strcmp(words[0], "help") == 0;
+    const bool is_help =
+        words[0] != NULL && (strcmp(words[0], "help") == 0 || is_help_option(words[0]));
     const bool wants_help = is_help || has_help_option(words);
     const struct command *command;
 

@@ -215,7 +215,7 @@ def test_the_overview_fits_on_a_screen_and_names_every_command(commands):
 
 def test_a_family_lists_its_commands(commands):
     text = run(BINARY, "region", "--help")
-    assert text == run(BINARY, "help", "region") == refuse("region")
+    assert text == run(BINARY, "help", "region") == run(BINARY, "--help", "region") == refuse("region")
     assert re.findall(r"(?m)^  ([a-z-]+)  ", text) == [words.split()[1] for words in commands if words.startswith("region ")]
     assert re.search(r"(?m)^  secrets  ", run(BINARY, "export", "--help"))
 
