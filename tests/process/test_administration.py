@@ -104,7 +104,8 @@ def test_the_command_line_from_anywhere(running):
     assert cli(running, "region", "resume", WEST, AWS_ENDPOINT_URL=endpoint[1])[0] == 0
     assert WEST in cli(running, "node", "list", *endpoint, region=WEST)[1]
     assert cli(running, "node", "list") == (
-        2, "redoubt: --config or --endpoint is missing\nusage: redoubt node list (--config FILE | --endpoint URL) [--json]\n")
+        2, "redoubt: --config or --endpoint is missing, and this machine has no /etc/redoubt/redoubt.conf. To set up a node, run `redoubt init`\n"
+        "usage: redoubt node list (--config FILE | --endpoint URL) [--json]\n")
     assert "there is no access key" in cli(running, "node", "list", *endpoint, AWS_ACCESS_KEY_ID="")[1]
     assert "nobody answers at its address" in cli(running, "node", "list", "--endpoint", "http://127.0.0.1:1")[1]
 

@@ -115,7 +115,7 @@ def test_half_of_it_is_no_loss(place):
     process = start(place, "half/*")
     assert place.home.processes.pop(HERE).wait(timeout=60) == -signal.SIGKILL
     printed = process.communicate(timeout=60)[0]
-    assert process.returncode == 1 and "the server ended before it answered" in printed, printed
+    assert process.returncode == 1 and "the server closed the connection before it answered" in printed, printed
     del place.home.binaries[HERE]
     place.home.start(HERE)
 
