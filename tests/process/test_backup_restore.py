@@ -409,7 +409,7 @@ def test_another_release_is_named(world):
     assert "Restore it with release" in backup(world, EAST, "restore", "--from", kept, fails=True)
     del world.binaries[EAST]
     for target in (kept, world.target):
-        assert "needs a newer release" in backup(world, EAST, "restore", "--from", target, fails=True)
+        assert "a newer release" in backup(world, EAST, "restore", "--from", target, fails=True)
 
 
 def test_a_passphrase_is_asked_for():

@@ -35,7 +35,7 @@ def change_root_key(cluster: Cluster) -> str:
     backups = wait_safe(cluster, REGION)["backups"]
     key(cluster, "next", "--file", str(file))
     key(cluster, "rotate-root", "--config", config)
-    eventually(lambda: "nothing is under" in key(cluster, "status", "--config", config), what="the end of the change")
+    eventually(lambda: "everything is encrypted" in key(cluster, "status", "--config", config), what="the end of the change")
     file.write_text(file.read_text().split("\n", 1)[1])
     key(cluster, "status", "--config", config)
     eventually(lambda: wait_safe(cluster, REGION)["backups"] == backups + 1, what="a backup under the new root key")
