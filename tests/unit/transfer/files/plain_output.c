@@ -1,5 +1,5 @@
 /* Secrets as plain text: what programs would read in different ways is refused. */
-#include "server/cli/export_plain.h"
+#include "transfer/files/plain_output.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

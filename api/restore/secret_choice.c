@@ -1,4 +1,4 @@
-#include "server/cli/secret_choice.h"
+#include "api/restore/secret_choice.h"
 
 #include "model/policy_pattern.h"
 #include "model/secret_id.h"

@@ -1,9 +1,9 @@
-#include "server/cli/export_plain.h"
+#include "transfer/files/plain_output.h"
 
 #include "base/check.h"
 #include "model/json_text.h"
-#include "server/cli/env_names.h"
 #include "state/commands/secret_ops.h"
+#include "transfer/files/env_names.h"
 
 #include <search.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Environment variables that a secret must not set. Pure. */
-#ifndef SERVER_CLI_ENV_NAMES_H
-#define SERVER_CLI_ENV_NAMES_H
+#ifndef TRANSFER_FILES_ENV_NAMES_H
+#define TRANSFER_FILES_ENV_NAMES_H
 
 #include <stdbool.h>
 

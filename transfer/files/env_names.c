@@ -1,4 +1,4 @@
-#include "server/cli/env_names.h"
+#include "transfer/files/env_names.h"
 
 #include "base/check.h"
 #include "model/policy_pattern.h"

@@ -1,6 +1,6 @@
 /* Which secrets a command is about: by name, pattern, ARN, account and tag. Any thread. */
-#ifndef SERVER_CLI_SECRET_CHOICE_H
-#define SERVER_CLI_SECRET_CHOICE_H
+#ifndef API_RESTORE_SECRET_CHOICE_H
+#define API_RESTORE_SECRET_CHOICE_H
 
 #include "base/errc.h"
 #include "storage/record.pb-c.h"

@@ -1,5 +1,5 @@
 /* Which secrets a command is about. */
-#include "server/cli/secret_choice.h"
+#include "api/restore/secret_choice.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

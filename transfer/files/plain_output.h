@@ -1,6 +1,6 @@
 /* Secrets as plain text, for another program: never to a terminal or a file. One thread. */
-#ifndef SERVER_CLI_EXPORT_PLAIN_H
-#define SERVER_CLI_EXPORT_PLAIN_H
+#ifndef TRANSFER_FILES_PLAIN_OUTPUT_H
+#define TRANSFER_FILES_PLAIN_OUTPUT_H
 
 #include "base/buf.h"
 #include "base/errc.h"
