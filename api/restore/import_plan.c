@@ -1,99 +1,27 @@
 #include "api/restore/import_plan.h"
 
-#include "crypto/digest.h"
+#include "api/restore/plan.h"
 #include "model/json_guard.h"
 #include "model/policy.h"
 #include "model/policy_retarget.h"
 #include "model/secret_id.h"
 #include "replication/inbound_check.h"
-#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
-#include "storage/vault.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct plan {
-    const struct restore_context *context;
-    const Redoubt__PastSecret *past;
-    const Redoubt__Secret *then;
-    Redoubt__Secret retargeted; /* `then`, if its policy had to be changed; owns only that policy */
-    bool names_other_arn;       /* a statement of the policy selects the secret in another region */
-    Redoubt__Secret *now;       /* owned; NULL: there is none */
-    char suffix[LIMIT_ARN_SUFFIX + 1];
-    char *key;                       /* owned: that seals; NULL: not looked for yet */
-    const char *kms_key_id;          /* as the secret is to name it; NULL: the default one */
-    uint8_t (*digests)[DIGEST_SIZE]; /* owned: of the values that come */
-    struct restore_commands *commands;
-    struct restore_row *row;
-    enum errc code;
-    struct err *err;
-};
+/* --- comparison with the present secret --- */
 
-static void plan_fail(struct plan *plan, enum errc code) {
-    if (plan->code == OK) {
-        plan->code = err_default(plan->err, code);
-    }
-}
-
-/* --- what is here --- */
-
-static struct vault_place place_of(const struct plan *plan, const char *version_id) {
-    return (struct vault_place){.region = plan->context->region,
-                                .account = plan->past->account,
-                                .name = plan->then->name,
-                                .suffix = plan->suffix,
-                                .version_id = version_id};
-}
-
-/* The plaintext stays where it is. */
-static struct secret plaintext_of(const Redoubt__WireValue *value) {
-    return (struct secret){.data = value->plaintext.data, .len = value->plaintext.len};
-}
-
-static const Redoubt__WireValue *value_of(const struct plan *plan, const char *id,
-                                          const uint8_t **ret_digest) {
-    for (size_t i = 0; i < plan->past->n_values; i++) {
-        if (strcmp(plan->past->values[i]->version_id, id) == 0) {
-            *ret_digest = plan->digests[i];
-            return plan->past->values[i];
-        }
-    }
-    return NULL;
-}
-
-/* By the place that each value would have here. */
-static void digest_values(struct plan *plan) {
-    const size_t n = plan->past->n_values;
-
-    plan->digests = calloc(n + 1, sizeof(*plan->digests));
-    if (plan->digests == NULL) {
-        plan_fail(plan, ERR_NO_MEMORY);
-    }
-    for (size_t i = 0; plan->code == OK && i < n; i++) {
-        const Redoubt__WireValue *value = plan->past->values[i];
-        const struct vault_place place = place_of(plan, value->version_id);
-        const struct secret plain = plaintext_of(value);
-        const enum errc code =
-            vault_digest(plan->context->keyring, &place, value->kind, &plain, plan->digests[i]);
-        if (code != OK) {
-            plan_fail(plan, code);
-        }
-    }
-}
-
-/* A version without its value is known by its id. */
-static bool holds(const struct plan *plan, const Redoubt__Version *present,
+/* If the request does not carry the version's value, an equal id counts as an equal value. */
+static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const Redoubt__Version *version) {
-    const uint8_t *bytes = NULL;
-    const Redoubt__WireValue *value = value_of(plan, version->id, &bytes);
-    const ProtobufCBinaryData digest = {.data = (uint8_t *)(uintptr_t)bytes, .len = DIGEST_SIZE};
+    const Redoubt__WireValue *value = plan_find_value(plan, version->id);
 
     return present->has_kind && present->kind == version->kind &&
-           (value == NULL || version_has_digest(present, &digest));
+           (value == NULL || plan_holds(plan, present, value));
 }
 
 static bool labels_are_equal(const Redoubt__Version *a, const Redoubt__Version *b) {
@@ -105,9 +33,9 @@ static bool labels_are_equal(const Redoubt__Version *a, const Redoubt__Version *
     return is_equal;
 }
 
-/* A version that is only here, because the other place has forgotten it, makes no difference: an
- * import would leave it as it is. */
-static bool versions_are_equal(const struct plan *plan) {
+/* An unlabelled version that the source has pruned is no difference, because an import would keep
+ * that version. */
+static bool versions_are_equal(struct plan *plan) {
     for (size_t i = 0; i < plan->then->n_versions; i++) {
         const Redoubt__Version *version = plan->then->versions[i];
         const Redoubt__Version *present = version_find(plan->now, version->id);
@@ -139,7 +67,8 @@ static bool tags_are_equal(const Redoubt__Secret *a, const Redoubt__Secret *b) {
     return is_equal;
 }
 
-/* Nobody has changed it here since, and what comes is not older. */
+/* Returns whether the present secret is unchanged since its import, and the incoming secret is not
+ * older. */
 static bool is_as_imported(const struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
 
@@ -156,7 +85,7 @@ static size_t count_labelled(const Redoubt__Secret *secret) {
     return n;
 }
 
-/* Of a list, which does not say what versions without labels there are. */
+/* Compares only labelled versions, because ListSecrets does not return the others. */
 static bool all_labels_are_equal(const Redoubt__Secret *now, const Redoubt__Secret *listed) {
     for (size_t i = 0; i < listed->n_versions; i++) {
         const Redoubt__Version *version = listed->versions[i];
@@ -168,9 +97,10 @@ static bool all_labels_are_equal(const Redoubt__Secret *now, const Redoubt__Secr
     return count_labelled(now) == count_labelled(listed);
 }
 
-/* Where only a list was read, the date stands for values and policy. Some services have dates of
- * whole seconds, or do not change them with labels and tags. */
-static bool is_as_there(const struct plan *plan) {
+/* If only ListSecrets was read, an unchanged date stands in for equal values and an equal policy.
+ * Labels and tags are still compared, because some services round dates to seconds or do not update
+ * them for labels and tags. */
+static bool matches_source(struct plan *plan) {
     const Redoubt__Secret *now = plan->now, *then = plan->then;
 
     if (!texts_are_equal(now->description, then->description) || !tags_are_equal(now, then)) {
@@ -182,35 +112,25 @@ static bool is_as_there(const struct plan *plan) {
                : texts_are_equal(now->policy, then->policy) && versions_are_equal(plan);
 }
 
-/* --- what cannot come --- */
+/* --- refusals --- */
 
-static void refuse_secret(struct plan *plan, const char *fmt, ...) PRINTF_LIKE(2, 3);
-static void refuse_secret(struct plan *plan, const char *fmt, ...) {
-    char text[RESTORE_NOTE];
-    va_list args;
-
-    va_start(args, fmt);
-    (void)vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
-    plan->row->outcome = RESTORE_REFUSED;
-    restore_row_note(plan->row, "%s", text);
-}
-
-/* What the service would not take in a call. */
+/* Applies the checks that the API would apply to the name, the values and the policy. */
 static bool is_sound(struct plan *plan) {
     const char *policy = plan->then->policy;
     struct policy *compiled = NULL;
     enum policy_fault fault = POLICY_SOUND;
 
     if (!inbound_place_is_valid(plan->past->account, plan->then->name)) {
-        refuse_secret(plan, "A secret cannot have this name: letters, digits and /_+=.@- alone.");
+        plan_refuse(plan, "A secret cannot have this name. Use only letters, digits and /_+=.@-");
         return false;
     }
     for (size_t i = 0; i < plan->past->n_values; i++) {
         const size_t len = plan->past->values[i]->plaintext.len;
         if (len == 0 || len > (size_t)plan->context->quotas->value_bytes) {
-            refuse_secret(plan, "One of its values has %zu bytes, and %" PRId64 " are allowed.",
-                          len, plan->context->quotas->value_bytes);
+            plan_refuse(plan,
+                        "One of the secret's values has %zu bytes. A value must have 1 to %" PRId64
+                        " bytes.",
+                        len, plan->context->quotas->value_bytes);
             return false;
         }
     }
@@ -219,82 +139,72 @@ static bool is_sound(struct plan *plan) {
         policy_free(compiled);
     }
     if (fault != POLICY_SOUND) {
-        refuse_secret(plan, "Its resource policy cannot be used here: %s",
-                      policy_fault_sentence(fault));
+        plan_refuse(plan, "The secret's resource policy is not valid in this region: %s",
+                    policy_fault_sentence(fault));
     }
     return fault == POLICY_SOUND;
 }
 
-/* What is here may be replaced. */
-static bool is_free(struct plan *plan) {
+/* If this returns false, the secret has been refused. */
+static bool may_replace(struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
     const char *suffix = plan->then->suffix;
     const bool is_other = suffix != NULL && suffix[0] != '\0' && strcmp(now->suffix, suffix) != 0;
 
     if (now->replica_of != NULL) {
-        refuse_secret(plan, "Its name is that of a replica from %s here.", now->replica_of->region);
+        plan_refuse(plan, "A replica from %s already has this name.", now->replica_of->region);
     } else if (now->has_deletion_ms) {
-        refuse_secret(plan, "A secret of this name is scheduled for deletion here: restore it, or "
-                            "delete it without recovery.");
+        plan_refuse(plan, "A secret with this name is scheduled for deletion. Restore that secret, "
+                          "or delete it without recovery.");
     } else if (plan->context->takes_namesake ||
                (!is_other && (plan->past->is_bare || is_as_imported(plan)))) {
         return true;
     } else if (is_other) {
-        refuse_secret(plan,
-                      "Another secret has its name here, %.100s-%s. To bring the versions "
-                      "into that one: --replace",
-                      now->name, now->suffix);
+        plan_refuse(plan,
+                    "Another secret, %.100s-%s, already has this name. Use --replace to import the "
+                    "versions into that secret.",
+                    now->name, now->suffix);
     } else {
-        refuse_secret(plan, "It is not the same here. To make it what it is there: --replace");
+        plan_refuse(
+            plan, "The secret exists and differs from the source. Use --replace to overwrite it.");
     }
     return false;
 }
 
-/* --- the record --- */
+/* --- the command --- */
 
-/* The key that it has there, if there is one of that name here. The default one may have to be
- * made. */
+/* Chooses the source's KMS key if this region has a key with that name, and else the default key.
+ */
 static void choose_key(struct plan *plan) {
-    const char *wanted = kms_key_or_default(plan->then->kms_key_id);
-    enum errc code = ERR_INVALID_PARAMETER;
-
-    if (wanted != NULL) {
-        code = vault_resolve_any_key(plan->context->view, plan->past->account, wanted, &plan->key,
-                                     plan->err);
-    }
-    if (code == OK) {
-        plan->kms_key_id = wanted;
-        return;
-    }
-    if (wanted != NULL && code != ERR_INVALID_PARAMETER) {
-        plan->code = code;
-        return;
-    }
-    if (wanted != NULL) {
-        restore_row_note(
-            plan->row,
-            "KMS key %.200s is not here: the secret gets the default key. Make a key, and "
-            "name it with update-secret --kms-key-id.",
-            wanted);
+    plan->kms_key_id = kms_key_or_default(plan->then->kms_key_id);
+    if (plan->kms_key_id != NULL && plan->code == OK) {
+        plan_resolve_key(plan);
+        if (plan->code == ERR_INVALID_PARAMETER) {
+            restore_row_note(
+                plan->row,
+                "KMS key %.200s does not exist in this region, so the secret gets the default key. "
+                "Create a key and assign it with update-secret --kms-key-id.",
+                plan->kms_key_id);
+            plan->kms_key_id = NULL;
+            plan->code = OK;
+        }
     }
     if (!plan->context->is_dry_run) {
-        plan->code = vault_resolve_any_key(plan->context->view, plan->past->account, NULL,
-                                           &plan->key, plan->err);
+        plan_resolve_key(plan);
     }
 }
 
-/* Of one secret, while its command is made. */
+/* The memory behind one SecretImport command. */
 struct making {
-    Redoubt__Secret secret;         /* a shallow copy */
-    Redoubt__Version *versions;     /* owned, shallow copies */
-    Redoubt__Version **ptrs;        /* owned */
-    Redoubt__NewValue *values;      /* owned, with their `sealed` */
-    Redoubt__NewValue **value_ptrs; /* owned */
+    Redoubt__Secret secret;          /* a shallow copy */
+    Redoubt__Version *versions;      /* owned, shallow copies */
+    Redoubt__Version **ptrs;         /* owned */
+    Redoubt__NewValue *values;       /* owned, including each member `sealed` */
+    Redoubt__NewValue **value_ptrs;  /* owned */
+    uint8_t (*digests)[DIGEST_SIZE]; /* owned */
     size_t n_values;
     Redoubt__Rotation rotation;
-    Redoubt__ReplicaTarget targets[LIMIT_REPLICAS];
-    Redoubt__ReplicaTarget *target_ptrs[LIMIT_REPLICAS];
-    size_t n_targets;
+    struct plan_targets targets;
 };
 
 static void making_fini(struct making *making) {
@@ -305,18 +215,21 @@ static void making_fini(struct making *making) {
     free(making->ptrs);
     free(making->values);
     free(making->value_ptrs);
+    free(making->digests);
 }
 
 static bool making_init(const struct plan *plan, struct making *making) {
-    const size_t n = plan->then->n_versions + (plan->now != NULL ? plan->now->n_versions : 0) + 1;
+    const size_t n = plan->then->n_versions + plan->past->n_values +
+                     (plan->now != NULL ? plan->now->n_versions : 0) + 1;
 
     *making = (struct making){.secret = *plan->then,
                               .versions = calloc(n, sizeof(*making->versions)),
                               .ptrs = calloc(n, sizeof(*making->ptrs)),
                               .values = calloc(n, sizeof(*making->values)),
-                              .value_ptrs = calloc(n, sizeof(*making->value_ptrs))};
+                              .value_ptrs = calloc(n, sizeof(*making->value_ptrs)),
+                              .digests = calloc(n, sizeof(*making->digests))};
     return making->versions != NULL && making->ptrs != NULL && making->values != NULL &&
-           making->value_ptrs != NULL;
+           making->value_ptrs != NULL && making->digests != NULL;
 }
 
 static void add_version(const struct plan *plan, struct making *making,
@@ -327,34 +240,14 @@ static void add_version(const struct plan *plan, struct making *making,
     *added = *version;
     making->ptrs[n] = added;
     added->has_revision = true;
-    added->revision = 1; /* the command gives it its own */
+    added->revision = 1; /* a placeholder: the command assigns the real revision */
     if (!added->has_created_ms) {
         added->has_created_ms = true;
         added->created_ms = plan->context->now_ms;
     }
 }
 
-static void seal(struct plan *plan, struct making *making, size_t at) {
-    const Redoubt__WireValue *value = plan->past->values[at];
-    const struct vault_place place = place_of(plan, value->version_id);
-    const struct secret plain = plaintext_of(value);
-    Redoubt__NewValue *out = &making->values[making->n_values];
-
-    redoubt__new_value__init(out);
-    plan->code = vault_seal(plan->context->keyring, plan->context->view, &place, plan->key,
-                            value->kind, &plain, &out->sealed, plan->digests[at], plan->err);
-    if (plan->code != OK) {
-        return;
-    }
-    out->version_id = value->version_id;
-    out->has_kind = true;
-    out->kind = value->kind;
-    out->has_digest = true;
-    out->digest = (ProtobufCBinaryData){.data = plan->digests[at], .len = DIGEST_SIZE};
-    making->value_ptrs[making->n_values++] = out;
-}
-
-/* Versions that are only here stay, without the labels that versions of there have now. */
+/* Versions that only this region has are kept, but lose their labels. */
 static void add_versions(struct plan *plan, struct making *making) {
     making->secret.versions = making->ptrs;
     making->secret.n_versions = 0;
@@ -375,7 +268,9 @@ static void add_versions(struct plan *plan, struct making *making) {
         const Redoubt__Version *present =
             plan->now != NULL ? version_find(plan->now, value->version_id) : NULL;
         if (version != NULL && (present == NULL || !holds(plan, present, version))) {
-            seal(plan, making, i);
+            const size_t n = making->n_values++;
+            making->values[n] = plan_seal(plan, value->version_id, value, making->digests[n]);
+            making->value_ptrs[n] = &making->values[n];
         }
     }
 }
@@ -393,7 +288,8 @@ static void add_dates(const struct plan *plan, Redoubt__Secret *secret) {
     }
 }
 
-/* Two regions that rotate one database user would lock each other out. */
+/* Rotation is imported but turned off. Two places that rotate the same database user would lock
+ * each other out. */
 static void add_rotation(struct plan *plan, struct making *making) {
     const Redoubt__Rotation *then = plan->then->rotation;
 
@@ -406,41 +302,29 @@ static void add_rotation(struct plan *plan, struct making *making) {
     }
     making->rotation = *then;
     if (then->has_enabled && then->enabled && plan->then->rotation != NULL) {
-        restore_row_note(
-            plan->row,
-            "It rotates there, and not here: rotate-secret turns that on when nothing there "
-            "does it any more.");
+        restore_row_note(plan->row, "Rotation is off in this region. Turn it on with rotate-secret "
+                                    "once the source has stopped rotating the secret.");
     }
     making->rotation.has_enabled = true;
     making->rotation.enabled = false;
     making->secret.rotation = &making->rotation;
 }
 
-/* Regions that it is replicated to there, and that are peers here. */
-static void add_targets(struct plan *plan, struct making *making) {
-    for (size_t i = 0; i < plan->past->n_links && making->n_targets < LIMIT_REPLICAS; i++) {
-        const char *region = plan->past->links[i]->region;
-        Redoubt__ReplicaTarget *target = &making->targets[making->n_targets];
-        Redoubt__Link *link = NULL;
+/* Replicates the secret to those of the source's replica regions that are peers of this region. */
+static void add_targets(struct plan *plan, struct plan_targets *targets) {
+    for (size_t i = 0; i < plan->past->n_links && targets->n < LIMIT_REPLICAS; i++) {
+        char *region = plan->past->links[i]->region;
         if (strcmp(region, plan->context->region) == 0) {
             continue;
         }
         if (!peer_regions_know(plan->context->regions, region)) {
-            restore_row_note(plan->row,
-                             "It is replicated to %s there, which is no region of this deployment.",
-                             region);
-            continue;
+            restore_row_note(
+                plan->row,
+                "The source replicates the secret to %s, which is not a region of this deployment.",
+                region);
+        } else if (!plan_has_link(plan, region, true)) {
+            plan_add_target(targets, region, NULL);
         }
-        if (view_link(plan->context->view, plan->past->account, plan->then->name, region, &link) !=
-            OK) {
-            plan_fail(plan, ERR_IO);
-        }
-        if (link == NULL) {
-            redoubt__replica_target__init(target);
-            target->region = (char *)(uintptr_t)region;
-            making->target_ptrs[making->n_targets++] = target;
-        }
-        redoubt__link__free_unpacked(link, NULL);
     }
 }
 
@@ -449,84 +333,66 @@ static void note_lockout(struct plan *plan) {
     Redoubt__Secret secret = *plan->then;
     struct lockout lockout;
 
-    secret.suffix = plan->suffix;
+    secret.suffix = plan->ref.suffix;
     secret.replica_of = NULL;
     const enum errc code =
         lockout_check(context->lockouts, context->view, plan->past->account, &secret, &lockout);
-    if (code != OK) {
-        plan_fail(plan, code);
-    } else if (lockout.kind != LOCKOUT_NONE) {
+    plan_check(plan, code);
+    if (code == OK && lockout.kind != LOCKOUT_NONE) {
         restore_row_note(plan->row, "%s %s", lockout.why,
-                         context->is_dry_run ? "To leave policies out: --without-policies."
-                                             : "To remove it: redoubt resource-policy remove.");
-    }
-}
-
-static void note_retargeting(struct plan *plan) {
-    if (plan->retargeted.policy != NULL) {
-        restore_row_note(plan->row, "Restrictions in its resource policy now name its new ARN.");
-    }
-    if (plan->names_other_arn) {
-        restore_row_note(
-            plan->row,
-            "Its resource policy grants access under another ARN, which does not apply here.");
-    }
-}
-
-static void push(struct plan *plan, enum command_type type, const ProtobufCMessage *command) {
-    if (plan->code == OK && !restore_command_add(plan->commands, type, command)) {
-        plan_fail(plan, ERR_NO_MEMORY);
+                         context->is_dry_run
+                             ? "Use --without-policies to leave policies out."
+                             : "Remove the policy with redoubt resource-policy remove.");
     }
 }
 
 static void import(struct plan *plan) {
-    Redoubt__SecretRef ref = REDOUBT__SECRET_REF__INIT;
     Redoubt__SecretImport command = REDOUBT__SECRET_IMPORT__INIT;
-    Redoubt__Quotas quotas;
     struct making making;
 
     if (plan->context->lockouts != NULL) {
         note_lockout(plan);
     }
-    note_retargeting(plan);
+    if (plan->then != plan->past->secret) {
+        restore_row_note(plan->row,
+                         "Restrictions in the secret's resource policy now name its new ARN.");
+    }
+    if (plan->names_other_arn) {
+        restore_row_note(plan->row, "The resource policy grants access under another ARN, so that "
+                                    "grant has no effect in this region.");
+    }
     choose_key(plan);
     if (plan->context->is_dry_run || plan->code != OK) {
         return;
     }
     if (!making_init(plan, &making)) {
         making_fini(&making);
-        plan_fail(plan, ERR_NO_MEMORY);
+        plan_check(plan, ERR_NO_MEMORY);
         return;
     }
     add_versions(plan, &making);
     add_dates(plan, &making.secret);
     add_rotation(plan, &making);
-    add_targets(plan, &making);
+    add_targets(plan, &making.targets);
     making.secret.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
-    making.secret.suffix = plan->suffix;
-    command_quotas(plan->context->quotas, &quotas);
-    ref.account = plan->past->account;
-    ref.name = plan->then->name;
-    ref.suffix = plan->suffix;
-    command.ref = &ref;
+    making.secret.suffix = plan->ref.suffix;
+    PLAN_COMMAND(plan, command);
     command.secret = &making.secret;
     command.values = making.value_ptrs;
     command.n_values = making.n_values;
-    command.targets = making.target_ptrs;
-    command.n_targets = making.n_targets;
+    command.targets = making.targets.ptrs;
+    command.n_targets = making.targets.n;
     command.has_from_revision = plan->now != NULL;
     command.from_revision = plan->now != NULL ? plan->now->revision : 0;
-    command.has_now_ms = true;
-    command.now_ms = plan->context->now_ms;
-    command.quotas = &quotas;
-    push(plan, COMMAND_SECRET_IMPORT, &command.base);
+    command.quotas = &plan->quotas;
+    plan_add(plan, COMMAND_SECRET_IMPORT, &command.base);
     making_fini(&making);
 }
 
-/* --- a name and a value --- */
+/* --- secrets that have only a name and a value --- */
 
-/* Its value is the current one here. */
-static bool has_value(const struct plan *plan) {
+/* Returns whether the incoming value is already the current value. */
+static bool has_value(struct plan *plan) {
     const Redoubt__Version *present = version_labelled(plan->now, STAGE_CURRENT);
 
     return present != NULL && plan->then->n_versions == 1 &&
@@ -535,55 +401,42 @@ static bool has_value(const struct plan *plan) {
 
 static void put_value(struct plan *plan) {
     char *labels[] = {(char[]){STAGE_CURRENT}};
-    Redoubt__SecretRef ref = REDOUBT__SECRET_REF__INIT;
     Redoubt__SecretPut put = REDOUBT__SECRET_PUT__INIT;
-    Redoubt__Quotas quotas;
-    struct making making;
+    uint8_t digest[DIGEST_SIZE];
+    Redoubt__NewValue value;
 
-    if (plan->context->is_dry_run || plan->past->n_values != 1) {
+    if (plan->past->n_values != 1) {
         return;
     }
-    plan->code = vault_resolve_any_key(plan->context->view, plan->past->account,
-                                       plan->now->kms_key_id, &plan->key, plan->err);
-    if (plan->code != OK) {
-        return;
-    }
-    if (making_init(plan, &making)) {
-        seal(plan, &making, 0);
-    } else {
-        plan_fail(plan, ERR_NO_MEMORY);
-    }
-    command_quotas(plan->context->quotas, &quotas);
-    ref.account = plan->past->account;
-    ref.name = plan->then->name;
-    ref.suffix = plan->suffix;
-    put.ref = &ref;
-    put.value = plan->code == OK ? &making.values[0] : NULL;
+    plan->kms_key_id = plan->now->kms_key_id;
+    value = plan_seal(plan, plan->past->values[0]->version_id, plan->past->values[0], digest);
+    PLAN_COMMAND(plan, put);
+    put.value = &value;
     put.stages = labels;
     put.n_stages = 1;
-    put.has_now_ms = true;
-    put.now_ms = plan->context->now_ms;
-    put.quotas = &quotas;
-    push(plan, COMMAND_SECRET_PUT, &put.base);
-    making_fini(&making);
+    put.quotas = &plan->quotas;
+    plan_add(plan, COMMAND_SECRET_PUT, &put.base);
+    redoubt__sealed__free_unpacked(value.sealed, NULL);
 }
 
-/* --- the whole --- */
+/* --- the secret --- */
 
-/* The rest of a secret whose first values are here. */
+/* The region has a secret with this name. That secret may be the result of an earlier request that
+ * carried the first values of the same secret. */
 static void import_present(struct plan *plan) {
     const bool is_plain = plan->past->is_plain;
 
     if (plan->now->replica_of == NULL && !plan->now->has_deletion_ms &&
-        (is_plain ? has_value(plan) : is_as_there(plan))) {
+        (is_plain ? has_value(plan) : matches_source(plan))) {
         plan->row->outcome = RESTORE_UNCHANGED;
         return;
     }
     plan->row->outcome = RESTORE_CHANGED;
     if (is_plain && !plan->context->takes_namesake && plan->now->replica_of == NULL &&
         !plan->now->has_deletion_ms) {
-        refuse_secret(plan, "It has another value here. To add the new one: --replace");
-    } else if (is_free(plan)) {
+        plan_refuse(plan,
+                    "The secret exists with another value. Use --replace to add the new value.");
+    } else if (may_replace(plan)) {
         if (is_plain) {
             put_value(plan);
         } else {
@@ -592,20 +445,22 @@ static void import_present(struct plan *plan) {
     }
 }
 
-static void choose_suffix(struct plan *plan) {
-    const char *suffix = plan->now != NULL ? plan->now->suffix : plan->then->suffix;
+/* Generates the suffix of the ARN if neither the present secret nor the source has one. */
+static void choose_suffix(struct plan *plan, char suffix[LIMIT_ARN_SUFFIX + 1]) {
     uint8_t random[32];
 
-    if (suffix != NULL && suffix[0] != '\0') {
-        (void)snprintf(plan->suffix, sizeof(plan->suffix), "%s", suffix);
+    if (plan->ref.suffix != NULL && plan->ref.suffix[0] != '\0') {
+        (void)snprintf(suffix, LIMIT_ARN_SUFFIX + 1, "%s", plan->ref.suffix);
     } else {
         world_random(plan->context->world, random, sizeof(random));
-        secret_suffix(random, plan->suffix);
+        secret_suffix(random, suffix);
     }
+    plan->ref.suffix = suffix;
 }
 
-/* The secret's ARN changes if this region, the account or the suffix is not that of the source. */
-static void retarget_policy(struct plan *plan) {
+/* The secret's ARN changes if the region, the account or the suffix differs from the source's. If
+ * the policy must follow, plan->then becomes `copy`, which owns only the new policy. */
+static void retarget_policy(struct plan *plan, Redoubt__Secret *copy) {
     const Redoubt__Secret *then = plan->then;
     char from[ARN_MAX];
     char to[ARN_MAX];
@@ -615,53 +470,44 @@ static void retarget_policy(struct plan *plan) {
     (void)snprintf(from, sizeof(from), "%s-%s", then->name,
                    then->suffix != NULL ? then->suffix : "");
     secret_arn(to, sizeof(to), plan->context->region, plan->past->account, then->name,
-               plan->suffix);
+               plan->ref.suffix);
     policy_retarget(policy, &retargeting);
     plan->names_other_arn = retargeting.has_skipped;
     if (retargeting.has_changed) {
-        plan->retargeted = *then;
-        plan->retargeted.policy = json_guard_dump(policy, JSON_COMPACT);
-        plan->then = &plan->retargeted;
+        *copy = *then;
+        copy->policy = json_guard_dump(policy, JSON_COMPACT);
+        plan->then = copy;
     }
     if (policy == NULL || retargeting.has_failed || plan->then->policy == NULL) {
-        plan_fail(plan, ERR_NO_MEMORY);
+        plan_check(plan, ERR_NO_MEMORY);
     }
     json_decref(policy);
 }
 
 enum errc import_plan(const struct restore_context *context, const Redoubt__PastSecret *past,
                       struct restore_commands *commands, struct restore_row *row, struct err *err) {
-    struct plan plan = {.context = context,
-                        .past = past,
-                        .then = past->secret,
-                        .commands = commands,
-                        .row = row,
-                        .err = err};
+    struct plan plan = {
+        .context = context, .past = past, .commands = commands, .row = row, .err = err};
+    Redoubt__Secret retargeted = REDOUBT__SECRET__INIT;
+    char suffix[LIMIT_ARN_SUFFIX + 1];
 
-    *row = (struct restore_row){.outcome = RESTORE_RECREATED};
-    plan.code = view_secret(context->view, past->account, past->secret->name, &plan.now);
-    if (plan.code != OK) {
-        return err_default(err, plan.code);
+    plan_begin(&plan);
+    choose_suffix(&plan, suffix);
+    row->outcome = RESTORE_RECREATED;
+    restore_row_fill(row, past->account, suffix, plan.then, plan.now);
+    const bool is_accepted = plan.code == OK && is_sound(&plan);
+    if (is_accepted && plan.then->policy != NULL) {
+        retarget_policy(&plan, &retargeted);
     }
-    choose_suffix(&plan);
-    restore_row_fill(row, past->account, plan.suffix, plan.then, plan.now);
-    digest_values(&plan);
-    const bool may_come = plan.code == OK && is_sound(&plan);
-    if (may_come && plan.then->policy != NULL) {
-        retarget_policy(&plan);
-    }
-    if (may_come && plan.code == OK) {
+    if (is_accepted && plan.code == OK) {
         if (plan.now != NULL) {
             import_present(&plan);
         } else if (past->is_rest && !context->is_dry_run) {
-            refuse_secret(&plan, "It was deleted while it came.");
+            plan_refuse(&plan, "The secret was deleted while it was being imported.");
         } else {
             import(&plan);
         }
     }
-    wipe_free(plan.retargeted.policy);
-    free(plan.digests);
-    free(plan.key);
-    redoubt__secret__free_unpacked(plan.now, NULL);
-    return plan.code;
+    wipe_free(retargeted.policy);
+    return plan_end(&plan);
 }

@@ -10,16 +10,16 @@
 
 enum { VALUE_OVERHEAD = LIMIT_TOKEN + 32, ITEM_OVERHEAD = 64 };
 
-/* Where not all go at once, those go first that readers ask for. */
+/* If a secret needs several requests, the values that clients read are sent first. */
 enum rank { RANK_CURRENT, RANK_LABELLED, RANK_OTHER, RANKS };
 
-/* One secret, while it is written. Arrays are as long as its versions. */
+/* The secret that is being encoded. Each array has room for all of its versions. */
 struct writing {
     const struct past_source *source;
-    Redoubt__PastSecret past; /* borrows from all below */
+    Redoubt__PastSecret past; /* borrows from the members below */
     Redoubt__Secret *secret;
     struct view_links links;
-    const Redoubt__Version **versions; /* that have a value, in the order in which they go */
+    const Redoubt__Version **versions; /* the versions with a value, in sending order */
     size_t n_versions;
     struct secret *plaintexts;
     Redoubt__WireValue *values;
@@ -80,7 +80,7 @@ static enum errc load(struct writing *writing, const char *account, const char *
     return OK;
 }
 
-/* One that is not there, or that no key of then opens, is counted. */
+/* A value that is missing or cannot be decrypted is skipped, and counted in past.unreadable. */
 static enum errc open_value(struct writing *writing, const Redoubt__Version *version,
                             const Redoubt__Sealed *sealed, struct err *err) {
     const struct past_source *source = writing->source;
@@ -114,7 +114,7 @@ static enum errc open_value(struct writing *writing, const Redoubt__Version *ver
     return OK;
 }
 
-/* As many as fit into `room` bytes. */
+/* Adds as many values as fit into `room` bytes. */
 static enum errc add_values(struct writing *writing, struct past_place *place, size_t room,
                             struct err *err) {
     enum errc code = OK;
@@ -138,7 +138,7 @@ static enum errc add_values(struct writing *writing, struct past_place *place, s
     return code;
 }
 
-/* Encoded messages end to end are one message with the repeated fields of both. */
+/* Protobuf decodes concatenated messages as one message with the repeated fields of all. */
 static enum errc append(struct buf *out, Redoubt__PastSecret *past) {
     Redoubt__PastSecrets list = REDOUBT__PAST_SECRETS__INIT;
     size_t size;

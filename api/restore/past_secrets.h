@@ -1,5 +1,5 @@
-/* Secrets of a rebuilt state (backup/rebuild.h) with their values, as the admin endpoint
- * secret_restore_endpoint.h takes them. One thread. */
+/* Reads secrets with their values from a state that was rebuilt from a backup (backup/rebuild.h),
+ * and encodes them for the operation RestoreBackupSecrets. One thread. */
 #ifndef API_RESTORE_PAST_SECRETS_H
 #define API_RESTORE_PAST_SECRETS_H
 
@@ -14,20 +14,20 @@
 /* All borrowed. */
 struct past_source {
     const struct view *view;
-    struct keyring *keyring; /* with the root key of then */
+    struct keyring *keyring; /* holds the root key of the rebuilt state */
     const char *region;
 };
 
-/* How much of one secret has been written. All zero: nothing. */
+/* Tracks how much of one secret has been written. Starts zeroed. */
 struct past_place {
     size_t values;
     bool is_done;
 };
 
-/* Appends the secret to encoded PastSecrets, with as many of its values as there is room for below
- * out->cap, those in force first; the rest goes into another one. Nothing is written where `out` is
- * full already. `is_bare`: without values, to ask what is there now. ERR_RESOURCE_NOT_FOUND: there
- * is no such secret. */
+/* Appends the secret to the encoded PastSecrets in `out`, with as many values as fit below
+ * out->cap, the current value first. Until place->is_done, call again with an empty buffer for the
+ * remaining values. With `is_bare`, no values are written. Returns ERR_RESOURCE_NOT_FOUND if the
+ * secret does not exist. */
 MUSTCHECK enum errc past_secret_write(const struct past_source *source, const char *account,
                                       const char *name, bool is_bare, struct past_place *place,
                                       struct buf *out, struct err *err);

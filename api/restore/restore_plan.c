@@ -1,138 +1,41 @@
 #include "api/restore/restore_plan.h"
 
+#include "api/restore/plan.h"
 #include "base/bytes.h"
-#include "crypto/digest.h"
-#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/rotation.h"
-#include "storage/vault.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* A version that had no label needs one to arrive, or it would become the current one. */
+/* A version without labels is added under this temporary label, because a version that is put
+ * without a label becomes AWSCURRENT. */
 #define STAGE_ARRIVING "redoubt-restoring"
 
-enum { OTHER_ID = 16, NOW_ROOM = 16 };
+enum { OTHER_ID = 16 };
 
-/* A version of then, and its place now. */
+/* A version in the backup, and what becomes of it in the region. */
 struct past_version {
     const Redoubt__Version *version;
-    const Redoubt__WireValue *value; /* NULL: it is not in this part */
-    char id[LIMIT_TOKEN + 1];        /* now; "": it does not come */
-    bool is_there;
+    const Redoubt__WireValue *value; /* NULL if this request does not carry the value */
+    char id[LIMIT_TOKEN + 1];        /* its id in the region; "" if it is not restored */
+    bool is_there;                   /* the region has the version already */
 };
-
-struct plan {
-    const struct restore_context *context;
-    const Redoubt__PastSecret *past;
-    const Redoubt__Secret *then;
-    Redoubt__Secret *now; /* owned; NULL: there is none */
-    struct past_version *versions;
-    struct past_version *current; /* among them; NULL: none had AWSCURRENT */
-    struct stages stages;         /* as the commands leave them */
-    const char *kms_key_id;       /* as the secret is to name it; NULL: the default one */
-    char *key;                    /* owned: that seals; NULL: not looked for yet */
-    Redoubt__SecretRef ref;
-    Redoubt__Quotas quotas;
-    struct restore_commands *commands;
-    size_t steps;
-    struct restore_row *row;
-    enum errc code;
-    struct err *err;
-};
-
-void restore_commands_fini(struct restore_commands *commands) {
-    for (size_t i = 0; i < commands->n; i++) {
-        proposal_free(commands->items[i]);
-    }
-    free(commands->items);
-    *commands = (struct restore_commands){.items = NULL};
-}
-
-static void plan_fail(struct plan *plan, enum errc code) {
-    if (plan->code == OK) {
-        plan->code = err_default(plan->err, code);
-    }
-}
-
-static void refuse_secret(struct plan *plan, enum restore_outcome outcome, const char *why) {
-    plan->row->outcome = outcome;
-    restore_row_note(plan->row, "%s", why);
-}
-
-bool restore_command_add(struct restore_commands *commands, enum command_type type,
-                         const ProtobufCMessage *command) {
-    if (commands->n == commands->room) {
-        const size_t room = commands->room > 0 ? 2 * commands->room : NOW_ROOM;
-        struct proposal **items = reallocarray(commands->items, room, sizeof(struct proposal *));
-        if (items == NULL) {
-            return false;
-        }
-        commands->items = items;
-        commands->room = room;
-    }
-    commands->items[commands->n] = proposal_new(type, command);
-    if (commands->items[commands->n] == NULL) {
-        return false;
-    }
-    commands->n++;
-    return true;
-}
-
-/* The command happens, or would in a dry run. */
-static void step(struct plan *plan, enum command_type type, const ProtobufCMessage *command) {
-    plan->steps++;
-    if (plan->code == OK && !plan->context->is_dry_run &&
-        !restore_command_add(plan->commands, type, command)) {
-        plan_fail(plan, ERR_NO_MEMORY);
-    }
-}
-
-/* A command's members that all have. */
-#define ABOUT(plan, command)                                                                       \
-    ((command).ref = &(plan)->ref, (command).has_now_ms = true,                                    \
-     (command).now_ms = (plan)->context->now_ms)
 
 /* --- versions --- */
 
-static struct vault_place place_of(const struct plan *plan, const char *version_id) {
-    return (struct vault_place){.region = plan->context->region,
-                                .account = plan->ref.account,
-                                .name = plan->ref.name,
-                                .suffix = plan->ref.suffix,
-                                .version_id = version_id};
-}
-
-/* The plaintext stays where it is. */
-static struct secret plaintext_of(const Redoubt__WireValue *value) {
-    return (struct secret){.data = value->plaintext.data, .len = value->plaintext.len};
-}
-
-/* The digest says it of a value that is here. Where the region's root key is another one than
- * then, that of the record does not. */
+/* The digest in the backup depends on the root key of that time, so the value is compared instead
+ * whenever the request carries it. */
 static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const struct past_version *past) {
-    const struct vault_place place = place_of(plan, present->id);
-    uint8_t bytes[DIGEST_SIZE];
-    ProtobufCBinaryData digest = past->version->digest;
-    struct secret plain;
-    enum errc code;
-
-    if (past->value != NULL) {
-        plain = plaintext_of(past->value);
-        code = vault_digest(plan->context->keyring, &place, past->version->kind, &plain, bytes);
-        if (code != OK) {
-            plan_fail(plan, code);
-        }
-        digest = (ProtobufCBinaryData){.data = bytes, .len = sizeof(bytes)};
-    }
     return plan->code == OK && present->kind == past->version->kind &&
-           version_has_digest(present, &digest);
+           (past->value != NULL ? plan_holds(plan, present, past->value)
+                                : version_has_digest(present, &past->version->digest));
 }
 
-/* The same in every run, so that it is found again. */
+/* Derives the id for a version whose own id is taken. The id is deterministic, so that a repeated
+ * restore finds the version. */
 static void write_other_id(const Redoubt__Version *version, char out[LIMIT_TOKEN + 1]) {
     uint8_t digest[DIGEST_SIZE];
 
@@ -147,7 +50,7 @@ static void place_version(struct plan *plan, struct past_version *past) {
         plan->now != NULL ? version_find(plan->now, version->id) : NULL;
 
     if (!version->has_kind) {
-        return; /* a rotation had begun, and it has no value yet */
+        return; /* a rotation created this version, but has not stored its value */
     }
     (void)snprintf(past->id, sizeof(past->id), "%s", version->id);
     if (present != NULL && present->has_kind) {
@@ -162,25 +65,16 @@ static void place_version(struct plan *plan, struct past_version *past) {
     }
 }
 
-static const Redoubt__WireValue *value_of(const Redoubt__PastSecret *past, const char *id) {
-    for (size_t i = 0; i < past->n_values; i++) {
-        if (strcmp(past->values[i]->version_id, id) == 0) {
-            return past->values[i];
-        }
-    }
-    return NULL;
-}
-
 static void place_versions(struct plan *plan) {
     plan->versions = calloc(plan->then->n_versions + 1, sizeof(*plan->versions));
     if (plan->versions == NULL) {
-        plan_fail(plan, ERR_NO_MEMORY);
+        plan_check(plan, ERR_NO_MEMORY);
         return;
     }
     for (size_t i = 0; i < plan->then->n_versions; i++) {
         struct past_version *past = &plan->versions[i];
         past->version = plan->then->versions[i];
-        past->value = value_of(plan->past, past->version->id);
+        past->value = plan_find_value(plan, past->version->id);
         place_version(plan, past);
         if (version_carries(past->version, STAGE_CURRENT)) {
             plan->current = past;
@@ -188,51 +82,15 @@ static void place_versions(struct plan *plan) {
     }
 }
 
-/* The default key may have to be made. */
-static void find_key(struct plan *plan) {
-    enum errc code;
-
-    if (plan->key != NULL || plan->code != OK) {
-        return;
-    }
-    code = vault_resolve_any_key(plan->context->view, plan->ref.account, plan->kms_key_id,
-                                 &plan->key, plan->err);
-    if (code != OK) {
-        plan->code = code;
-    }
-}
-
-/* `digest` is the caller's memory. The value is owned: its `sealed`. */
-static Redoubt__NewValue seal(struct plan *plan, const struct past_version *past,
-                              uint8_t digest[DIGEST_SIZE]) {
-    const struct vault_place place = place_of(plan, past->id);
-    const struct secret plain = plaintext_of(past->value);
-    Redoubt__NewValue value = REDOUBT__NEW_VALUE__INIT;
-
-    value.version_id = (char *)(uintptr_t)past->id;
-    value.has_kind = true;
-    value.kind = past->version->kind;
-    if (plan->context->is_dry_run) {
-        return value;
-    }
-    find_key(plan);
-    if (plan->code == OK) {
-        plan->code = vault_seal(plan->context->keyring, plan->context->view, &place, plan->key,
-                                value.kind, &plain, &value.sealed, digest, plan->err);
-    }
-    value.has_digest = true;
-    value.digest = (ProtobufCBinaryData){.data = digest, .len = DIGEST_SIZE};
-    return value;
-}
-
 /* --- labels --- */
 
-/* AWSPENDING of a rotation that was under way: it would keep every other one from beginning. */
-static bool comes_back(const struct plan *plan, const char *label) {
+/* The AWSPENDING label of an unfinished rotation is not restored, because it would block every new
+ * rotation. */
+static bool is_label_restored(const struct plan *plan, const char *label) {
     return strcmp(label, STAGE_PENDING) != 0 || rotation_run(plan->then) == NULL;
 }
 
-static void stages_failed(struct plan *plan, enum errc code, struct err *err) {
+static void stages_failed(struct plan *plan, enum errc code, const struct err *err) {
     if (code != OK && plan->code == OK) {
         plan->code = err_set(plan->err, code, "%s", err->message);
     }
@@ -242,12 +100,12 @@ static void put_version(struct plan *plan, struct past_version *past) {
     char *labels[LIMIT_STAGES_MOST + 1];
     uint8_t digest[DIGEST_SIZE];
     Redoubt__SecretPut put = REDOUBT__SECRET_PUT__INIT;
-    Redoubt__NewValue value = seal(plan, past, digest);
+    Redoubt__NewValue value = plan_seal(plan, past->id, past->value, digest);
     struct err err;
 
     put.stages = labels;
     for (size_t i = 0; i < past->version->n_stages && i < LIMIT_STAGES_MOST; i++) {
-        if (comes_back(plan, past->version->stages[i])) {
+        if (is_label_restored(plan, past->version->stages[i])) {
             labels[put.n_stages++] = past->version->stages[i];
         }
     }
@@ -258,14 +116,14 @@ static void put_version(struct plan *plan, struct past_version *past) {
                   stages_put(&plan->stages, past->id, (const char *const *)labels, put.n_stages,
                              false, LIMIT_STAGES_MOST, &err),
                   &err);
-    ABOUT(plan, put);
+    PLAN_COMMAND(plan, put);
     put.value = &value;
     put.quotas = &plan->quotas;
-    step(plan, COMMAND_SECRET_PUT, &put.base);
+    plan_add(plan, COMMAND_SECRET_PUT, &put.base);
     redoubt__sealed__free_unpacked(value.sealed, NULL);
 }
 
-/* `to` NULL: the label goes. */
+/* Removes the label if `to` is NULL. */
 static void move_label(struct plan *plan, const char *label, const char *to) {
     const char *at = stages_find(&plan->stages, label);
     Redoubt__StageUpdate update = REDOUBT__STAGE_UPDATE__INIT;
@@ -278,13 +136,13 @@ static void move_label(struct plan *plan, const char *label, const char *to) {
     update.remove_from = (char *)(uintptr_t)at;
     update.move_to = (char *)(uintptr_t)to;
     stages_failed(plan, stages_update(&plan->stages, label, at, to, LIMIT_STAGES_MOST, &err), &err);
-    ABOUT(plan, update);
+    PLAN_COMMAND(plan, update);
     update.quotas = &plan->quotas;
-    step(plan, COMMAND_STAGE_UPDATE, &update.base);
+    plan_add(plan, COMMAND_STAGE_UPDATE, &update.base);
 }
 
-/* AWSCURRENT first: nobody reads an older value on the way. A rotation that is under way now began
- * with a value that is not the current one any more. */
+/* AWSCURRENT is restored first, so that no client reads an older value in between. AWSPENDING is
+ * removed, because a rotation in progress started from the value that is being replaced. */
 static void restore_current(struct plan *plan) {
     struct past_version *current = plan->current;
     const char *before = stages_find(&plan->stages, STAGE_CURRENT);
@@ -319,7 +177,7 @@ static void restore_versions(struct plan *plan) {
     for (size_t i = 0; i < n; i++) {
         const struct past_version *past = &plan->versions[i];
         for (size_t k = 0; past->id[0] != '\0' && k < past->version->n_stages; k++) {
-            if (comes_back(plan, past->version->stages[k])) {
+            if (is_label_restored(plan, past->version->stages[k])) {
                 move_label(plan, past->version->stages[k], past->id);
             }
         }
@@ -329,66 +187,42 @@ static void restore_versions(struct plan *plan) {
 
 /* --- links --- */
 
-static bool is_linked(struct plan *plan, const char *region) {
-    Redoubt__Link *link = NULL;
-    enum errc code = plan->now == NULL ? OK
-                                       : view_link(plan->context->view, plan->ref.account,
-                                                   plan->ref.name, region, &link);
-    /* Whoever forces means those that have failed. */
-    const bool is_linked = link != NULL && !(plan->context->forces_links && link->has_failure);
-
-    redoubt__link__free_unpacked(link, NULL);
-    if (code != OK) {
-        plan_fail(plan, code);
-    }
-    return is_linked;
-}
-
-/* Regions that the secret was replicated to, and is not now. */
-struct targets {
-    Redoubt__ReplicaTarget items[LIMIT_REPLICAS];
-    Redoubt__ReplicaTarget *ptrs[LIMIT_REPLICAS];
-    size_t n;
-};
-
-static void find_targets(struct plan *plan, struct targets *ret) {
+/* Finds the regions to which the secret was replicated in the backup, but is not now. With
+ * forces_links, failed links are added again. */
+static void find_targets(struct plan *plan, struct plan_targets *ret) {
     ret->n = 0;
     for (size_t i = 0; i < plan->past->n_links && ret->n < LIMIT_REPLICAS; i++) {
         const Redoubt__Link *link = plan->past->links[i];
-        if (!is_linked(plan, link->region)) {
-            Redoubt__ReplicaTarget *target = &ret->items[ret->n];
-            redoubt__replica_target__init(target);
-            target->region = link->region;
-            target->kms_key_id = link->kms_key_id;
-            ret->ptrs[ret->n++] = target;
+        if (plan->now == NULL || !plan_has_link(plan, link->region, !plan->context->forces_links)) {
+            plan_add_target(ret, link->region, link->kms_key_id);
         }
     }
 }
 
 static void restore_links(struct plan *plan) {
     Redoubt__LinksAdd add = REDOUBT__LINKS_ADD__INIT;
-    struct targets targets;
+    struct plan_targets targets;
 
     find_targets(plan, &targets);
     if (targets.n > 0) {
-        ABOUT(plan, add);
+        PLAN_COMMAND(plan, add);
         add.targets = targets.ptrs;
         add.n_targets = targets.n;
         add.has_force_overwrite = true;
         add.force_overwrite = plan->context->forces_links;
-        step(plan, COMMAND_LINKS_ADD, &add.base);
+        plan_add(plan, COMMAND_LINKS_ADD, &add.base);
     }
 }
 
-/* --- what is beside the versions --- */
+/* --- policy, tags and description --- */
 
 static void restore_policy(struct plan *plan) {
     Redoubt__PolicySet set = REDOUBT__POLICY_SET__INIT;
 
     if (!texts_are_equal(plan->now != NULL ? plan->now->policy : NULL, plan->then->policy)) {
-        ABOUT(plan, set);
+        PLAN_COMMAND(plan, set);
         set.policy = plan->then->policy;
-        step(plan, COMMAND_POLICY_SET, &set.base);
+        plan_add(plan, COMMAND_POLICY_SET, &set.base);
     }
 }
 
@@ -419,19 +253,19 @@ static void restore_tags(struct plan *plan) {
         }
     }
     if (remove.n_keys > 0) {
-        ABOUT(plan, remove);
+        PLAN_COMMAND(plan, remove);
         remove.keys = keys;
-        step(plan, COMMAND_TAGS_REMOVE, &remove.base);
+        plan_add(plan, COMMAND_TAGS_REMOVE, &remove.base);
     }
     if (set.n_tags > 0) {
-        ABOUT(plan, set);
+        PLAN_COMMAND(plan, set);
         set.tags = tags;
         set.quotas = &plan->quotas;
-        step(plan, COMMAND_TAGS_SET, &set.base);
+        plan_add(plan, COMMAND_TAGS_SET, &set.base);
     }
 }
 
-/* An absent text of the update means that it stays. */
+/* In a SecretUpdate, NULL leaves a member unchanged and "" clears it. */
 static char *text_or_none(char *text) {
     static char none[] = "";
 
@@ -451,9 +285,9 @@ static void restore_description(struct plan *plan) {
         update.kms_key_id = text_or_none((char *)(uintptr_t)plan->kms_key_id);
     }
     if (update.description != NULL || update.type != NULL || update.kms_key_id != NULL) {
-        ABOUT(plan, update);
+        PLAN_COMMAND(plan, update);
         update.quotas = &plan->quotas;
-        step(plan, COMMAND_SECRET_UPDATE, &update.base);
+        plan_add(plan, COMMAND_SECRET_UPDATE, &update.base);
     }
 }
 
@@ -468,7 +302,8 @@ static bool is_set_alike(const Redoubt__Rotation *a, const Redoubt__Rotation *b)
             a->automatically_after_days == b->automatically_after_days);
 }
 
-/* The schedule counts from now on. With the id of the current version nothing begins. */
+/* The schedule restarts at the present time. The token is the id of the current version, which
+ * keeps the command from starting a rotation. */
 static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
     Redoubt__RotationSet set = REDOUBT__ROTATION_SET__INIT;
     Redoubt__Rotation rules = REDOUBT__ROTATION__INIT;
@@ -479,7 +314,7 @@ static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
         rules.has_automatically_after_days = then->has_automatically_after_days;
         rules.automatically_after_days = then->automatically_after_days;
     }
-    ABOUT(plan, set);
+    PLAN_COMMAND(plan, set);
     set.token = (char *)(uintptr_t)stages_find(&plan->stages, STAGE_CURRENT);
     set.has_immediately = set.immediately = true;
     set.function_arn = then->function_arn;
@@ -488,7 +323,7 @@ static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
     set.n_external_metadata = then->n_external_metadata;
     set.rules = &rules;
     set.quotas = &plan->quotas;
-    step(plan, COMMAND_ROTATION_SET, &set.base);
+    plan_add(plan, COMMAND_ROTATION_SET, &set.base);
 }
 
 static void restore_rotation(struct plan *plan) {
@@ -504,12 +339,12 @@ static void restore_rotation(struct plan *plan) {
         is_on = true;
     }
     if (is_on && !was_on) {
-        ABOUT(plan, cancel);
-        step(plan, COMMAND_ROTATION_CANCEL, &cancel.base);
+        PLAN_COMMAND(plan, cancel);
+        plan_add(plan, COMMAND_ROTATION_CANCEL, &cancel.base);
     }
 }
 
-/* --- the whole --- */
+/* --- the secret --- */
 
 static bool brings_values(const struct plan *plan) {
     for (size_t i = 0; i < plan->then->n_versions; i++) {
@@ -520,10 +355,11 @@ static bool brings_values(const struct plan *plan) {
     return false;
 }
 
-/* The key of then, if values can still be sealed under it. A secret that has it and gets no value
- * keeps it: whoever cancels the key's deletion has the secret as it was. */
+/* Chooses the KMS key that the secret had in the backup, or the default key if that key cannot
+ * encrypt any more. A secret that still has the unusable key and gets no new value keeps the key,
+ * because the key's deletion may yet be cancelled. */
 static void choose_key(struct plan *plan) {
-    const struct vault_place place = place_of(plan, "RequestToValidateKeyAccess");
+    const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
     const char *wanted = kms_key_or_default(plan->then->kms_key_id);
     enum errc code;
 
@@ -554,7 +390,8 @@ static void choose_key(struct plan *plan) {
     }
     if (plan->now == NULL || plan->now->kms_key_id != NULL || brings_values(plan)) {
         restore_row_note(plan->row,
-                         "KMS key %.300s cannot be used: the secret gets the default key.", wanted);
+                         "KMS key %.300s cannot be used, so the secret gets the default key.",
+                         wanted);
     }
 }
 
@@ -562,10 +399,10 @@ static void create(struct plan *plan) {
     Redoubt__SecretCreate create = REDOUBT__SECRET_CREATE__INIT;
     uint8_t digest[DIGEST_SIZE];
     Redoubt__NewValue value = REDOUBT__NEW_VALUE__INIT;
-    struct targets targets;
+    struct plan_targets targets;
 
-    ABOUT(plan, create);
-    create.token = plan->ref.suffix; /* any text, where there is no value */
+    PLAN_COMMAND(plan, create);
+    create.token = plan->ref.suffix; /* a secret without a value accepts any token */
     create.description = plan->then->description;
     create.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
     create.type = plan->then->type;
@@ -574,7 +411,7 @@ static void create(struct plan *plan) {
     create.tags = plan->then->tags;
     create.n_tags = plan->then->n_tags;
     if (plan->current != NULL) {
-        value = seal(plan, plan->current, digest);
+        value = plan_seal(plan, plan->current->id, plan->current->value, digest);
         create.value = &value;
         create.token = value.version_id;
         plan->current->is_there = true;
@@ -586,7 +423,7 @@ static void create(struct plan *plan) {
     create.has_force_overwrite = true;
     create.force_overwrite = plan->context->forces_links;
     create.quotas = &plan->quotas;
-    step(plan, COMMAND_SECRET_CREATE, &create.base);
+    plan_add(plan, COMMAND_SECRET_CREATE, &create.base);
     redoubt__sealed__free_unpacked(value.sealed, NULL);
 }
 
@@ -595,41 +432,39 @@ static void restore_present(struct plan *plan) {
 
     labels_load(plan->now, &plan->stages);
     if (plan->now->has_deletion_ms) {
-        ABOUT(plan, restore);
-        step(plan, COMMAND_SECRET_RESTORE, &restore.base);
-        restore_row_note(plan->row, "It was to be deleted.");
+        PLAN_COMMAND(plan, restore);
+        plan_add(plan, COMMAND_SECRET_RESTORE, &restore.base);
+        restore_row_note(plan->row, "The secret was scheduled to be deleted.");
     }
     restore_description(plan);
     restore_tags(plan);
 }
 
-/* False: the row says why it does not come back. */
+/* If this returns false, the row has the outcome and the reason. */
 static bool is_restorable(struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
-    char text[RESTORE_NOTE];
 
     if (plan->then->replica_of != NULL) {
-        (void)snprintf(text, sizeof(text), "It was a replica: restore it in its region, %s.",
-                       plan->then->replica_of->region);
-        refuse_secret(plan, RESTORE_LEFT, text);
+        plan->row->outcome = RESTORE_LEFT;
+        restore_row_note(plan->row,
+                         "The secret was a replica. Restore it in its primary region, %s.",
+                         plan->then->replica_of->region);
     } else if (now != NULL && now->replica_of != NULL) {
-        (void)snprintf(text, sizeof(text), "Its name is that of a replica from %s now.",
-                       now->replica_of->region);
-        refuse_secret(plan, RESTORE_REFUSED, text);
+        plan_refuse(plan, "A replica from %s now has this name.", now->replica_of->region);
     } else if (now != NULL && strcmp(now->suffix, plan->then->suffix) != 0 &&
                !plan->context->takes_namesake) {
-        (void)snprintf(text, sizeof(text),
-                       "Another secret has its name now, %.100s-%s. To add the versions to that "
-                       "one: --into-namesakes",
-                       now->name, now->suffix);
-        refuse_secret(plan, RESTORE_REFUSED, text);
+        plan_refuse(plan,
+                    "Another secret, %.100s-%s, now has this name. Use --into-namesakes to add the "
+                    "versions to that secret.",
+                    now->name, now->suffix);
     } else {
         return true;
     }
     return false;
 }
 
-/* What was in force cannot come: nothing older takes its place unasked. */
+/* Returns whether the current value in the backup cannot be decrypted. The secret is then refused,
+ * so that an older value does not silently become the current one. */
 static bool lacks_current(const struct plan *plan) {
     return plan->current != NULL && plan->current->version->has_kind &&
            plan->current->id[0] == '\0' && !plan->past->is_rest && plan->past->unreadable > 0;
@@ -637,7 +472,7 @@ static bool lacks_current(const struct plan *plan) {
 
 static void restore_all(struct plan *plan) {
     if (plan->now == NULL && plan->past->is_rest) {
-        refuse_secret(plan, plan->context->is_dry_run ? RESTORE_RECREATED : RESTORE_REFUSED, "");
+        plan->row->outcome = plan->context->is_dry_run ? RESTORE_RECREATED : RESTORE_REFUSED;
         return;
     }
     place_versions(plan);
@@ -645,9 +480,8 @@ static void restore_all(struct plan *plan) {
         return;
     }
     if (lacks_current(plan)) {
-        refuse_secret(plan, RESTORE_REFUSED,
-                      "The KMS key of its current value was disabled or scheduled for deletion "
-                      "then. Name an earlier time with --at.");
+        plan_refuse(plan, "At that time, the KMS key of the current value was disabled or "
+                          "scheduled for deletion. Use --at to choose an earlier time.");
         return;
     }
     if (plan->current != NULL && plan->current->id[0] == '\0') {
@@ -664,53 +498,34 @@ static void restore_all(struct plan *plan) {
     restore_versions(plan);
     restore_rotation(plan);
     if (plan->past->unreadable > 0) {
-        restore_row_note(plan->row,
-                         "Older versions are missing: their KMS key could not be used then.");
+        restore_row_note(plan->row, "Some older versions are not restored, because their KMS key "
+                                    "was unusable at that time.");
     }
     plan->row->outcome = plan->now == NULL  ? RESTORE_RECREATED
                          : plan->steps == 0 ? RESTORE_UNCHANGED
                                             : RESTORE_CHANGED;
 }
 
-static void plan_init(struct plan *plan) {
-    const struct restore_context *context = plan->context;
-    Redoubt__Quotas *quotas = &plan->quotas;
-
-    command_quotas(context->quotas, quotas);
-    /* What was there then was within the quotas. Old versions go by and by, as always. */
-    quotas->versions_kept = (uint32_t)quotas_most.versions_kept;
-    quotas->labels = (uint32_t)quotas_most.labels;
-    quotas->tags = (uint32_t)quotas_most.tags;
-    redoubt__secret_ref__init(&plan->ref);
-    plan->ref.account = plan->past->account;
-    plan->ref.name = plan->then->name;
-    plan->ref.suffix = plan->now != NULL ? plan->now->suffix : plan->then->suffix;
-    restore_row_fill(plan->row, plan->ref.account, plan->ref.suffix, plan->then, plan->now);
-    plan->row->is_deleted = plan->now == NULL || plan->now->has_deletion_ms ||
-                            strcmp(plan->now->suffix, plan->then->suffix) != 0;
-}
-
 enum errc restore_plan(const struct restore_context *context, const Redoubt__PastSecret *past,
                        struct restore_commands *commands, struct restore_row *row,
                        struct err *err) {
-    struct plan plan = {.context = context,
-                        .past = past,
-                        .then = past->secret,
-                        .commands = commands,
-                        .row = row,
-                        .err = err};
+    struct plan plan = {
+        .context = context, .past = past, .commands = commands, .row = row, .err = err};
 
-    *row = (struct restore_row){.outcome = RESTORE_UNCHANGED};
-    plan.code = view_secret(context->view, past->account, past->secret->name, &plan.now);
+    plan_begin(&plan);
     if (plan.code != OK) {
-        return err_default(err, plan.code);
+        return plan_end(&plan);
     }
-    plan_init(&plan);
+    /* The secret met the quotas of its time, so only the hard limits apply. Later writes prune old
+     * versions as usual. */
+    plan.quotas.versions_kept = (uint32_t)quotas_most.versions_kept;
+    plan.quotas.labels = (uint32_t)quotas_most.labels;
+    plan.quotas.tags = (uint32_t)quotas_most.tags;
+    restore_row_fill(row, plan.ref.account, plan.ref.suffix, plan.then, plan.now);
+    row->is_deleted = plan.now == NULL || plan.now->has_deletion_ms ||
+                      strcmp(plan.now->suffix, plan.then->suffix) != 0;
     if (is_restorable(&plan)) {
         restore_all(&plan);
     }
-    free(plan.versions);
-    free(plan.key);
-    redoubt__secret__free_unpacked(plan.now, NULL);
-    return plan.code;
+    return plan_end(&plan);
 }

@@ -1,10 +1,10 @@
-/* What brings a secret back as it was at a moment of the past: commands that the region has anyway,
- * so that a region of any level takes them.
+/* Plans the commands that restore a secret to its state in a backup. Only the commands of ordinary
+ * API calls are used, so a region of any level accepts them.
  *
- * Labels, description, tags, policy, KMS key and rotation become what they were. What is there now
- * stays as versions, and so do links to regions that the secret had not. A version keeps its id,
- * unless another value has it by now. Of a secret that is as it was nothing comes: a repeated run
- * adds nothing twice. */
+ * Labels, description, tags, policy, KMS key and rotation return to their former state. Newer
+ * versions and newer replication links are kept. A version keeps its id unless another value now
+ * has that id. A secret that already matches the backup gets no command, so a restore can be
+ * repeated. */
 #ifndef API_RESTORE_RESTORE_PLAN_H
 #define API_RESTORE_RESTORE_PLAN_H
 
@@ -20,31 +20,29 @@
 
 /* All borrowed. */
 struct restore_context {
-    const struct view *view; /* of the region as it is */
+    const struct view *view; /* the region's present state */
     struct keyring *keyring;
     const char *region;
     const struct quotas *quotas;
-    const struct world *world;        /* of an import: new secrets need an ARN */
-    struct peer_regions *regions;     /* likewise: that replicas can be in */
-    struct lockout_checker *lockouts; /* likewise; NULL: policies are not checked */
+    const struct world *world;        /* only for an import: generates the suffixes of ARNs */
+    struct peer_regions *regions;     /* only for an import: the regions that can hold replicas */
+    struct lockout_checker *lockouts; /* only for an import; NULL skips the lockout check */
     int64_t now_ms;
-    bool is_dry_run;     /* nothing is sealed, and no command made */
-    bool takes_namesake; /* another secret that has the name now gets the versions */
-    bool forces_links;   /* replicas may take the place of what has the name in their region */
+    bool is_dry_run;     /* encrypt nothing, and produce no commands */
+    bool takes_namesake; /* write into another secret that has the same name */
+    bool forces_links;   /* let replicas overwrite secrets with the same name in their regions */
 };
 
-/* Of several secrets, one behind the other. */
+/* The commands for several secrets, in the order in which they must be proposed. */
 struct restore_commands {
-    struct proposal **items; /* owned, as they are */
+    struct proposal **items; /* owned, including each proposal */
     size_t n, room;
 };
 void restore_commands_fini(struct restore_commands *commands);
-/* Behind the others. False without memory. */
-MUSTCHECK bool restore_command_add(struct restore_commands *commands, enum command_type type,
-                                   const ProtobufCMessage *command);
 
-/* Appends what is to be done; `row` tells it, or why nothing is. ERR_RESOURCE_NOT_FOUND: the
- * account's default KMS key has to be made first, and `commands` are to be forgotten. */
+/* Appends the secret's commands, and describes the outcome in `row`. ERR_RESOURCE_NOT_FOUND means
+ * that the account's default KMS key does not exist yet: the caller must discard `commands`, create
+ * the key and plan again. */
 MUSTCHECK enum errc restore_plan(const struct restore_context *context,
                                  const Redoubt__PastSecret *past, struct restore_commands *commands,
                                  struct restore_row *row, struct err *err);

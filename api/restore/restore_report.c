@@ -19,7 +19,7 @@ const char *restore_outcome_name(unsigned outcome) {
     return outcome < ARRAY_LEN(outcome_names) ? outcome_names[outcome] : NULL;
 }
 
-/* What does not fit ends in dots. */
+/* If the label does not fit, the list ends with "...". */
 static void add_label(char out[RESTORE_LABELS], const char *label, const char *version) {
     static const char more[] = ", ...";
     const size_t len = strlen(out);
@@ -34,7 +34,7 @@ static void add_label(char out[RESTORE_LABELS], const char *label, const char *v
     (void)snprintf(out + len, RESTORE_LABELS - len, "%s", (size_t)n < room ? text : more);
 }
 
-/* What is in force comes first, then the newest. */
+/* Lists AWSCURRENT first, then the other labels from the newest version to the oldest. */
 static void fill_side(struct restore_side *ret, const Redoubt__Secret *secret) {
     const Redoubt__Version *current;
 

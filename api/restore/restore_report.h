@@ -1,5 +1,4 @@
-/* What becomes of secrets that `redoubt backup restore-secret` brings back: a row for each, as the
- * leader answers it. Pure; any thread. */
+/* The leader's response to a restore or an import: one row for each secret. Pure; any thread. */
 #ifndef API_RESTORE_RESTORE_REPORT_H
 #define API_RESTORE_RESTORE_REPORT_H
 
@@ -10,23 +9,23 @@
 #include <stdbool.h>
 
 enum {
-    RESTORE_ROWS = 128,   /* of one admin request */
-    RESTORE_LABELS = 256, /* characters that tell which labels are where */
+    RESTORE_ROWS = 128,   /* the most secrets in one request */
+    RESTORE_LABELS = 256, /* the size of a text that lists labels */
     RESTORE_NOTE = 512,
 };
 
-/* Of a dry run: what would be. */
+/* In a dry run, the outcome says what a real run would do. */
 enum restore_outcome {
-    RESTORE_UNCHANGED, /* it is as it was then */
-    RESTORE_RECREATED, /* it was gone */
+    RESTORE_UNCHANGED, /* the secret already matches */
+    RESTORE_RECREATED, /* the secret did not exist */
     RESTORE_CHANGED,
-    RESTORE_LEFT,    /* not for this region to bring back */
+    RESTORE_LEFT,    /* the secret was a replica, so its primary region must restore it */
     RESTORE_REFUSED, /* `note` says why */
 };
 /* "unchanged", "recreated", ... */
 const char *restore_outcome_name(unsigned outcome);
 
-/* A secret at one time; of one that is not there all is 0. */
+/* A summary of a secret's versions. It is zeroed if the secret does not exist. */
 struct restore_side {
     uint64_t versions;
     char labels[RESTORE_LABELS]; /* such as "AWSCURRENT 1f0b3c9a, AWSPREVIOUS 77e01a2b" */
@@ -35,19 +34,20 @@ struct restore_side {
 struct restore_row {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
-    char suffix[LIMIT_ARN_SUFFIX + 1]; /* of the secret that gets the versions */
+    char suffix[LIMIT_ARN_SUFFIX + 1]; /* ends the ARN of the secret that gets the versions */
     enum restore_outcome outcome;
     struct restore_side then;
-    struct restore_side now; /* before anything is done */
-    bool is_deleted;         /* its ARN is gone now, or scheduled for deletion */
-    char note[RESTORE_NOTE]; /* sentences */
+    struct restore_side now; /* the region's secret before the change */
+    bool is_deleted; /* the secret with the former ARN is deleted or scheduled for deletion */
+    char note[RESTORE_NOTE]; /* warnings, or the reason for a refusal */
 };
 extern const struct json_struct restore_row_json;
 
-/* The secret's names, and what it has then and now. `now` NULL: there is none. */
+/* Fills in the secret's names and both summaries. `now` is NULL if the region has no such secret.
+ */
 void restore_row_fill(struct restore_row *row, const char *account, const char *suffix,
                       const Redoubt__Secret *then, const Redoubt__Secret *now);
-/* One more sentence, as far as there is room. */
+/* Appends a sentence to the note, and truncates what does not fit. */
 void restore_row_note(struct restore_row *row, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 struct restore_page {

@@ -23,7 +23,8 @@ enum errc secret_choice_check(const struct secret_choice *choice, struct err *er
             return err->code;
         }
         if (strcmp(id.region, choice->region) != 0) {
-            return err_set(err, ERR_INVALID_PARAMETER, "%s is of region %s, and this is %s",
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "%s belongs to region %s, but this node is in region %s",
                            choice->words[i], id.region, choice->region);
         }
     }
@@ -44,7 +45,7 @@ static bool word_fits(const char *word, const char *account, const Redoubt__Secr
                         : policy_pattern_matches(word, secret->name, false);
 }
 
-/* A key may hold '=' itself. */
+/* A tag's key may itself contain '='. */
 static bool tag_fits(const char *wanted, const Redoubt__Tag *tag) {
     const size_t len = strlen(tag->key);
 

@@ -1,4 +1,4 @@
-/* Which secrets a command is about: by name, pattern, ARN, account and tag. Any thread. */
+/* Selects secrets by name, pattern, ARN, account and tag. Any thread. */
 #ifndef API_RESTORE_SECRET_CHOICE_H
 #define API_RESTORE_SECRET_CHOICE_H
 
@@ -11,18 +11,19 @@
 /* All borrowed. */
 struct secret_choice {
     const char *region;
-    const char *account; /* NULL: of any, unless an ARN says it */
-    const char *tag;     /* KEY or KEY=VALUE; NULL: whatever tags it has */
-    /* Names, patterns with '*', ARNs, of which one has to fit; none: every secret. */
+    const char *account; /* NULL selects all accounts */
+    const char *tag;     /* KEY or KEY=VALUE; NULL ignores tags */
+    /* Names, patterns with '*', or ARNs. A secret must match one of them, unless the list is empty.
+     */
     char *const *words;
     size_t n_words;
-    bool *found; /* of each word: a secret fitted */
+    bool *found; /* has an entry for each word: whether a secret has matched it */
 };
 
-/* ERR_INVALID_PARAMETER: a word is an ARN that no secret of the region can have, or the account is
- * none. */
+/* Returns ERR_INVALID_PARAMETER for a malformed account, a malformed ARN, or an ARN of another
+ * region. */
 MUSTCHECK enum errc secret_choice_check(const struct secret_choice *choice, struct err *err);
-/* Also notes the words that fit. */
+/* Returns whether the secret is selected, and marks the matching words in `found`. */
 bool secret_choice_takes(const struct secret_choice *choice, const char *account,
                          const Redoubt__Secret *secret);
 

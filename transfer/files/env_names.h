@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-/* Returns whether the variable, written in capitals, tells the loader, a shell or a common runtime
- * which code to run, or tells it where to connect and whom to trust. No such list is complete: any
- * program can give a variable such a meaning. */
+/* Returns whether the upper-case variable controls which code the loader, a shell or a common
+ * runtime runs, where programs connect, or which certificates they trust. The list cannot be
+ * complete, because any program can give a variable such a meaning. */
 bool env_name_is_reserved(const char *name);
 
 #endif

@@ -18,8 +18,8 @@ enum errc plain_check_output(struct err *err) {
     return fstat(STDOUT_FILENO, &st) == 0 && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode))
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "plain secrets go to another program alone: pipe them there, or use "
-                         "--out FILE with --passphrase or --public-key");
+                         "plaintext secrets are only written to a pipe. Pipe the output into "
+                         "another program, or use --out FILE with --passphrase or --public-key");
 }
 
 static const struct moved_value *current_of(const struct moved_secret *secret) {
@@ -33,7 +33,7 @@ static const struct moved_value *current_of(const struct moved_secret *secret) {
     return NULL;
 }
 
-/* "app/db-password" is APP_DB_PASSWORD. */
+/* Turns "app/db-password" into APP_DB_PASSWORD. */
 static void variable_of(const char *name, char out[LIMIT_NAME + 2]) {
     size_t len = 0;
 
@@ -48,9 +48,8 @@ static void variable_of(const char *name, char out[LIMIT_NAME + 2]) {
     out[len] = '\0';
 }
 
-/* Shells, dotenv and Docker Compose agree on what is between single quotes, but for backslashes of
- * which one stands before another or the end; and on what is between double ones where nothing in
- * there means something to any of them. */
+/* Shells, dotenv and Docker Compose read quoted text alike, with two exceptions: a backslash before
+ * another backslash or the closing quote, and special characters between double quotes. */
 static bool can_be_quoted(const char *text, size_t len, char quote) {
     for (size_t i = 0; i < len; i++) {
         if ((quote == '"' && strchr("\"$\\`!", text[i]) != NULL) ||
@@ -104,8 +103,8 @@ static void write_line(struct moved_secret *secret, const char *variable,
         moved_secret_refuse(secret, "Its value contains ${...}, which some programs replace with "
                                     "another variable. Use --as plain-json.");
     } else if (!can_be_quoted(text, value->len, quote)) {
-        moved_secret_refuse(secret, "Programs read its quotes or backslashes in different ways "
-                                    "in such a file: use --as plain-json.");
+        moved_secret_refuse(secret, "Its value has quotes or backslashes that programs interpret "
+                                    "differently. Use --as plain-json.");
     } else {
         buf_printf(out, "%s=%c", variable, quote);
         buf_append(out, text, value->len);
@@ -113,7 +112,7 @@ static void write_line(struct moved_secret *secret, const char *variable,
     }
 }
 
-/* --- variables, each once --- */
+/* --- collisions between variables --- */
 
 static int compare_names(const void *a, const void *b) {
     return strcmp(a, b);
@@ -168,8 +167,9 @@ bool plain_write(struct plain_output *output, struct moved_secret *secret, struc
         return false;
     }
     if (value == NULL || value->kind != REDOUBT__VALUE_KIND__VALUE_STRING) {
-        moved_secret_refuse(secret, value == NULL ? "It has no current value."
-                                                  : "Its value is binary, and no text.");
+        moved_secret_refuse(secret, value == NULL
+                                        ? "It has no current value."
+                                        : "Its value is binary, and this format holds only text.");
     } else if (output->format == PLAIN_JSON) {
         write_member(output, name, &value->plain, out);
     } else {

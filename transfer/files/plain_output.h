@@ -1,4 +1,5 @@
-/* Secrets as plain text, for another program: never to a terminal or a file. One thread. */
+/* Formats secrets as environment variables or JSON, for `redoubt export secrets --as`. One thread.
+ */
 #ifndef TRANSFER_FILES_PLAIN_OUTPUT_H
 #define TRANSFER_FILES_PLAIN_OUTPUT_H
 
@@ -18,15 +19,16 @@ struct plain_output {
 };
 void plain_output_fini(struct plain_output *output);
 
-/* Standard output is a pipe or a socket; else *err says what to do. */
+/* Fails unless standard output is a pipe or a socket, so that plaintext reaches no terminal or
+ * file. */
 MUSTCHECK enum errc plain_check_output(struct err *err);
 
-/* Appends the secret's current value (look at out->failed): a line NAME='value', or a member
- * "name": "value" with a comma where it is not the first. Returns false and appends nothing if the
- * secret cannot be written safely; its `problem` then says why.
+/* Appends the secret's current value as a line NAME='value', or as a JSON member. The caller checks
+ * out->failed. If the secret cannot be written safely, this appends nothing, sets the secret's
+ * `problem` and returns false.
  *
- * Pass every chosen secret, also one that has a problem already. Such a secret still claims its
- * variable, so that no other secret can take its place. */
+ * Pass every selected secret, even one that already has a problem. Such a secret still claims its
+ * variable, so that no other secret can set that variable. */
 bool plain_write(struct plain_output *output, struct moved_secret *secret, struct buf *out);
 
 #endif

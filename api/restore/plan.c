@@ -1,0 +1,144 @@
+#include "api/restore/plan.h"
+
+#include "state/commands/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { FIRST_CAPACITY = 16 };
+
+void plan_check(struct plan *plan, enum errc code) {
+    if (code != OK && plan->code == OK) {
+        plan->code = err_default(plan->err, code);
+    }
+}
+
+void plan_begin(struct plan *plan) {
+    const struct restore_context *context = plan->context;
+
+    plan->then = plan->past->secret;
+    *plan->row = (struct restore_row){.outcome = RESTORE_UNCHANGED};
+    plan_check(plan, view_secret(context->view, plan->past->account, plan->then->name, &plan->now));
+    command_quotas(context->quotas, &plan->quotas);
+    redoubt__secret_ref__init(&plan->ref);
+    plan->ref.account = plan->past->account;
+    plan->ref.name = plan->then->name;
+    plan->ref.suffix = plan->now != NULL ? plan->now->suffix : plan->then->suffix;
+}
+
+enum errc plan_end(struct plan *plan) {
+    free(plan->versions);
+    free(plan->key);
+    redoubt__secret__free_unpacked(plan->now, NULL);
+    return plan->code;
+}
+
+void restore_commands_fini(struct restore_commands *commands) {
+    for (size_t i = 0; i < commands->n; i++) {
+        proposal_free(commands->items[i]);
+    }
+    free(commands->items);
+    *commands = (struct restore_commands){.items = NULL};
+}
+
+void plan_add(struct plan *plan, enum command_type type, const ProtobufCMessage *command) {
+    struct restore_commands *commands = plan->commands;
+
+    plan->steps++;
+    if (plan->code != OK || plan->context->is_dry_run) {
+        return;
+    }
+    if (commands->n == commands->room) {
+        const size_t room = commands->room > 0 ? 2 * commands->room : FIRST_CAPACITY;
+        struct proposal **items = reallocarray(commands->items, room, sizeof(struct proposal *));
+        if (items == NULL) {
+            plan_check(plan, ERR_NO_MEMORY);
+            return;
+        }
+        commands->items = items;
+        commands->room = room;
+    }
+    commands->items[commands->n] = proposal_new(type, command);
+    if (commands->items[commands->n] == NULL) {
+        plan_check(plan, ERR_NO_MEMORY);
+    } else {
+        commands->n++;
+    }
+}
+
+struct vault_place plan_place(const struct plan *plan, const char *version_id) {
+    return (struct vault_place){.region = plan->context->region,
+                                .account = plan->ref.account,
+                                .name = plan->ref.name,
+                                .suffix = plan->ref.suffix,
+                                .version_id = version_id};
+}
+
+const Redoubt__WireValue *plan_find_value(const struct plan *plan, const char *version_id) {
+    for (size_t i = 0; i < plan->past->n_values; i++) {
+        if (strcmp(plan->past->values[i]->version_id, version_id) == 0) {
+            return plan->past->values[i];
+        }
+    }
+    return NULL;
+}
+
+bool plan_holds(struct plan *plan, const Redoubt__Version *present,
+                const Redoubt__WireValue *value) {
+    const struct vault_place place = plan_place(plan, present->id);
+    const struct secret plain = {.data = value->plaintext.data, .len = value->plaintext.len};
+    uint8_t bytes[DIGEST_SIZE];
+    const ProtobufCBinaryData digest = {.data = bytes, .len = sizeof(bytes)};
+
+    plan_check(plan, vault_digest(plan->context->keyring, &place, value->kind, &plain, bytes));
+    return plan->code == OK && version_has_digest(present, &digest);
+}
+
+void plan_resolve_key(struct plan *plan) {
+    if (plan->key == NULL && plan->code == OK) {
+        plan->code = vault_resolve_any_key(plan->context->view, plan->ref.account, plan->kms_key_id,
+                                           &plan->key, plan->err);
+    }
+}
+
+Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
+                            const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]) {
+    const struct vault_place place = plan_place(plan, version_id);
+    const struct secret plain = {.data = value->plaintext.data, .len = value->plaintext.len};
+    Redoubt__NewValue sealed = REDOUBT__NEW_VALUE__INIT;
+
+    sealed.version_id = (char *)(uintptr_t)version_id;
+    sealed.has_kind = true;
+    sealed.kind = value->kind;
+    if (plan->context->is_dry_run) {
+        return sealed;
+    }
+    plan_resolve_key(plan);
+    if (plan->code == OK) {
+        plan->code = vault_seal(plan->context->keyring, plan->context->view, &place, plan->key,
+                                value->kind, &plain, &sealed.sealed, digest, plan->err);
+    }
+    sealed.has_digest = true;
+    sealed.digest = (ProtobufCBinaryData){.data = digest, .len = DIGEST_SIZE};
+    return sealed;
+}
+
+bool plan_has_link(struct plan *plan, const char *region, bool counts_failed) {
+    Redoubt__Link *link = NULL;
+    bool has_link;
+
+    plan_check(plan,
+               view_link(plan->context->view, plan->ref.account, plan->ref.name, region, &link));
+    has_link = link != NULL && (counts_failed || !link->has_failure);
+    redoubt__link__free_unpacked(link, NULL);
+    return has_link;
+}
+
+void plan_add_target(struct plan_targets *targets, char *region, char *kms_key_id) {
+    Redoubt__ReplicaTarget *target = &targets->items[targets->n];
+
+    redoubt__replica_target__init(target);
+    target->region = region;
+    target->kms_key_id = kms_key_id;
+    targets->ptrs[targets->n++] = target;
+}

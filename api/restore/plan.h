@@ -1,0 +1,77 @@
+/* The steps that restore_plan.c and import_plan.c share while they plan one secret.
+ *
+ * The first error is kept in plan->code, and later steps produce no command. */
+#ifndef API_RESTORE_PLAN_H
+#define API_RESTORE_PLAN_H
+
+#include "api/restore/restore_plan.h"
+#include "crypto/digest.h"
+#include "state/commands/secret_ops.h"
+#include "storage/vault.h"
+
+struct plan {
+    const struct restore_context *context;
+    const Redoubt__PastSecret *past;
+    const Redoubt__Secret *then; /* the secret in the backup, or in the source of an import */
+    Redoubt__Secret *now;        /* owned: this region's secret with the same name, or NULL */
+    Redoubt__SecretRef ref;      /* the secret that the commands change */
+    Redoubt__Quotas quotas;
+    const char *kms_key_id; /* the secret's KmsKeyId afterwards; NULL for the default key */
+    char *key;              /* owned: the resolved KMS key, or NULL before it is needed */
+    struct restore_commands *commands;
+    size_t steps; /* counts the commands, also in a dry run */
+    struct restore_row *row;
+    enum errc code;
+    struct err *err;
+
+    /* Only a restore uses these members. */
+    struct past_version *versions; /* owned: an entry for each version of `then` */
+    struct past_version *current;  /* the entry with AWSCURRENT, or NULL */
+    struct stages stages;          /* the labels after the commands planned so far */
+
+    bool names_other_arn; /* in an import: the policy selects the secret by another region's ARN */
+};
+
+/* Sets the members that every command has. */
+#define PLAN_COMMAND(plan, command)                                                                \
+    ((command).ref = &(plan)->ref, (command).has_now_ms = true,                                    \
+     (command).now_ms = (plan)->context->now_ms)
+
+/* Loads the present secret, and points `ref` at it, or else at the incoming secret. */
+void plan_begin(struct plan *plan);
+/* Frees what the plan owns, and returns its error. */
+MUSTCHECK enum errc plan_end(struct plan *plan);
+/* Records `code` with its default message, unless the code is OK or the plan has failed already. */
+void plan_check(struct plan *plan, enum errc code);
+/* Sets the outcome RESTORE_REFUSED, with the reason as the row's note. */
+#define plan_refuse(plan, ...)                                                                     \
+    ((plan)->row->outcome = RESTORE_REFUSED, restore_row_note((plan)->row, __VA_ARGS__))
+/* Appends the command, unless this is a dry run. */
+void plan_add(struct plan *plan, enum command_type type, const ProtobufCMessage *command);
+
+struct vault_place plan_place(const struct plan *plan, const char *version_id);
+/* Returns NULL if the request has no value for this version. */
+const Redoubt__WireValue *plan_find_value(const struct plan *plan, const char *version_id);
+/* Returns whether this region's version `present` has the value, by comparing digests. */
+bool plan_holds(struct plan *plan, const Redoubt__Version *present,
+                const Redoubt__WireValue *value);
+/* Resolves plan->kms_key_id into plan->key, unless that is done. */
+void plan_resolve_key(struct plan *plan);
+/* Encrypts the value, unless this is a dry run. The result borrows `version_id` and `digest`, and
+ * the caller frees its member `sealed`. */
+Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
+                            const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]);
+
+/* The regions to which a command adds replicas. */
+struct plan_targets {
+    Redoubt__ReplicaTarget items[LIMIT_REPLICAS];
+    Redoubt__ReplicaTarget *ptrs[LIMIT_REPLICAS];
+    size_t n;
+};
+/* The list must not be full. It borrows the texts. */
+void plan_add_target(struct plan_targets *targets, char *region, char *kms_key_id);
+/* Returns whether the secret has a replication link to the region. A link that has failed counts
+ * only with `counts_failed`. */
+bool plan_has_link(struct plan *plan, const char *region, bool counts_failed);
+
+#endif
