@@ -59,7 +59,7 @@ def measure(there: Cluster, folder: str, n_secrets: int) -> None:
                 time.sleep(0.01)
             seconds = time.monotonic() - began
             printed = command.stdout.read() if command.stdout else ""
-        assert f"{n_secrets} came" in printed, printed
+        assert f"{n_secrets} imported" in printed, printed
         spent = [processor_seconds(pid) - was for pid, was in zip((source, node), before)]
         print(f"redoubt import   {n_secrets:6} secrets in {seconds:5.1f} s, {n_secrets / seconds:5.0f} a second\n"
               f"                 command: processor {worked:.1f} s, memory {memory} MiB; node: {spent[1]:.1f} s, {most_memory(node)} MiB; "

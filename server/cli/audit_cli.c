@@ -1,86 +1,60 @@
-#include "server/cli/audit_cli.h"
-
+/* `redoubt audit`: reads the audit trail from files, from a node's data folder, or from all nodes
+ * of a region. Only the last needs a running server. */
 #include "audit/files.h"
 #include "audit/search.h"
 #include "audit/verify.h"
 #include "base/bytes.h"
 #include "base/print.h"
-#include "base/world.h"
-#include "server/cli/audit_region.h"
-#include "server/cli/signed_client.h"
-#include "server/cli/text_table.h"
-#include "server/cli/time_option.h"
+#include "server/command/command.h"
 #include "server/config/audit_paths.h"
-#include "server/config/config.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-/* What both commands read: the files that are named, or those of a server. */
-struct source {
-    const char *config_path; /* NULL: files */
-    const char *const *files;
-    size_t n_files;
-    struct audit_paths paths; /* of the server */
-    unsigned kept;
-    bool is_region; /* the server is asked for the records of all nodes of its region */
-};
+/* Opens cli->server, unless the command names files. *paths is filled for a local node. */
+static enum errc open_trail(struct cli *cli, bool is_region, struct audit_paths *paths,
+                            struct err *err) {
+    const char *place = arg_text(cli, arg_given(cli, "endpoint") ? "endpoint" : "config");
+    enum errc code;
 
-/* The words in front of the first option are files. */
-static void take_files(struct source *source, int *argc, char ***argv) {
-    while (source->n_files + 1 < (size_t)*argc &&
-           strncmp((*argv)[source->n_files + 1], "--", 2) != 0) {
-        source->n_files++;
+    if (arg_given(cli, "files")) {
+        return OK;
     }
-    source->files = (const char *const *)(*argv + 1);
-    *argc -= (int)source->n_files;
-    *argv += source->n_files;
-}
-
-/* False and a message: neither, or both. */
-static bool source_is_one(struct source *source) {
-    if (source->config_path == NULL && source->n_files == 0) {
-        source->config_path = usual_config();
+    place = place != NULL ? place : default_config();
+    if (place == NULL) {
+        return cli_usage(cli, err,
+                         "name the audit files, or use --config FILE to read those of a node");
     }
-    if ((source->config_path != NULL) != (source->n_files > 0)) {
-        return true;
-    }
-    print(stderr, "redoubt: give the files, or --config FILE for those of a server\n");
-    return false;
-}
-
-static enum errc source_open(struct source *source, struct err *err) {
-    struct config *config = NULL;
-    enum errc code = OK;
-
-    if (source->config_path != NULL) {
-        code = config_load(source->config_path, &config, err);
-    }
-    if (config != NULL) {
-        audit_paths_read(config, &source->paths);
-        source->kept = (unsigned)config->audit_files;
-        config_free(config);
+    code = (is_region ? server_open : server_open_local)(&cli->server, place, err);
+    if (code == OK && cli->server.config != NULL) {
+        audit_paths_read(cli->server.config, paths);
     }
     return code;
 }
 
-static enum errc source_read(const struct source *source, audit_line_fn *fn, void *arg,
-                             struct err *err) {
-    return source->config_path != NULL
-               ? audit_lines_each_kept(source->paths.file, source->kept, fn, arg, err)
-               : audit_lines_each(source->files, source->n_files, fn, arg, err);
+static enum errc each_line(const struct cli *cli, const struct audit_paths *paths,
+                           audit_line_fn *fn, void *arg, struct err *err) {
+    const struct config *config = cli->server.config;
+    size_t n;
+    char *const *files = arg_words(cli, "files", &n);
+
+    return config != NULL
+               ? audit_lines_each_kept(paths->file, (unsigned)config->audit_files, fn, arg, err)
+               : audit_lines_each((const char *const *)files, n, fn, arg, err);
 }
 
-static enum errc read_own_key(const struct source *source, uint8_t out[SIGNER_PUBLIC],
-                              struct err *err) {
+/* --- key --- */
+
+static enum errc read_node_key(const struct audit_paths *paths, uint8_t out[SIGNER_PUBLIC],
+                               struct err *err) {
     char path[AUDIT_PATH];
     struct signer *signer = NULL;
     enum errc code;
 
-    (void)snprintf(path, sizeof(path), "%s/key", source->paths.folder);
+    (void)snprintf(path, sizeof(path), "%s/key", paths->folder);
     code = signer_open(path, &signer, err);
     if (code == OK) {
         signer_public(signer, out);
@@ -89,212 +63,315 @@ static enum errc read_own_key(const struct source *source, uint8_t out[SIGNER_PU
     return code;
 }
 
-/* ---- verify ---- */
+static enum errc run_key(struct cli *cli, struct err *err) {
+    struct audit_paths paths;
+    uint8_t key[SIGNER_PUBLIC];
+    char text[2 * SIGNER_PUBLIC + 1];
 
-static void print_finding(void *arg, const char *text) {
-    (void)arg;
-    print(stdout, "%s\n", text);
+    audit_paths_read(cli->server.config, &paths);
+    if (read_node_key(&paths, key, err) != OK) {
+        return err->code;
+    }
+    hex_encode(key, sizeof(key), text);
+    out_text(cli, "key", text);
+    if (!cli->is_json) {
+        print(stdout, "%s\n", text);
+    }
+    return OK;
 }
 
-static void print_sum(const struct verify *verify) {
-    print(stdout, "%" PRIu64 " records", verify->records);
+/* --- verify --- */
+
+static void print_finding(void *arg, const char *text) {
+    struct cli *cli = arg;
+    AUTO(json_text_release) json_t *row = MEMBERS("error", text);
+
+    out_row(cli, row);
+    if (!cli->is_json) {
+        print(stdout, "%s\n", text);
+    }
+}
+
+static void out_summary(struct cli *cli, const struct verify *verify) {
+    out_list(cli, "not_delivered");
+    for (size_t i = 0; i < verify->n_gaps; i++) {
+        if (verify->gaps[i].is_told) {
+            AUTO(json_text_release)
+            json_t *row = json_pack("{sIsI}", "first", (json_int_t)verify->gaps[i].first, "last",
+                                    (json_int_t)verify->gaps[i].last);
+            out_row(cli, row);
+        }
+    }
+    out_member(cli, "records", json_integer((json_int_t)verify->records));
+    if (verify->records > 0) {
+        out_member(cli, "node", json_sprintf("%016" PRIx64, verify->chain.node));
+        out_member(cli, "first", json_integer((json_int_t)verify->first));
+        out_member(cli, "last", json_integer((json_int_t)verify->chain.sequence));
+    }
+    if (verify->public_key != NULL) {
+        out_member(cli, "signatures", json_integer((json_int_t)verify->signatures));
+    }
+}
+
+static void print_summary(const struct verify *verify) {
+    char count[COUNT_TEXT];
+
+    print(stdout, "%s", count_text(count, verify->records, "record", "records"));
     if (verify->records > 0) {
         print(stdout, ", %" PRIu64 " to %" PRIu64 " of node %016" PRIx64, verify->first,
               verify->chain.sequence, verify->chain.node);
     }
     for (size_t i = 0; i < verify->n_gaps; i++) {
         if (verify->gaps[i].is_told) {
-            print(stdout, "; %" PRIu64 " to %" PRIu64 " never came here, as the trail tells",
+            print(stdout,
+                  "; the trail reports that %" PRIu64 " to %" PRIu64
+                  " were not delivered to this sink",
                   verify->gaps[i].first, verify->gaps[i].last);
         }
     }
     if (verify->public_key == NULL) {
-        print(stdout, "; signatures were not looked at: give --key");
+        print(stdout, "; signatures were not checked (use --key)");
     } else {
-        print(stdout, "; %" PRIu64 " signatures hold", verify->signatures);
+        print(stdout, "; %s",
+              count_text(count, verify->signatures, "valid signature", "valid signatures"));
     }
-    print(stdout, "; %s\n", verify->findings == 0 ? "nothing is wrong" : "see above what is wrong");
+    print(stdout, "; %s\n",
+          verify->findings == 0 ? "nothing is wrong" : "the problems are listed above");
 }
 
-static int verify(struct source *source, const char *key, const char *sink) {
-    static struct verify work; /* large */
+static enum errc run_verify(struct cli *cli, struct err *err) {
+    static struct verify work; /* too large for the stack */
     static struct chain head;
-    uint8_t public_key[SIGNER_PUBLIC];
+    static uint8_t public_key[SIGNER_PUBLIC];
+    const char *key = arg_text(cli, "key");
+    struct audit_paths paths;
     char path[AUDIT_PATH];
-    struct err err;
+    enum errc code = open_trail(cli, false, &paths, err);
 
-    work = (struct verify){.sink = sink != NULL ? sink : "file", .finding_cb = print_finding};
-    if (source_open(source, &err) != OK) {
-        return cli_fail(&err);
+    work = (struct verify){.sink = arg_text(cli, "sink"), .finding_cb = print_finding, .arg = cli};
+    if (code == OK && key != NULL &&
+        !hex_decode(key, strlen(key), public_key, sizeof(public_key))) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "--key must be the public key that redoubt audit key prints");
     }
-    if (key != NULL) {
-        if (!hex_decode(key, strlen(key), public_key, sizeof(public_key))) {
-            print(stderr, "redoubt: --key must be what redoubt audit key prints\n");
-            return EXIT_FAILURE;
-        }
-        work.public_key = public_key;
-    } else if (source->config_path != NULL) {
-        if (read_own_key(source, public_key, &err) != OK) {
-            return cli_fail(&err);
-        }
-        work.public_key = public_key;
-    }
-    if (source->config_path != NULL) {
-        (void)snprintf(path, sizeof(path), "%s/head", source->paths.folder);
+    if (code == OK && cli->server.config != NULL) {
+        code = key == NULL ? read_node_key(&paths, public_key, err) : OK;
+        (void)snprintf(path, sizeof(path), "%s/head", paths.folder);
         work.head = audit_head_read(path, &head) ? &head : NULL;
     }
-    if (source_read(source, verify_line, &work, &err) != OK) {
-        return cli_fail(&err);
+    if (code != OK) {
+        return code;
+    }
+    work.public_key = key != NULL || cli->server.config != NULL ? public_key : NULL;
+    out_list(cli, "findings");
+    if (each_line(cli, &paths, verify_line, &work, err) != OK) {
+        return err->code;
     }
     verify_end(&work);
-    print_sum(&work);
-    return work.findings == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    out_summary(cli, &work);
+    if (!cli->is_json) {
+        print_summary(&work);
+    }
+    cli->status = work.findings == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return OK;
 }
 
-static int run_verify(int argc, char **argv) {
-    struct source source = {.config_path = NULL};
-    const char *key = NULL, *sink = NULL;
-    const struct option_slot slots[] = {{"config", &source.config_path, OPTION_FREE},
-                                        {"key", &key, OPTION_FREE},
-                                        {"sink", &sink, OPTION_FREE}};
-
-    take_files(&source, &argc, &argv);
-    return read_options(argc, argv, slots, ARRAY_LEN(slots)) && source_is_one(&source)
-               ? verify(&source, key, sink)
-               : CLI_USAGE;
-}
-
-/* ---- search ---- */
+/* --- search --- */
 
 struct search {
     struct search_terms terms;
-    struct text_table *table; /* NULL: lines */
+    bool is_table;
+    struct text_table table;
+    json_t *gaps;          /* maps the id of each node whose records are missing to the reason */
+    bool is_from_old_node; /* a node of release 0.2.0 answered, which does not report gaps */
+    char after[LIMIT_ADMIN_CURSOR + 1];
 };
 
 static bool show_line(void *arg, const struct audit_line *line) {
-    const struct search *search = arg;
+    struct search *search = arg;
     struct search_row row;
 
     if (!search_line(&search->terms, line, &row)) {
         return true;
     }
-    if (search->table == NULL) {
-        if (isatty(STDOUT_FILENO) != 0) {
-            print_json(stdout, line->text, line->len);
-            return true;
-        }
-        return print_bytes(stdout, line->text, line->len) && print_bytes(stdout, "\n", 1);
+    if (search->is_table) {
+        TEXT_ROW(&search->table, row.time, row.event, row.secret, row.user, row.source, row.error);
+        return !search->table.cells.failed;
     }
-    TEXT_ROW(search->table, row.time, row.event, row.secret, row.user, row.source, row.error);
-    return !search->table->cells.failed;
-}
-
-static int search(struct source *source, const struct search_terms *terms, bool is_table) {
-    struct text_table table;
-    struct search work = {.terms = *terms, .table = is_table ? &table : NULL};
-    struct audit_gaps gaps = {.n = 0};
-    struct err err;
-    enum errc code = source->is_region ? OK : source_open(source, &err);
-    bool is_whole;
-
-    text_table_init(&table, "TIME,EVENT,SECRET,USER,FROM,ERROR");
-    if (source->is_region) {
-        code = audit_region_each(source->config_path, terms, show_line, &work, &gaps, &err);
-    } else if (code == OK) {
-        code = source_read(source, show_line, &work, &err);
-    }
-    is_whole = !table.cells.failed;
-    if (!is_whole) {
-        print(stderr, "redoubt: there is more than a table holds: search for less\n");
-    }
-    text_table_end(&table, code == OK && is_table ? stdout : NULL);
-    (void)fflush(stdout); /* a remark comes after the records */
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    if (source->is_region) {
-        is_whole = audit_gaps_print(&gaps) && is_whole;
-    } else if (source->config_path != NULL) {
-        audit_other_nodes_print(source->config_path, !is_table);
-    }
-    return is_whole ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
-/* The search compares prefixes of ISO times in UTC. Any other form is converted into `buffer`. */
-static bool read_time(const char *option, const char **text, char buffer[ISO_TIME]) {
-    if (*text == NULL || search_time_is_valid(*text)) {
+    if (isatty(STDOUT_FILENO) != 0) {
+        print_json(stdout, line->text, line->len);
         return true;
     }
-    if (!time_option_prefix(*text, world_wall_ms(world_system()), buffer)) {
-        print(stderr, "redoubt: --%s must be " TIME_OPTION_FORMS "\n", option);
-        return false;
-    }
-    *text = buffer;
-    return true;
+    return print_bytes(stdout, line->text, line->len) && print_bytes(stdout, "\n", 1);
 }
 
-static int run_search(int argc, char **argv) {
-    char since[ISO_TIME], until[ISO_TIME];
-    struct source source = {.config_path = NULL};
-    struct search_terms terms = {.since = NULL};
-    const char *table = NULL, *endpoint = NULL, *all_nodes = NULL;
-    const struct option_slot slots[] = {{"config", &source.config_path, OPTION_FREE},
-                                        {"since", &terms.since, OPTION_FREE},
-                                        {"until", &terms.until, OPTION_FREE},
-                                        {"user", &terms.user, OPTION_FREE},
-                                        {"event", &terms.event, OPTION_FREE},
-                                        {"secret", &terms.secret, OPTION_FREE},
-                                        {"error", &terms.error, OPTION_FREE},
-                                        {"request", &terms.request, OPTION_FREE},
-                                        {"table", &table, OPTION_FLAG},
-                                        {"all-nodes", &all_nodes, OPTION_FLAG},
-                                        {"endpoint", &endpoint, OPTION_FREE}};
+static enum errc show_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    struct search *search = pager->arg;
+    const json_t *events = member_get(page, "events"), *missing = member_get(page, "missing");
+    const char *next = member_text(page, "next");
 
-    take_files(&source, &argc, &argv);
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
+    for (size_t i = 0; !pager->is_stopped && i < json_array_size(events); i++) {
+        const char *record = member_text(json_array_get(events, i), "record");
+        pager->is_stopped = !show_line(
+            search, &(struct audit_line){.file = "", .text = record, .len = strlen(record)});
     }
-    source.is_region = all_nodes != NULL || endpoint != NULL;
-    if (source.is_region &&
-        (source.n_files > 0 ||
-         (endpoint != NULL && (source.config_path != NULL || !signed_client_is_for(endpoint))))) {
-        print(stderr, "redoubt: to search all nodes, give either --config FILE or --endpoint URL, "
-                      "and no files\n");
-        return CLI_USAGE;
+    /* The first page that names a node has the most exact reason. */
+    for (size_t i = 0; i < json_array_size(missing); i++) {
+        const json_t *gap = json_array_get(missing, i);
+        if (json_object_get(search->gaps, member_text(gap, "node")) == NULL) {
+            member_set(search->gaps, member_text(gap, "node"),
+                       json_string(member_text(gap, "why")));
+        }
     }
-    source.config_path = endpoint != NULL ? endpoint : source.config_path;
-    if (!source_is_one(&source)) {
-        return CLI_USAGE;
+    if (missing == NULL) {
+        search->is_from_old_node = true;
+        /* On a large trail, the cursor of release 0.2.0 can move backwards and never end. */
+        pager->is_stopped =
+            pager->is_stopped || (search->after[0] != '\0' && strcmp(next, search->after) >= 0);
     }
-    if (!read_time("since", &terms.since, since) || !read_time("until", &terms.until, until)) {
-        return CLI_USAGE;
-    }
-    return search(&source, &terms, table != NULL);
+    (void)snprintf(search->after, sizeof(search->after), "%s", next);
+    return OK;
 }
 
-/* ---- key ---- */
+/* Returns whether the result is complete. */
+static bool print_gaps(const struct search *search) {
+    const char *node;
+    json_t *why;
 
-static int run_key(int argc, char **argv) {
-    struct source source = {.config_path = NULL};
-    const struct option_slot slots[] = {{"config", &source.config_path, OPTION_NEEDED}};
-    uint8_t key[SIGNER_PUBLIC];
-    char text[2 * SIGNER_PUBLIC + 1];
-    struct err err;
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
+    json_object_foreach(search->gaps, node, why) {
+        print(stderr, "redoubt: the result lacks records of node %s: %s\n", node,
+              json_string_value(why));
     }
-    if (source_open(&source, &err) != OK || read_own_key(&source, key, &err) != OK) {
-        return cli_fail(&err);
+    if (search->is_from_old_node) {
+        print(stderr, "redoubt: the result may be incomplete, because the node that answered runs "
+                      "an older release. Run the search on an upgraded node.\n");
     }
-    hex_encode(key, sizeof(key), text);
-    print(stdout, "%s\n", text);
-    return EXIT_SUCCESS;
+    return json_object_size(search->gaps) == 0 && !search->is_from_old_node;
 }
 
-int audit_cli(const char *name, int argc, char **argv) {
-    if (strcmp(name, "verify") == 0) {
-        return run_verify(argc, argv);
-    }
-    return strcmp(name, "search") == 0 ? run_search(argc, argv) : run_key(argc, argv);
+/* Returns whether standard error goes to the same pipe or file as standard output. */
+static bool are_outputs_merged(void) {
+    struct stat out;
+    struct stat errors;
+
+    return isatty(STDERR_FILENO) == 0 && fstat(STDOUT_FILENO, &out) == 0 &&
+           fstat(STDERR_FILENO, &errors) == 0 && out.st_dev == errors.st_dev &&
+           out.st_ino == errors.st_ino;
 }
+
+static void print_other_nodes(struct cli *cli) {
+    AUTO(json_text_release) json_t *status = NULL;
+    struct err ignored;
+    const bool has_answered = server_call(&cli->server, "ReadNode", NULL, &status, &ignored) == OK;
+    const json_t *nodes = member_get(status, "members");
+
+    if (!has_answered) {
+        print(stderr, "redoubt: these are the records of this node only. The server did not "
+                      "answer, so the region may have other nodes with their own records.\n");
+    } else if (json_array_size(nodes) > 1) {
+        print(stderr, "redoubt: these are the records of this node only. Add --all-nodes to search "
+                      "the other nodes too:");
+        for (size_t i = 0; i < json_array_size(nodes); i++) {
+            if (!member_bool(json_array_get(nodes, i), "self")) {
+                print(stderr, " %s", member_text(json_array_get(nodes, i), "id"));
+            }
+        }
+        print(stderr, "\n");
+    }
+}
+
+static enum errc run_search(struct cli *cli, struct err *err) {
+    const bool is_region = arg_on(cli, "all-nodes") || arg_given(cli, "endpoint");
+    AUTO(json_text_release) json_t *gaps = json_object();
+    struct search search = {.terms = {.since = json_string_value(member_get(cli->request, "since")),
+                                      .until = json_string_value(member_get(cli->request, "until")),
+                                      .user = arg_text(cli, "user"),
+                                      .event = arg_text(cli, "event"),
+                                      .secret = arg_text(cli, "secret"),
+                                      .error = arg_text(cli, "error"),
+                                      .request = arg_text(cli, "request")},
+                            .is_table = arg_on(cli, "table"),
+                            .gaps = gaps};
+    struct pager pager = {.operation = "LookupEvents",
+                          .list = "events",
+                          .is_silent = true,
+                          .on_page = show_page,
+                          .arg = &search};
+    struct audit_paths paths;
+    enum errc code = open_trail(cli, is_region, &paths, err);
+
+    text_table_init(&search.table, "TIME,EVENT,SECRET,USER,FROM,ERROR");
+    if (code == OK) {
+        code = is_region ? pager_run(cli, &pager, err)
+                         : each_line(cli, &paths, show_line, &search, err);
+    }
+    if (search.table.cells.failed) {
+        print(stderr, "redoubt: too many records match for a table. Narrow the search, or leave "
+                      "out --table\n");
+        cli->status = EXIT_FAILURE;
+    }
+    text_table_end(&search.table, code == OK && search.is_table ? stdout : NULL);
+    (void)fflush(stdout); /* so that warnings appear after the records */
+    if (code == OK && !print_gaps(&search)) {
+        cli->status = EXIT_FAILURE;
+    }
+    /* The notice would break programs that read JSON from `redoubt audit search 2>&1`. */
+    if (code == OK && !is_region && cli->server.config != NULL &&
+        (search.is_table || !are_outputs_merged())) {
+        print_other_nodes(cli);
+    }
+    return code;
+}
+
+static enum errc check_search(struct cli *cli, struct err *err) {
+    return arg_on(cli, "all-nodes") && arg_given(cli, "files")
+               ? cli_usage(cli, err, "--all-nodes cannot be combined with files")
+               : OK;
+}
+
+#define FILES_OR_NODE                                                                              \
+    OPERAND(ARG_FILE, "files", "FILE", "Audit files, the oldest first", IS_OPTIONAL, IS_REPEATED,  \
+            .group = 1),                                                                           \
+        OPT(ARG_CONFIG, "config", "FILE",                                                          \
+            "Read the trail of the node with this configuration file", .group = 1)
+
+const struct command audit_commands[] = {
+    {.words = "audit search",
+     .summary = "Search the audit trail of this node or of the whole region",
+     .args =
+         ARGS(FILES_OR_NODE,
+              OPT(ARG_ENDPOINT, "endpoint", "URL", "Search all nodes of the region at this URL",
+                  .group = 1),
+              OPT_SWITCH("all-nodes", "Search all nodes of the local node's region"),
+              OPT(ARG_TIME, "since", "TIME", "Only records from this time on", .member = "since"),
+              OPT(ARG_TIME, "until", "TIME", "Only records up to this time", .member = "until"),
+              OPT(ARG_TEXT, "user", "USER", "Only this caller: a name, ARN, account or access key",
+                  .member = "user"),
+              OPT(ARG_TEXT, "event", "NAME", "Only this event, such as GetSecretValue",
+                  .member = "event"),
+              OPT(ARG_SECRET, "secret", "NAME|ARN", "Only this secret", .member = "secret"),
+              OPT(ARG_TEXT, "error", "CODE|any", "Only requests that failed with this error",
+                  .member = "error"),
+              OPT(ARG_TEXT, "request", "ID", "Only this request", .member = "request_id"),
+              OPT_SWITCH("table", "Print a table", .group = 2),
+              OPT_SWITCH("json", "Print each record as a line of JSON, which is the default",
+                         .group = 2)),
+     .example = "--all-nodes --secret app/db --since '2 hours ago' --table",
+     .check = check_search,
+     .run = run_search},
+    {.words = "audit verify",
+     .summary = "Check that no audit record was changed, removed, moved or cut off",
+     .args = ARGS(FILES_OR_NODE,
+                  OPT(ARG_TEXT, "key", "PUBLIC", "Check signatures with this key from 'audit key'"),
+                  OPT(ARG_TEXT, "sink", "file|syslog|http", "The sink that received the records",
+                      .initial = "file"),
+                  OPT_JSON),
+     .example = "--config redoubt.conf\naudit.log.1 audit.log --key \"$(cat node.pub)\"",
+     .run = run_verify},
+    {.words = "audit key",
+     .summary = "Print the public key that verifies this node's audit trail",
+     .args = ARGS(OPT_NODE, OPT_JSON),
+     .example = "> node.pub",
+     .run = run_key},
+    {0},
+};

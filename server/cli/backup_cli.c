@@ -1,136 +1,94 @@
-#include "server/cli/backup_cli.h"
-
-#include "api/admin/backup_endpoint.h"
+/* `redoubt backup create` and `redoubt backup status`, which call the running server. */
 #include "api/status/backup_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
-#include "base/wipe.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/age_text.h"
-#include "server/cli/server_place.h"
+#include "server/command/age_text.h"
+#include "server/command/command.h"
+#include "server/command/progress.h"
 
 #include <inttypes.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 100, LOOK_MS_MAX = 2000, TELL_MS = 10000 };
+enum { POLL_MS = 100, POLL_MS_MAX = 2000, QUEUED_NOTICE_MS = 1000 };
 
 /* --- create --- */
 
-/* The server has another working folder. */
-static enum errc find_target(const char *given, char **ret, struct err *err) {
+/* The server has a different working directory, so a relative path is made absolute. */
+static enum errc set_target(struct cli *cli, struct err *err) {
+    const char *target = arg_text(cli, "to");
     char folder[PATH_MAX], path[2 * PATH_MAX];
 
-    if (given == NULL) {
-        return OK;
+    if (target != NULL && target[0] != '/' && target[0] != '\0' && strstr(target, "://") == NULL) {
+        if (getcwd(folder, sizeof(folder)) == NULL) {
+            return err_set(err, ERR_IO,
+                           "cannot find the working directory. Give --to an absolute path");
+        }
+        (void)snprintf(path, sizeof(path), "%s/%s", folder, target);
+        target = path;
     }
-    if (given[0] == '/' || given[0] == '\0' || strstr(given, "://") != NULL) {
-        (void)snprintf(path, sizeof(path), "%s", given);
-    } else if (getcwd(folder, sizeof(folder)) != NULL) {
-        (void)snprintf(path, sizeof(path), "%s/%s", folder, given);
-    } else {
-        return err_set(err, ERR_IO, "the present folder has no path: give an absolute one");
-    }
-    *ret = wipe_strdup(path);
-    return *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
+    member_set_text(cli->request, "target", target);
+    return OK;
 }
 
-static void print_taken(const struct backup_job *job) {
-    char secrets[COUNT_TEXT], rows[COUNT_TEXT], size[SIZE_TEXT], age[AGE_TEXT];
-
-    print(stdout, "%s is in %s: %s. Sent %" PRIu64 " of %s, %s, in %s.\n", job->taken.name,
-          job->target, count_text(secrets, job->taken.secrets, "secret", "secrets"),
-          job->taken.sent_rows, count_text(rows, job->rows, "row", "rows"),
-          size_text(size, job->taken.sent_bytes), age_text(age, (int64_t)job->took_ms));
-}
-
-static void nap(unsigned ms) {
-    const struct timespec time = {.tv_sec = ms / 1000, .tv_nsec = (long)(ms % 1000) * 1000000L};
-
-    (void)nanosleep(&time, NULL);
-}
-
-/* Now and then, for a person who waits. */
-static void tell_progress(const struct backup_job *job, uint64_t waited_ms, uint64_t *told_ms) {
-    char rows[COUNT_TEXT];
-
-    if (waited_ms < *told_ms + TELL_MS) {
-        return;
-    }
-    *told_ms = waited_ms;
-    if (job->begun_ms == 0) {
-        print(stderr, "Another backup runs; this one comes next.\n");
-    } else {
-        print(stderr, "%s so far\n", count_text(rows, job->rows, "row", "rows"));
-    }
-}
-
-/* To its end, hours later maybe. Looks come less and less often. */
-static enum errc follow(const struct config *config, const struct backup_begun *begun,
-                        struct backup_job *ret, struct err *err) {
-    const struct admin_ask ask = {.id = begun->node, .backup = begun->backup};
-    uint64_t waited_ms = 0, told_ms = 0;
-    unsigned pause_ms = LOOK_MS;
-    bool is_unclear = false;
+/* Polls until the backup has ended, which may take hours. The pauses grow. */
+static enum errc wait_for_job(struct cli *cli, const json_t *begun, struct backup_job *job,
+                              struct err *err) {
+    AUTO(json_text_release)
+    json_t *request =
+        MEMBERS("id", member_text(begun, "node"), "backup", member_text(begun, "backup"));
+    AUTO(json_text_release) json_t *response = NULL;
+    bool has_noticed = false;
     enum errc code = OK;
 
-    ret->is_done = false;
-    while (code == OK && !ret->is_done) {
-        nap(pause_ms);
-        waited_ms += pause_ms;
-        pause_ms = pause_ms * 5 / 4 < LOOK_MS_MAX ? pause_ms * 5 / 4 : LOOK_MS_MAX;
-        code = admin_client_fetch(config->data, BACKUP_JOB_PATH, &ask, &is_unclear,
-                                  &backup_job_json, ret, err);
-        if (code == OK && !ret->is_done) {
-            tell_progress(ret, waited_ms, &told_ms);
+    for (unsigned ms = POLL_MS; code == OK && !job->is_done;
+         ms = ms * 5 / 4 < POLL_MS_MAX ? ms * 5 / 4 : POLL_MS_MAX) {
+        const struct timespec pause = {.tv_sec = ms / 1000,
+                                       .tv_nsec = (long)(ms % 1000) * 1000000L};
+        (void)nanosleep(&pause, NULL);
+        code = server_retry(&cli->server, "ReadBackup", request, &response, err);
+        if (code == OK) {
+            code = members_read(response, &backup_job_json, job, err);
+        }
+        if (code == OK && job->begun_ms != 0) {
+            progress_show("rows", job->rows, 0);
+        } else if (code == OK && ms > QUEUED_NOTICE_MS && !has_noticed) {
+            print(stderr, "Waiting for another backup to finish.\n");
+            has_noticed = true;
         }
     }
-    return code == OK && ret->error[0] != '\0' ? err_set(err, ERR_IO, "%s", ret->error) : code;
+    progress_clear();
+    return code == OK && job->error[0] != '\0' ? err_set(err, ERR_IO, "%s", job->error) : code;
 }
 
-int backup_cli_create(const char *name, int argc, char **argv) {
-    const char *config_path = NULL, *to = NULL, *json = NULL;
-    const struct option_slot slots[] = {{"config", &config_path, OPTION_SERVER},
-                                        {"to", &to, OPTION_FREE},
-                                        {"json", &json, OPTION_FLAG}};
-    struct admin_ask ask = {.id = 0};
-    struct config *config = NULL;
-    struct backup_begun begun;
-    struct backup_job job;
-    struct err err;
-    enum errc code;
+static enum errc run_create(struct cli *cli, struct err *err) {
+    char secrets[COUNT_TEXT], rows[COUNT_TEXT], size[SIZE_TEXT], age[AGE_TEXT];
+    AUTO(json_text_release) json_t *begun = NULL;
+    struct backup_job job = {.is_done = false};
+    enum errc code = set_target(cli, err);
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    code = server_place_open(config_path, &config, &err);
     if (code == OK) {
-        code = find_target(to, &ask.target, &err);
+        code = server_call(&cli->server, "CreateBackup", cli->request, &begun, err);
     }
     if (code == OK) {
-        code = admin_client_fetch(config->data, BACKUP_CREATE_PATH, &ask, NULL, &backup_begun_json,
-                                  &begun, &err);
+        code = wait_for_job(cli, begun, &job, err);
     }
-    if (code == OK) {
-        code = follow(config, &begun, &job, &err);
-    }
-    if (code == OK && json != NULL) {
-        print_json_row("", &backup_job_json, &job);
-        print(stdout, "\n");
+    if (code == OK && cli->is_json) {
+        AUTO(json_text_release) json_t *result = members_of(&backup_job_json, &job);
+        out_json(cli, result);
     } else if (code == OK) {
-        print_taken(&job);
+        print(stdout, "%s is in %s: %s. Sent %" PRIu64 " of %s, %s, in %s.\n", job.taken.name,
+              job.target, count_text(secrets, job.taken.secrets, "secret", "secrets"),
+              job.taken.sent_rows, count_text(rows, job.rows, "row", "rows"),
+              size_text(size, job.taken.sent_bytes), age_text(age, (int64_t)job.took_ms));
     }
-    admin_ask_fini(&ask);
-    config_free(config);
-    return cli_end(code, &err);
+    return code;
 }
 
 /* --- status --- */
 
-/* A time, and how long ago that is; "none". */
 static void print_time(const char *name, int64_t ms) {
     char time[ISO_TIME], age[AGE_TEXT];
 
@@ -147,16 +105,16 @@ static void print_log(const struct backup_status *status) {
     char age[AGE_TEXT], entries[COUNT_TEXT];
 
     if (status->lag_ms == UINT64_MAX) {
-        print(stdout, "%-14s is safe after the next backup\n", "log");
+        print(stdout, "%-14s not backed up until the next backup completes\n", "log");
     } else if (status->lag_ms == 0) {
-        print(stdout, "%-14s all of it is in the target\n", "log");
+        print(stdout, "%-14s fully backed up\n", "log");
     } else {
         print(stdout, "%-14s %s behind, %s\n", "log", age_text(age, (int64_t)status->lag_ms),
               count_text(entries, status->entries, "entry", "entries"));
     }
 }
 
-/* A leader of a former release does not check its target, and reports none of this. */
+/* A leader that runs release 0.2.0 does not check its target, and reports none of these members. */
 static void print_check(const struct backup_status *status) {
     char count[COUNT_TEXT], time[ISO_TIME];
 
@@ -182,7 +140,7 @@ static void print_check(const struct backup_status *status) {
               "repair");
     } else if (status->faults > 0 && status->complete_ms != 0) {
         iso_time_ms(status->complete_ms, time);
-        print(stdout, "%-14s every moment since %s; redoubt backup list shows earlier ones\n",
+        print(stdout, "%-14s any time since %s; redoubt backup list shows earlier spans\n",
               "restorable", time);
     }
 }
@@ -193,10 +151,10 @@ static void print_target(const struct backup_status *status) {
     print(stdout, "%-14s %" PRIu64 "\n", "backups", status->backups);
     print_time("first backup", status->oldest_ms);
     print_time("last backup", status->newest_ms);
-    print_time("last proof", status->proven_ms);
+    print_time("last verified", status->proven_ms);
     print_check(status);
     if (status->is_proving) {
-        print(stdout, "%-14s the newest backup is being restored for a proof\n", "running");
+        print(stdout, "%-14s the newest backup is being verified by a test restore\n", "running");
     }
 }
 
@@ -207,14 +165,16 @@ static void print_status(const struct backup_status *status) {
     } failures[] = {{"log fails", status->log_error},
                     {"backup fails", status->error},
                     {"check fails", status->check_error},
-                    {"proof failed", status->proof_error},
+                    {"verify failed", status->proof_error},
                     {"recovery key", status->recovery_error}};
     char age[AGE_TEXT], rows[COUNT_TEXT];
 
     if (status->target[0] == '\0') {
-        print(stdout, "The server makes no backups by itself: it has no [backup] target.\n");
+        print(stdout, "Automatic backups are off, because [backup] target is not set.\n");
     } else if (!status->leads) {
-        print(stdout, "%-14s %s\nThe region's leader did not answer: nothing more is known.\n",
+        print(stdout,
+              "%-14s %s\nThe region's leader did not answer, so the state of the backups is "
+              "unknown.\n",
               "target", status->target);
     } else {
         print_target(status);
@@ -225,34 +185,41 @@ static void print_status(const struct backup_status *status) {
         }
     }
     if (running->id != 0) {
-        print(stdout, "%-14s a backup to %s for %s, %s so far\n", "running", running->target,
-              age_text(age, (int64_t)running->took_ms),
+        print(stdout, "%-14s a backup to %s, started %s ago, %s so far\n", "running",
+              running->target, age_text(age, (int64_t)running->took_ms),
               count_text(rows, running->rows, "row", "rows"));
     }
 }
 
-int backup_cli_status(const char *name, int argc, char **argv) {
-    const char *config_path = NULL, *json = NULL;
-    const struct option_slot slots[] = {{"config", &config_path, OPTION_SERVER},
-                                        {"json", &json, OPTION_FLAG}};
-    struct config *config = NULL;
+static enum errc run_status(struct cli *cli, struct err *err) {
     struct backup_status status;
-    struct err err;
     enum errc code;
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
+    if (cli->is_json) {
+        return cli_plain(cli, err);
     }
-    code = server_place_open(config_path, &config, &err);
-    if (code == OK && json != NULL) {
-        code = admin_client_print(config->data, BACKUP_STATUS_PATH, NULL, NULL, stdout, &err);
-    } else if (code == OK) {
-        code = admin_client_fetch(config->data, BACKUP_STATUS_PATH, NULL, NULL, &backup_status_json,
-                                  &status, &err);
-        if (code == OK) {
-            print_status(&status);
-        }
+    code = server_fetch(&cli->server, cli->command->operation, NULL, &backup_status_json, &status,
+                        err);
+    if (code == OK) {
+        print_status(&status);
     }
-    config_free(config);
-    return cli_end(code, &err);
+    return code;
 }
+
+const struct command backup_commands[] = {
+    {.words = "backup create",
+     .summary = "Back up the region now, and wait until the backup is complete",
+     .args = ARGS(OPT_SERVER,
+                  OPT(ARG_FOLDER, "to", "TARGET",
+                      "Write to this folder or s3://BUCKET/PREFIX instead of [backup] target"),
+                  OPT_JSON),
+     .example = "--to /media/disk/redoubt",
+     .run = run_create},
+    {.words = "backup status",
+     .summary = "Show the last backup, and how far the backed-up log lags behind",
+     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .example = "--json",
+     .run = run_status,
+     .operation = "ReadBackupStatus"},
+    {0},
+};

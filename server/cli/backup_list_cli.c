@@ -1,171 +1,238 @@
-#include "server/cli/backup_list_cli.h"
-
+/* `redoubt backup list`, `inspect` and `verify`, which read a target and need no server. */
 #include "backup/choice.h"
-#include "backup/rebuild.h"
+#include "backup/coverage.h"
 #include "backup/verify.h"
 #include "base/bytes.h"
 #include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "base/priority.h"
-#include "model/json_struct.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/age_text.h"
-#include "server/cli/backup_advice.h"
-#include "server/cli/backup_coverage.h"
-#include "server/cli/text_table.h"
+#include "server/cli/backup_source.h"
+#include "server/command/age_text.h"
+#include "server/command/progress.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
-/* One call of the program. */
-struct reading {
-    const char *config_path, *from, *recovery_key, *json; /* options; NULL: not given */
-    struct config *config;
-    struct backup_source source;
-};
+/* --- the check of the target --- */
 
-/* False: the words are wrong. */
-static bool read_words(struct reading *reading, int argc, char **argv) {
-    const struct option_slot slots[] = {{"config", &reading->config_path, OPTION_NEEDED},
-                                        {"from", &reading->from, OPTION_FREE},
-                                        {"recovery-key", &reading->recovery_key, OPTION_FREE},
-                                        {"json", &reading->json, OPTION_FLAG}};
+/* The inventory is encrypted under the newest backup's root key, which may be the only root key
+ * that the server has. */
+static enum errc save(struct inventory *inventory, struct repository *repository,
+                      const struct name_list *backups, struct err *err) {
+    char newest[TARGET_NAME];
+    enum errc code;
 
-    return read_options(argc, argv, slots, ARRAY_LEN(slots));
+    backup_object(newest, backups->names[backups->n - 1]);
+    code = repository_follow_root(repository, newest, err);
+    return code == OK || code == ERR_CORRUPT ? inventory_save(inventory, repository, err) : code;
 }
 
-static enum errc open_reading(struct reading *reading, struct err *err) {
-    enum errc code = config_load(reading->config_path, &reading->config, err);
+/* Checks the target. Unless `reads_all` is set, only a limited number of objects is read, and the
+ * saved inventory stands in for the others. */
+static enum errc read_coverage(struct backup_source *source, bool reads_all, struct coverage *ret,
+                               struct err *err) {
+    static const struct read_budget all = {UINT64_MAX, UINT64_MAX};
+    const struct config *config = source->config;
+    struct inventory inventory = {.n = 0};
+    struct survey_options options = {
+        .repository = source->repository,
+        .inventory = &inventory,
+        .now_ms = world_wall_ms(world_system()),
+        .keep_ms = (uint64_t)config->backup_keep_days * 24 * 60 * 60 * 1000,
+        .required = {LIMIT_BACKUP_LIST_REQUIRED, LIMIT_BACKUP_CATCH_UP_BYTES},
+        .scrub = {LIMIT_BACKUP_LIST_OBJECTS, LIMIT_BACKUP_LIST_BYTES},
+        .has_recovery_key = config->backup_recovery_key[0] != '\0' || source->recovery_key != NULL,
+    };
+    struct err why;
+    enum errc code = inventory_load(&inventory, source->repository, err);
+    const size_t known = inventory.n;
 
-    if (code == OK) {
-        const struct backup_source_options options = {.config = reading->config,
-                                                      .from = reading->from,
-                                                      .recovery_key = reading->recovery_key};
-        code = backup_source_open(&options, &reading->source, err);
+    if (reads_all) {
+        options.required = options.scrub = all;
     }
+    if (code == OK) {
+        code = coverage_read(&options, ret, err);
+    }
+    progress_clear();
+    /* The inventory is saved only if it has new findings, or more new objects than `backup list`
+     * reads by itself. */
+    if (code == OK && reads_all && ret->survey.names.n > 0 &&
+        (inventory.has_changed || inventory.n > known + LIMIT_BACKUP_LIST_OBJECTS) &&
+        save(&inventory, source->repository, &ret->survey.names, &why) != OK) {
+        print(stderr,
+              "redoubt: cannot save the result of the check in the target, so the server and "
+              "redoubt backup list will not see the result: %s\n",
+              why.message);
+    }
+    inventory_fini(&inventory);
     return code;
 }
 
-/* Prints an error; returns the exit status. */
-static int end_reading(struct reading *reading, enum errc code, struct err *err) {
-    code = backup_advise(&reading->source, code, err);
-    backup_source_close(&reading->source);
-    config_free(reading->config);
-    return cli_end(code, err);
+static void print_spans(const struct coverage *coverage) {
+    struct text_table table;
+
+    text_table_init(&table, "FROM,TO,BACKUPS,RESTORABLE");
+    for (size_t i = 0; i < coverage->n_spans; i++) {
+        const struct coverage_span *span = &coverage->spans[i];
+        const bool is_open = span->why[0] != '\0' && i + 1 == coverage->n_spans;
+        char from[ISO_TIME], to[ISO_TIME], count[24], nothing[COVERAGE_TEXT + 16];
+        iso_time_ms(span->from_ms, from);
+        iso_time_ms(span->to_ms, to);
+        (void)snprintf(count, sizeof(count), "%zu", span->n);
+        (void)snprintf(nothing, sizeof(nothing), "nothing: %s", span->why);
+        TEXT_ROW(&table, from, is_open ? "the end" : to, count,
+                 span->why[0] != '\0'      ? nothing
+                 : span->series[0] != '\0' ? "any time"
+                                           : "only the times of the backups");
+    }
+    text_table_end(&table, stdout);
+}
+
+static void print_check(const struct backup_source *source, const struct coverage *coverage) {
+    const struct survey *survey = &coverage->survey;
+    char count[COUNT_TEXT], since[ISO_TIME];
+
+    for (size_t i = 0; i < coverage->n_findings; i++) {
+        print(stdout, "Fault: %s.\n", coverage->findings[i].text);
+    }
+    if (coverage->n_findings == LIMIT_BACKUP_FINDINGS) {
+        print(stdout, "The list of faults is cut off here.\n");
+    }
+    if (coverage->locked > 0) {
+        print(stdout, "Not checked: %s another root key or a newer release.\n",
+              count_text(count, coverage->locked, "backup needs", "backups need"));
+    }
+    if (source->config->backup_recovery_key[0] != '\0' && source->recovery_key == NULL) {
+        print(stdout, "Not checked: whether the recovery key decrypts the backups. That needs "
+                      "--recovery-key.\n");
+    }
+    if (survey->read == survey->objects) {
+        print(stdout, "Every object%s was read just now.\n",
+              coverage->locked > 0 ? " of the other backups" : "");
+        return;
+    }
+    print(stdout, "%" PRIu64 " of %s were read just now; the others were only listed.\n",
+          survey->read, count_text(count, survey->objects, "object", "objects"));
+    if (survey->unread > 0) {
+        print(stdout, "Not checked: %s never been read.\n",
+              count_text(count, survey->unread, "object has", "objects have"));
+    }
+    if (survey->oldest_read_ms != 0) {
+        iso_time(survey->oldest_read_ms, since);
+        print(stdout, "Damage that happened after %s may not be known yet.\n", since);
+    }
+    print(stdout, "To read every object, run redoubt backup verify.\n");
+}
+
+#define SELF struct coverage_span
+static const struct json_member span_members[] = {
+    {"from_ms", MEMBER_COUNT, AT(from_ms)}, {"to_ms", MEMBER_COUNT, AT(to_ms)},
+    {"backups", MEMBER_COUNT, AT(n)},       {"series", MEMBER_TEXT, AT(series)},
+    {"error", MEMBER_TEXT, AT(why)},
+};
+static const struct json_struct span_json = JSON_STRUCT(span_members);
+#undef SELF
+
+#define SELF struct finding
+static const struct json_member finding_members[] = {
+    {"object", MEMBER_TEXT, AT(object)},
+    {"missing", MEMBER_BOOL, AT(is_missing)},
+    {"current", MEMBER_BOOL, AT(is_current)},
+    {"error", MEMBER_TEXT, AT(text)},
+};
+static const struct json_struct finding_json = JSON_STRUCT(finding_members);
+#undef SELF
+
+#define SELF struct coverage
+static const struct json_member check_members[] = {
+    {"objects", MEMBER_COUNT, AT(survey.objects)},
+    {"read", MEMBER_COUNT, AT(survey.read)},
+    {"unread", MEMBER_COUNT, AT(survey.unread)},
+    {"oldest_read_ms", MEMBER_POSITIVE, AT(survey.oldest_read_ms)},
+    {"locked_backups", MEMBER_COUNT, AT(locked)},
+};
+static const struct json_struct check_json = JSON_STRUCT(check_members);
+#undef SELF
+
+static void out_coverage(struct cli *cli, const struct coverage *coverage) {
+    out_list(cli, "spans");
+    for (size_t i = 0; i < coverage->n_spans; i++) {
+        AUTO(json_text_release) json_t *row = members_of(&span_json, &coverage->spans[i]);
+        out_row(cli, row);
+    }
+    out_list(cli, "faults");
+    for (size_t i = 0; i < coverage->n_findings; i++) {
+        AUTO(json_text_release) json_t *row = members_of(&finding_json, &coverage->findings[i]);
+        out_row(cli, row);
+    }
+    out_member(cli, "check", members_of(&check_json, coverage));
 }
 
 /* --- list --- */
 
-/* A backup, as JSON has it. */
-struct listed {
-    char name[NUMBERED_NAME];
-    int64_t made_ms;
-};
-#define SELF struct listed
-static const struct json_member listed_members[] = {
-    {"name", MEMBER_TEXT, AT(name)},
-    {"made_ms", MEMBER_COUNT, AT(made_ms)},
-};
-static const struct json_struct listed_json = JSON_STRUCT(listed_members);
-#undef SELF
+static void made_cell(struct text_table *table, const json_t *row) {
+    char made[ISO_TIME];
 
-static struct listed listed_of(const struct name_list *backups, size_t at) {
-    struct listed listed = {.made_ms = 0};
-    uint64_t number;
-
-    memcpy(listed.name, backups->names[at], sizeof(listed.name));
-    CHECK(numbered_name_read(listed.name, &number, &listed.made_ms));
-    return listed;
+    iso_time_ms(member_int(row, "made_ms"), made);
+    text_table_add(table, "%s", made);
 }
 
-static void print_list_json(const struct coverage *coverage) {
-    print(stdout, "{");
-    backup_coverage_print_json(coverage);
-    print(stdout, ",\n\"backups\": [");
-    for (size_t i = 0; i < coverage->survey.names.n; i++) {
-        const struct listed listed = listed_of(&coverage->survey.names, i);
-        print_json_row(i > 0 ? "," : "", &listed_json, &listed);
+static void list_backups(struct cli *cli, const struct name_list *names) {
+    struct pager pager = {.list = "backups",
+                          .columns = COLUMNS(COL("BACKUP", "name"), COL_BY("CREATED", made_cell))};
+
+    out_list(cli, "backups");
+    for (size_t i = 0; i < names->n; i++) {
+        AUTO(json_text_release) json_t *row = MEMBERS("name", names->names[i]);
+        uint64_t number;
+        int64_t made_ms;
+        CHECK(numbered_name_read(names->names[i], &number, &made_ms));
+        member_set(row, "made_ms", json_integer(made_ms));
+        pager_add(cli, &pager, row);
     }
-    print(stdout, "]}\n");
+    pager_end(cli, &pager);
 }
 
-static void print_list(const struct backup_source *source, const struct coverage *coverage) {
-    struct text_table table;
-
-    backup_coverage_print_spans(coverage);
-    print(stdout, "\n");
-    text_table_init(&table, "BACKUP,MADE");
-    for (size_t i = 0; i < coverage->survey.names.n; i++) {
-        const struct listed listed = listed_of(&coverage->survey.names, i);
-        char made[ISO_TIME];
-        iso_time_ms(listed.made_ms, made);
-        TEXT_ROW(&table, listed.name, made);
-    }
-    text_table_end(&table, stdout);
-    print(stdout, "\n");
-    backup_coverage_print_check(source, coverage);
-}
-
-int backup_list_cli(const char *name, int argc, char **argv) {
-    struct reading reading = {.config = NULL};
+static enum errc run_list(struct cli *cli, struct err *err) {
+    struct backup_source source = BACKUP_SOURCE_OF(cli);
     struct coverage coverage = {.spans = NULL};
-    struct err err;
-    enum errc code;
+    enum errc code = backup_source_open(&source, err);
 
-    if (!read_words(&reading, argc, argv)) {
-        return CLI_USAGE;
-    }
-    code = open_reading(&reading, &err);
     if (code == OK) {
-        code = backup_coverage_read(&reading.source, false, &coverage, &err);
+        code = read_coverage(&source, false, &coverage, err);
     }
-    if (code == OK && reading.json != NULL) {
-        print_list_json(&coverage);
+    if (code == OK && cli->is_json) {
+        out_coverage(cli, &coverage);
+        list_backups(cli, &coverage.survey.names);
+    } else if (code == OK && coverage.survey.names.n > 0) {
+        print_spans(&coverage);
+        print(stdout, "\n");
+        list_backups(cli, &coverage.survey.names);
+        print(stdout, "\n");
+        print_check(&source, &coverage);
     }
     if (code == OK && coverage.survey.names.n == 0) {
-        code = err_set(&err, ERR_RESOURCE_NOT_FOUND, "the target holds no backup of region %s",
-                       reading.config->region);
-    } else if (code == OK && reading.json == NULL) {
-        print_list(&reading.source, &coverage);
+        code = err_set(err, ERR_RESOURCE_NOT_FOUND, "the target holds no backup of region %s",
+                       cli->server.region);
     }
     coverage_fini(&coverage);
-    return end_reading(&reading, code, &err);
+    return backup_source_close(&source, code, err);
 }
 
 /* --- inspect --- */
 
-struct inspected {
-    char name[NUMBERED_NAME], series[NUMBERED_NAME], release[32];
-    uint8_t root[KEYRING_ROOT_ID];
-    int64_t made_ms;
-    uint64_t index, term, level, secrets, rows, layers, bytes;
-};
-#define SELF struct inspected
-static const struct json_member inspected_members[] = {
-    {"name", MEMBER_TEXT, AT(name)},       {"made_ms", MEMBER_COUNT, AT(made_ms)},
-    {"index", MEMBER_COUNT, AT(index)},    {"term", MEMBER_COUNT, AT(term)},
-    {"level", MEMBER_COUNT, AT(level)},    {"secrets", MEMBER_COUNT, AT(secrets)},
-    {"rows", MEMBER_COUNT, AT(rows)},      {"layers", MEMBER_COUNT, AT(layers)},
-    {"bytes", MEMBER_COUNT, AT(bytes)},    {"series", MEMBER_TEXT, AT(series)},
-    {"release", MEMBER_TEXT, AT(release)}, {"root_key", MEMBER_HEX, AT(root)},
-};
-static const struct json_struct inspected_json = JSON_STRUCT(inspected_members);
-#undef SELF
-
-/* `name` NULL: the newest. */
-static enum errc find_backup(const struct reading *reading, const char *name,
+/* Finds the newest backup if `name` is NULL. */
+static enum errc find_backup(const struct backup_source *source, const char *name,
                              char ret[NUMBERED_NAME], struct err *err) {
-    struct repository *repository = reading->source.repository;
     bool is_there = false;
     struct name_list list;
     enum errc code;
 
     if (name == NULL) {
-        return backup_choose(repository, REBUILD_LATEST, ret, err);
+        return backup_choose(source->repository, REBUILD_LATEST, ret, err);
     }
-    code = name_list_read(repository, BACKUPS_FOLDER, &list, err);
+    code = name_list_read(source->repository, BACKUPS_FOLDER, &list, err);
     for (size_t i = 0; i < list.n && !is_there; i++) {
         is_there = strcmp(name, list.names[i]) == 0;
         memcpy(ret, list.names[i], NUMBERED_NAME);
@@ -174,76 +241,69 @@ static enum errc find_backup(const struct reading *reading, const char *name,
     return code != OK || is_there ? code
                                   : err_set(err, ERR_RESOURCE_NOT_FOUND,
                                             "the target holds no backup of region %s named %s",
-                                            reading->config->region, name);
+                                            source->config->region, name);
 }
 
-static enum errc inspect(const struct reading *reading, const char *name, struct inspected *ret,
-                         struct err *err) {
-    Redoubt__Backup *backup = NULL;
-    char object[TARGET_NAME];
-    enum errc code = find_backup(reading, name, ret->name, err);
+#define SELF Redoubt__Backup
+static const struct json_member backup_members[] = {
+    {"made_ms", MEMBER_COUNT, AT(made_ms)}, {"index", MEMBER_COUNT, AT(index)},
+    {"term", MEMBER_COUNT, AT(term)},       {"level", MEMBER_COUNT, AT(level)},
+    {"secrets", MEMBER_COUNT, AT(secrets)}, {"rows", MEMBER_COUNT, AT(rows)},
+    {"layers", MEMBER_COUNT, AT(n_layers)}, {"series", MEMBER_LONG, AT(series)},
+    {"release", MEMBER_LONG, AT(release)},
+};
+static const struct json_struct backup_json = JSON_STRUCT(backup_members);
+#undef SELF
 
-    if (code == OK) {
-        code = backup_read(reading->source.repository, ret->name, &backup, err);
-    }
-    if (code != OK) {
-        return code;
-    }
-    (void)snprintf(ret->series, sizeof(ret->series), "%s", backup->series ? backup->series : "");
-    (void)snprintf(ret->release, sizeof(ret->release), "%s",
-                   backup->release ? backup->release : "");
-    ret->made_ms = backup->made_ms;
-    ret->index = backup->index;
-    ret->term = backup->term;
-    ret->level = backup->level;
-    ret->secrets = backup->secrets;
-    ret->rows = backup->rows;
-    ret->layers = backup->n_layers;
-    ret->bytes = backup_bytes(backup);
-    redoubt__backup__free_unpacked(backup, NULL);
-    backup_object(object, ret->name);
-    return repository_root(reading->source.repository, object, ret->root, err);
-}
-
-static void print_inspected(const struct inspected *backup) {
+static void print_backup(struct cli *cli, const char *name, const Redoubt__Backup *backup,
+                         const uint8_t root_id[KEYRING_ROOT_ID]) {
     char made[ISO_TIME], root[2 * KEYRING_ROOT_ID + 1], size[SIZE_TEXT];
     char secrets[COUNT_TEXT], rows[COUNT_TEXT], layers[COUNT_TEXT];
+    AUTO(json_text_release) json_t *document = members_of(&backup_json, backup);
 
+    hex_encode(root_id, KEYRING_ROOT_ID, root);
+    if (cli->is_json) {
+        member_set_text(document, "name", name);
+        member_set(document, "bytes", json_integer((json_int_t)backup_bytes(backup)));
+        member_set_text(document, "root_key", root);
+        out_json(cli, document);
+        return;
+    }
     iso_time_ms(backup->made_ms, made);
-    hex_encode(backup->root, sizeof(backup->root), root);
-    print(stdout, "backup    %s\nmade      %s\n", backup->name, made);
+    print(stdout, "backup    %s\ncreated   %s\n", name, made);
     print(stdout, "holds     %s, %s, %s in %s\n",
           count_text(secrets, backup->secrets, "secret", "secrets"),
-          count_text(rows, backup->rows, "row", "rows"), size_text(size, backup->bytes),
-          count_text(layers, backup->layers, "layer", "layers"));
-    print(stdout, "state     entry %" PRIu64 " of the log, region level %" PRIu64 "\n",
-          backup->index, backup->level);
+          count_text(rows, backup->rows, "row", "rows"), size_text(size, backup_bytes(backup)),
+          count_text(layers, backup->n_layers, "layer", "layers"));
+    print(stdout, "state     log index %" PRIu64 ", region level %" PRIu64 "\n", backup->index,
+          (uint64_t)backup->level);
     print(stdout, "log       %s\n",
-          backup->series[0] != '\0' ? backup->series : "none: it stands alone");
-    print(stdout, "root key  %s\nrelease   %s\n", root, backup->release);
+          member_get(document, "series") != NULL ? backup->series : "none (standalone backup)");
+    print(stdout, "root key  %s\nrelease   %s\n", root, member_text(document, "release"));
 }
 
-int backup_inspect_cli(const char *name, int argc, char **argv) {
-    struct reading reading = {.config = NULL};
-    const char *backup = take_word(&argc, &argv);
-    struct inspected inspected = {.rows = 0};
-    struct err err;
-    enum errc code;
+static enum errc run_inspect(struct cli *cli, struct err *err) {
+    struct backup_source source = BACKUP_SOURCE_OF(cli);
+    char name[NUMBERED_NAME], object[TARGET_NAME];
+    uint8_t root_id[KEYRING_ROOT_ID];
+    Redoubt__Backup *backup = NULL;
+    enum errc code = backup_source_open(&source, err);
 
-    if (!read_words(&reading, argc, argv)) {
-        return CLI_USAGE;
-    }
-    code = open_reading(&reading, &err);
     if (code == OK) {
-        code = inspect(&reading, backup, &inspected, &err);
+        code = find_backup(&source, arg_text(cli, "backup"), name, err);
     }
-    if (code == OK && reading.json != NULL) {
-        print_json_row("", &inspected_json, &inspected);
-        print(stdout, "\n");
-    } else if (code == OK) {
-        print_inspected(&inspected);
+    if (code == OK) {
+        code = backup_read(source.repository, name, &backup, err);
     }
-    return end_reading(&reading, code, &err);
+    if (code == OK) {
+        backup_object(object, name);
+        code = repository_root(source.repository, object, root_id, err);
+    }
+    if (code == OK) {
+        print_backup(cli, name, backup, root_id);
+    }
+    redoubt__backup__free_unpacked(backup, NULL);
+    return backup_source_close(&source, code, err);
 }
 
 /* --- verify --- */
@@ -261,22 +321,23 @@ static const struct json_member proof_members[] = {
 static const struct json_struct proof_json = JSON_STRUCT(proof_members);
 #undef SELF
 
-static enum errc verify(struct reading *reading, struct proof *ret, struct err *err) {
-    const char *data = reading->config->data;
+static enum errc verify(struct backup_source *source, struct proof *ret, struct err *err) {
+    const char *data = source->config->data;
     char scratch[PATH_MAX];
-    const struct verify_options options = {.repository = reading->source.repository,
-                                           .region = reading->config->region,
-                                           .keyring = reading->source.keyring,
+    const struct verify_options options = {.repository = source->repository,
+                                           .region = source->config->region,
+                                           .keyring = source->keyring,
                                            .scratch = scratch,
                                            .hold_roots = backup_source_hold_roots,
-                                           .hold_roots_arg = &reading->source};
+                                           .hold_roots_arg = source};
     enum errc code = folder_make(data, err);
 
     if (code == OK) {
         code = folder_path(scratch, data, "verify", NULL, err);
     }
+    /* An interrupted verification may have left its folder. */
     if (code == OK) {
-        code = folder_remove(scratch, err); /* of one that was interrupted */
+        code = folder_remove(scratch, err);
     }
     priority_lower();
     return code == OK ? backup_verify(&options, ret, err) : code;
@@ -287,69 +348,78 @@ static void print_proof(const struct proof *proof) {
 
     iso_time_ms(proof->made_ms, made);
     iso_time_ms(proof->moment_ms, moment);
-    print(stdout, "Backup %s, made %s, is good. Opened %s of %s.\n", proof->backup, made,
+    print(stdout, "Backup %s, created %s, is good. Decrypted %s of %s.\n", proof->backup, made,
           count_text(values, proof->values, "value", "values"),
           count_text(secrets, proof->secrets, "secret", "secrets"));
     if (proof->closed > 0) {
-        print(stdout, "%s under KMS keys that are disabled or deleted.\n",
-              count_text(values, proof->closed, "value lies", "values lie"));
+        print(stdout, "Skipped %s whose KMS keys are disabled or deleted.\n",
+              count_text(values, proof->closed, "value", "values"));
     }
-    print(stdout, "The log behind it leads to %s.\n", moment);
-    print(stdout, "%s\n",
+    print(stdout, "Replayed the log up to %s.\n%s\n", moment,
           proof->is_log_proven
-              ? "The backup before it and the log in between lead to the same state."
-              : "No backup before it is of the same log and root key, to compare with.");
+              ? "Replaying the log on the previous backup gives the same state as this backup."
+              : "Not compared with a previous backup: none has the same log and root key.");
 }
 
-static void print_verified(const struct backup_source *source, const struct proof *proof,
-                           const struct coverage *coverage) {
-    print_proof(proof);
-    backup_coverage_print_check(source, coverage);
-    if (coverage->n_findings > 0) {
-        print(stdout, "\n");
-        backup_coverage_print_spans(coverage);
-    }
-}
-
-static void print_verified_json(const struct proof *proof, const struct coverage *coverage) {
-    struct buf members;
-
-    buf_init(&members, ADMIN_ANSWER_MAX);
-    json_struct_write_members(&members, &proof_json, proof);
-    print(stdout, "{%.*s,\n", (int)members.len, (const char *)members.data);
-    buf_fini(&members);
-    backup_coverage_print_json(coverage);
-    print(stdout, "}\n");
-}
-
-int backup_verify_cli(const char *name, int argc, char **argv) {
-    struct reading reading = {.config = NULL};
+static enum errc run_verify(struct cli *cli, struct err *err) {
+    struct backup_source source = BACKUP_SOURCE_OF(cli);
     struct coverage coverage = {.spans = NULL};
     struct proof proof;
-    struct err err;
-    enum errc code;
+    enum errc code = backup_source_open(&source, err);
 
-    if (!read_words(&reading, argc, argv)) {
-        return CLI_USAGE;
-    }
-    code = open_reading(&reading, &err);
-    if (code == OK) { /* first, so that damage is recorded even if it makes the restore fail */
-        code = backup_coverage_read(&reading.source, true, &coverage, &err);
+    /* The objects are checked first, so that damage is recorded even if it makes the restore fail.
+     */
+    if (code == OK) {
+        progress_show("steps: reading every object", 1, 2);
+        code = read_coverage(&source, true, &coverage, err);
     }
     if (code == OK) {
-        code = verify(&reading, &proof, &err);
+        progress_show("steps: restoring the newest backup", 2, 2);
+        code = verify(&source, &proof, err);
     }
+    progress_clear();
     if (code == OK && coverage_current(&coverage) != NULL) {
-        code = err_set(&err, ERR_CORRUPT,
+        code = err_set(err, ERR_CORRUPT,
                        "the newest backup is not intact: %s. A running server repairs this at its "
                        "next check of the target; redoubt backup list shows what can be restored",
                        coverage_current(&coverage)->text);
     }
-    if (code == OK && reading.json != NULL) {
-        print_verified_json(&proof, &coverage);
+    if (code == OK && cli->is_json) {
+        AUTO(json_text_release) json_t *members = members_of(&proof_json, &proof);
+        OUT_COPY(cli, members, "backup", "made_ms", "moment_ms", "secrets", "values", "closed",
+                 "log_proven");
+        out_coverage(cli, &coverage);
     } else if (code == OK) {
-        print_verified(&reading.source, &proof, &coverage);
+        print_proof(&proof);
+        print_check(&source, &coverage);
+        if (coverage.n_findings > 0) {
+            print(stdout, "\n");
+            print_spans(&coverage);
+        }
     }
     coverage_fini(&coverage);
-    return end_reading(&reading, code, &err);
+    return backup_source_close(&source, code, err);
 }
+
+const struct command backup_list_commands[] = {
+    {.words = "backup list",
+     .summary = "List the backups, and the spans of time that can be restored",
+     .args = ARGS(BACKUP_SOURCE_OPTIONS, OPT_JSON),
+     .example = "--from /mnt/nas/redoubt",
+     .run = run_list},
+    {.words = "backup inspect",
+     .summary = "Show a backup's size, log position and root key",
+     .args = ARGS(OPERAND(ARG_TEXT, "backup", "BACKUP",
+                          "A name from 'backup list'; the newest backup by default", IS_OPTIONAL),
+                  BACKUP_SOURCE_OPTIONS, OPT_JSON),
+     .example = "00000001-01a2a72ecb36-d3ed0dcb",
+     .run = run_inspect},
+    {.words = "backup verify",
+     .summary = "Check that the backups are intact and can be restored",
+     .description = "Reads every object in the target, restores the newest backup into a temporary "
+                    "folder, and decrypts every value.",
+     .args = ARGS(BACKUP_SOURCE_OPTIONS, OPT_JSON),
+     .example = "--recovery-key recovery.pem",
+     .run = run_verify},
+    {0},
+};

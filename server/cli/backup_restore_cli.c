@@ -1,20 +1,16 @@
-/* `redoubt backup restore`: a region comes back on a new node. */
-#include "server/cli/backup_restore_cli.h"
-
-#include "backup/history.h"
+/* `redoubt backup restore`: rebuilds a lost region from its backups on a new node. */
+#include "backup/restored.h"
 #include "base/crashpoint.h"
 #include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/locked.h"
 #include "base/print.h"
-#include "base/ticker.h"
-#include "base/world.h"
 #include "cluster/raft/bootstrap.h"
 #include "crypto/root_key/root_source.h"
-#include "server/cli/age_text.h"
-#include "server/cli/backup_advice.h"
-#include "server/cli/restored_text.h"
+#include "server/cli/backup_source.h"
+#include "server/command/age_text.h"
 #include "server/node/local_node.h"
+#include "state/settle.h"
 #include "storage/checkpoint/checkpoint.h"
 #include "storage/open.h"
 
@@ -23,22 +19,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TELL_MS = 5000 };
-
 struct restore {
     struct local_node node;
-    const char *config_path, *from, *at, *recovery_key;
     char address[LIMIT_ADDRESS + 1];
-    char place[PATH_MAX];   /* where the new store is built */
-    struct engine *present; /* the empty store: open, so that no server starts on it */
+    char place[PATH_MAX];   /* the folder in which the new store is built */
+    struct engine *present; /* the node's empty store, kept open so that no server can start */
     struct backup_source source;
+    struct root_source root; /* from [keys] root_key */
     struct restored result;
-    uint64_t highest_term; /* that the target knows of */
+    struct settled settled;
+    uint64_t lost; /* KMS keys and secrets whose root key is not available */
 };
 
-/* --- the node --- */
-
-/* A region that is there must not be forgotten for one of yesterday. */
+/* Refuses a node that has run, so that a backup never replaces live data. */
 static enum errc open_present(struct restore *restore, struct err *err) {
     const char *data = restore->node.config->data;
     bool never_ran = false;
@@ -49,27 +42,37 @@ static enum errc open_present(struct restore *restore, struct err *err) {
     }
     if (code == OK && !never_ran) {
         code = err_set(err, ERR_INVALID_REQUEST,
-                       "%s/store holds a node of a region. A restore needs a new, empty node: give "
-                       "another [node] data, or move that folder away if the region is lost",
+                       "%s/store already holds a region's data. A restore needs a new, empty node: "
+                       "change [node] data, or move that folder away if the region is lost",
                        data);
     }
-    /* With what an interrupted restore has left. */
+    /* This also removes the files of an interrupted restore. */
     return code == OK ? store_forget_fetched(data, err) : code;
 }
 
 static enum errc prepare(struct restore *restore, struct err *err) {
-    const struct local_node *node = &restore->node;
+    const struct config *config = restore->source.config;
     char incoming[PATH_MAX];
-    enum errc code = local_node_check_stopped(node, err);
+    enum errc code = local_node_open(config, NODE_ID_CERTIFICATE_OR_RANDOM, &restore->node, err);
 
+    root_source_read(config->root_key, config->passphrase, &restore->root);
+    if (code == OK && restore->source.recovery_key != NULL && restore->root.kind != ROOT_FILE) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "with --recovery-key, [keys] root_key must name a file, because the "
+                       "recovered root key is written to that file. You can switch to another kind "
+                       "of root key later with redoubt key rotate-root");
+    }
     if (code == OK) {
-        code = local_node_address(node, false, restore->address, err);
+        code = local_node_check_stopped(&restore->node, err);
+    }
+    if (code == OK) {
+        code = local_node_address(&restore->node, false, restore->address, err);
     }
     if (code == OK) {
         code = open_present(restore, err);
     }
     if (code == OK) {
-        code = folder_path(incoming, node->config->data, "incoming", NULL, err);
+        code = folder_path(incoming, config->data, "incoming", NULL, err);
     }
     if (code == OK) {
         code = folder_make(incoming, err);
@@ -77,125 +80,43 @@ static enum errc prepare(struct restore *restore, struct err *err) {
     return code == OK ? folder_path(restore->place, incoming, "restored", NULL, err) : code;
 }
 
-/* --- its root key --- */
-
-/* With the recovery key comes a person who has no root key left: the server needs a place for it.
- */
-static enum errc check_place_of_root(const struct restore *restore, struct err *err) {
-    const struct config *config = restore->node.config;
-    struct root_source source;
-
-    root_source_read(config->root_key, config->passphrase, &source);
-    return restore->recovery_key == NULL || source.kind == ROOT_FILE
-               ? OK
-               : err_set(err, ERR_INVALID_PARAMETER,
-                         "with --recovery-key, [keys] root_key must name a file: the region's root "
-                         "key is written there. Later the region can change to another one "
-                         "(redoubt key rotate-root)");
-}
-
-static enum errc have_root(struct restore *restore, struct err *err) {
-    const struct config *config = restore->node.config;
+/* With --recovery-key the root key's file may be lost, so the recovered keys are written to it. */
+static enum errc keep_roots(struct restore *restore, struct err *err) {
     struct root_keys *keys = locked_new(sizeof(*keys));
-    struct root_source source;
     enum errc code = keys != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 
     if (code == OK) {
-        code = backup_source_roots(&restore->source, config, restore->result.rebuilt.engine, keys,
-                                   &restore->result.lost, err);
+        code = backup_source_roots(&restore->source, restore->result.rebuilt.engine, keys,
+                                   &restore->lost, err);
     }
-    if (code == OK && restore->recovery_key != NULL) {
-        root_source_read(config->root_key, config->passphrase, &source);
-        code = root_source_keep(source.place, keys, err);
+    if (code == OK && restore->source.recovery_key != NULL) {
+        code = root_source_keep(restore->root.place, keys, err);
     }
     locked_free(keys, sizeof(*keys));
     return code;
 }
 
-/* --- what was done since, and what must not come back --- */
-
-static enum errc read_since(struct restore *restore, struct err *err) {
-    const struct rebuilt *rebuilt = &restore->result.rebuilt;
-    struct since_options options = {.repository = restore->source.repository,
-                                    .engine = rebuilt->engine,
-                                    .index = rebuilt->index,
-                                    .moment_ms = rebuilt->is_exact ? restore->result.at_ms
-                                                                   : rebuilt->moment_ms};
-    Redoubt__Backup *backup = NULL;
-    struct err why;
-    enum errc code;
-
-    if (restore->at == NULL) {
-        return OK;
-    }
-    code = backup_read(options.repository, rebuilt->backup, &backup, err);
-    if (code != OK) {
-        return code;
-    }
-    options.series = backup->series != NULL ? backup->series : "";
-    if (since_read(&options, &restore->result.since, &why) != OK) {
-        memcpy(restore->result.since_why, why.message, sizeof(restore->result.since_why));
-    }
-    redoubt__backup__free_unpacked(backup, NULL);
-    return OK;
-}
-
-/* The first backup behind the moment is of another state, to which no log leads. */
-static void find_gap(struct restore *restore, const struct name_list *backups) {
-    Redoubt__Backup *next = NULL;
-    struct err ignored;
-    int64_t made_ms = 0;
-    uint64_t number;
-    size_t at = backups->n;
-
-    while (at > 0 && numbered_name_read(backups->names[at - 1], &number, &made_ms) &&
-           made_ms > restore->result.at_ms) {
-        at--;
-    }
-    if (at < backups->n &&
-        backup_read(restore->source.repository, backups->names[at], &next, &ignored) == OK) {
-        const bool is_same = next->index == restore->result.rebuilt.index &&
-                             next->term == restore->result.rebuilt.term;
-        restore->result.gap_ms = is_same ? 0 : next->made_ms;
-        redoubt__backup__free_unpacked(next, NULL);
-    }
-}
-
-static enum errc read_history(struct restore *restore, struct err *err) {
-    const struct rebuilt *rebuilt = &restore->result.rebuilt;
-    struct history history;
-    enum errc code = history_read(restore->source.repository, &history, err);
-
-    restore->highest_term = history.term > rebuilt->term ? history.term : rebuilt->term;
-    restore->result.last_ms =
-        history.last_ms > rebuilt->moment_ms ? history.last_ms : rebuilt->moment_ms;
-    if (code == OK && !restore->result.rebuilt.is_exact) {
-        find_gap(restore, &history.backups);
-    }
-    name_list_free(&history.backups);
-    return code;
-}
-
-/* --- its new store --- */
-
-static enum errc begin(struct restore *restore, struct err *err) {
-    /* Above every term that is known: the log of before may go on behind the moment. */
-    const struct restored_state state = {.index = restore->result.rebuilt.index,
-                                         .term = restore->result.rebuilt.term,
-                                         .new_term = restore->highest_term + 1};
-    enum errc code = state_settle(restore->result.rebuilt.engine, world_wall_ms(world_system()),
-                                  &restore->result.settled, err);
+/* Makes this node the only member of the rebuilt state. The new Raft term exceeds every term in the
+ * target, because the old log may continue past the restored point. */
+static enum errc finish_store(struct restore *restore, struct err *err) {
+    struct rebuilt *rebuilt = &restore->result.rebuilt;
+    const struct restored_state state = {.index = rebuilt->index,
+                                         .term = rebuilt->term,
+                                         .new_term = restore->result.highest_term + 1};
+    enum errc code =
+        state_settle(rebuilt->engine, world_wall_ms(world_system()), &restore->settled, err);
 
     if (code == OK) {
-        code = node_begin_restored(restore->result.rebuilt.engine, restore->node.id,
-                                   restore->address, &state, err);
+        code =
+            node_begin_restored(rebuilt->engine, restore->node.id, restore->address, &state, err);
     }
-    engine_close(restore->result.rebuilt.engine);
-    restore->result.rebuilt.engine = NULL;
+    engine_close(rebuilt->engine);
+    rebuilt->engine = NULL;
     return code == OK ? folder_sync(restore->place, err) : code;
 }
 
-/* Interrupted here the node has no store: the next restore begins anew. */
+/* A crash between the removal and the rename leaves the node without a store. The restore can then
+ * be repeated. */
 static enum errc put_in_place(struct restore *restore, struct err *err) {
     char store[PATH_MAX];
     enum errc code = local_node_store_path(&restore->node, store, err);
@@ -215,115 +136,212 @@ static enum errc put_in_place(struct restore *restore, struct err *err) {
     return code == OK ? folder_sync_of(store, err) : code;
 }
 
-/* --- progress --- */
-
-/* Now and then, for a person who waits. */
-static uint64_t tell_progress(void *arg) {
-    const struct rebuild_progress *progress = arg;
-    const int64_t moment_ms = atomic_load(&progress->moment_ms);
-    char moment[ISO_TIME], all_rows[COUNT_TEXT];
-
-    if (moment_ms > 0) {
-        iso_time(moment_ms, moment);
-        print(stderr, "log until %s\n", moment);
-    } else if (atomic_load(&progress->all_rows) > 0) {
-        print(stderr, "%" PRIuFAST64 " of %s\n", atomic_load(&progress->rows),
-              count_text(all_rows, atomic_load(&progress->all_rows), "row", "rows"));
-    }
-    return TELL_MS;
-}
-
-static enum errc rebuild(struct restore *restore, struct err *err) {
-    struct rebuild_progress progress = {.rows = 0};
-    const struct rebuild_options options = {.repository = restore->source.repository,
-                                            .region = restore->node.config->region,
-                                            .path = restore->place,
-                                            .at_ms = restore->result.at_ms,
-                                            .progress = &progress};
-    struct ticker ticker = {.is_there = false};
-    enum errc code;
-
-    ticker_start(&ticker, "progress", TELL_MS, tell_progress, &progress);
-    code = state_rebuild_around(&options, &restore->result.rebuilt, &restore->result.detour, err);
-    ticker_stop(&ticker);
-    ticker_join(&ticker);
-    return code;
-}
-
 static enum errc restore_region(struct restore *restore, struct err *err) {
-    const struct backup_source_options source = {.config = restore->node.config,
-                                                 .from = restore->from,
-                                                 .recovery_key = restore->recovery_key};
-    enum errc code = check_place_of_root(restore, err);
+    struct restored *result = &restore->result;
+    const struct rebuild_options rebuild = {.path = restore->place, .at_ms = result->at_ms};
+    enum errc code = prepare(restore, err);
 
     if (code == OK) {
-        code = prepare(restore, err);
+        code = backup_source_open(&restore->source, err);
     }
     if (code == OK) {
-        code = backup_source_open(&source, &restore->source, err);
+        code = backup_source_rebuild(&restore->source, rebuild, &result->rebuilt, &result->detour,
+                                     err);
     }
     if (code == OK) {
-        code = rebuild(restore, err);
-    }
-    if (code == OK) {
-        code = have_root(restore, err);
+        code = keep_roots(restore, err);
     }
     if (code == OK) {
         CRASHPOINT(RESTORE_KEYS_KEPT);
-        code = read_since(restore, err);
+        code = restored_review(result, restore->source.repository, err);
     }
     if (code == OK) {
-        code = read_history(restore, err);
-    }
-    if (code == OK) {
-        code = begin(restore, err);
+        code = finish_store(restore, err);
     }
     if (code == OK) {
         code = put_in_place(restore, err);
     }
-    code = backup_advise(&restore->source, code, err);
-    engine_close(restore->result.rebuilt.engine);
+    engine_close(result->rebuilt.engine);
     engine_close(restore->present);
-    backup_source_close(&restore->source);
+    return backup_source_close(&restore->source, code, err);
+}
+
+/* --- the report --- */
+
+static const struct {
+    const char *name, *title;
+} since_kinds[SINCE_KINDS] = {
+    [SINCE_DELETED] =
+        {"deleted",
+         "These identities were deleted later, and are now valid again. Delete them again:"},
+    [SINCE_DISABLED] =
+        {"disabled",
+         "These access keys were disabled later, and are now valid again. Disable them again:"},
+    [SINCE_CHANGED] =
+        {"changed",
+         "These identities were changed later, and now have their former permissions again:"},
+    [SINCE_SESSIONS] = {"sessions-ended", "Sessions under these keys were ended later, and are now "
+                                          "valid again. Run redoubt key end-sessions:"},
+    [SINCE_KEY_DELETED] = {"key-deleted",
+                           "These KMS keys were deleted later, and now exist again:"},
+    [SINCE_KEY_MADE] =
+        {"key-made",
+         "These KMS keys were created later, and are now lost with all data encrypted under them:"},
+    [SINCE_ROTATED] =
+        {"rotated",
+         "These secrets were rotated later, so their restored passwords are out of date:"},
+};
+
+static void print_moment(const struct restored *restored, const char *region) {
+    char moment[ISO_TIME], at[ISO_TIME], later[ISO_TIME];
+
+    iso_time_ms(restored->rebuilt.moment_ms, moment);
+    iso_time_ms(restored->at_ms, at);
+    iso_time_ms(restored->gap_ms, later);
+    if (restored->rebuilt.is_exact) {
+        print(stdout,
+              "Restored region %s exactly as it was at %s.\nThe backed-up log continues after that "
+              "time: later changes are undone.\n",
+              region, at);
+    } else if (restored->at_ms == REBUILD_LATEST) {
+        print(stdout, "Restored region %s as it was at %s, the latest state in the backups.\n",
+              region, moment);
+    } else {
+        print(stdout,
+              "Restored region %s as it was at %s. The backups have no change between that time "
+              "and %s.\n",
+              region, moment, at);
+    }
+    if (restored->gap_ms != 0) {
+        print(stdout, "The log has a gap at the requested time. The next restorable time is %s.\n",
+              later);
+    }
+    if (restored->detour.damaged[0] != '\0') {
+        print(stdout,
+              "\nBackup %s is damaged: %s. The same state was rebuilt from an earlier backup and "
+              "the log. When the server runs, take a new backup with redoubt backup create.\n",
+              restored->detour.damaged, restored->detour.why);
+    }
+}
+
+static void print_since(const struct restored *restored) {
+    const struct since *since = &restored->since;
+
+    for (size_t i = 0; i < since->n; i++) {
+        if (i == 0 || since->items[i].kind != since->items[i - 1].kind) {
+            print(stdout, "\n%s\n", since_kinds[since->items[i].kind].title);
+        }
+        print(stdout, "  %s\n", since->items[i].name);
+    }
+    if (restored->since_why[0] != '\0' || since->is_cut) {
+        print(stdout, "\nThe list of undone changes is incomplete: %s.\n",
+              since->is_cut ? "there are too many to list" : restored->since_why);
+    }
+}
+
+static void print_warnings(const struct restore *restore) {
+    const struct settled *settled = &restore->settled;
+    char count[COUNT_TEXT], keys[COUNT_TEXT];
+
+    if (settled->secrets + settled->keys > 0) {
+        print(stdout,
+              "\nThe recovery windows of %s and %s have expired since the restored time. Their "
+              "permanent deletion is postponed by %d days.\n",
+              count_text(count, settled->secrets, "secret", "secrets"),
+              count_text(keys, settled->keys, "KMS key", "KMS keys"), SETTLE_WINDOW_DAYS);
+    }
+    if (settled->join_tokens > 0) {
+        print(stdout, "\nThe restore revoked %s.\n",
+              count_text(count, settled->join_tokens, "join token", "join tokens"));
+    }
+    if (restore->lost > 0) {
+        print(stdout,
+              "\n%s encrypted under a root key that is not available. Add that key to [keys] "
+              "root_key.\n",
+              count_text(count, restore->lost, "KMS key or internal secret is",
+                         "KMS keys or internal secrets are"));
+    }
+}
+
+static void print_next_steps(const struct restore *restore, const char *config_path) {
+    const int64_t age_ms = world_wall_ms(world_system()) - restore->result.last_ms;
+    char age[AGE_TEXT];
+
+    print(
+        stdout,
+        "\nNext steps:\n"
+        "1. Make sure that the region runs nowhere else. The last backed-up change is %s old.\n"
+        "   Two copies of a region would both write backups, replicate and rotate secrets.\n"
+        "2. Start the server on this node, %016" PRIx64 ". It is the region's only node.\n"
+        "3. Delete the stores of the other nodes, and join them as new nodes (redoubt node "
+        "token).\n"
+        "   If a majority starts with its old stores, the region returns to their data.\n"
+        "4. Check other regions for later changes: redoubt region rejoin --config %s\n"
+        "5. Find secrets that survive only as replicas: redoubt region diff %s OTHER --config %s\n",
+        age_text(age, age_ms > 0 ? age_ms : 0), restore->node.id, config_path,
+        restore->node.config->region, config_path);
+}
+
+#define SELF struct restore
+static const struct json_member restore_members[] = {
+    {"node", MEMBER_ID, AT(node.id)},
+    {"exact", MEMBER_BOOL, AT(result.rebuilt.is_exact)},
+    {"next_ms", MEMBER_POSITIVE, AT(result.gap_ms)},
+    {"last_ms", MEMBER_COUNT, AT(result.last_ms)},
+    {"backup", MEMBER_TEXT, AT(result.rebuilt.backup)},
+    {"damaged", MEMBER_TEXT, AT(result.detour.damaged)},
+    {"settled_secrets", MEMBER_COUNT, AT(settled.secrets)},
+    {"settled_keys", MEMBER_COUNT, AT(settled.keys)},
+    {"join_tokens", MEMBER_COUNT, AT(settled.join_tokens)},
+    {"without_root_key", MEMBER_COUNT, AT(lost)},
+    {"since_cut", MEMBER_FLAG, AT(result.since.is_cut)},
+    {"since_error", MEMBER_TEXT, AT(result.since_why)},
+};
+static const struct json_struct restore_json = JSON_STRUCT(restore_members);
+
+static void print_as_json(struct cli *cli, const struct restore *restore) {
+    const struct restored *result = &restore->result;
+    AUTO(json_text_release) json_t *document = members_of(&restore_json, restore);
+    json_t *since = json_array();
+
+    member_set_text(document, "region", cli->server.region);
+    member_set(document, "moment_ms",
+               json_integer(result->rebuilt.is_exact ? result->at_ms : result->rebuilt.moment_ms));
+    member_set(document, "since", since);
+    for (size_t i = 0; i < result->since.n; i++) {
+        const struct since_item *item = &result->since.items[i];
+        CHECK(json_array_append_new(
+                  since, MEMBERS("kind", since_kinds[item->kind].name, "name", item->name)) == 0);
+    }
+    out_json(cli, document);
+}
+
+static enum errc run_restore(struct cli *cli, struct err *err) {
+    struct restore restore = {.source = BACKUP_SOURCE_OF(cli), .result.at_ms = backup_time(cli)};
+    const enum errc code = restore_region(&restore, err);
+
+    if (code == OK && cli->is_json) {
+        print_as_json(cli, &restore);
+    } else if (code == OK) {
+        print_moment(&restore.result, cli->server.region);
+        print_since(&restore.result);
+        print_warnings(&restore);
+        print_next_steps(&restore, arg_text(cli, "config"));
+    }
+    since_free(&restore.result.since);
+    data_hand_over(cli->server.config->data);
     return code;
 }
 
-int backup_restore_cli(const char *name, int argc, char **argv) {
-    struct restore restore = {.at = NULL};
-    const char *json = NULL;
-    struct config *config = NULL;
-    const struct option_slot slots[] = {
-        {"config", &restore.config_path, OPTION_NEEDED},
-        {"from", &restore.from, OPTION_FREE},
-        {"at", &restore.at, OPTION_FREE},
-        {"recovery-key", &restore.recovery_key, OPTION_FREE},
-        {"json", &json, OPTION_FLAG},
-    };
-    struct err err;
-    enum errc code;
-    int status;
-
-    (void)name;
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    if (!backup_source_moment(restore.at, &restore.result.at_ms)) {
-        return CLI_USAGE;
-    }
-    code = config_load(restore.config_path, &config, &err);
-    if (code == OK) {
-        code = local_node_open(config, NODE_ID_CERTIFICATE_OR_RANDOM, &restore.node, &err);
-    }
-    if (code == OK) {
-        code = restore_region(&restore, &err);
-    }
-    if (code == OK && json != NULL) {
-        restored_print_json(&restore.result, restore.node.config, restore.node.id);
-    } else if (code == OK) {
-        restored_print(&restore.result, restore.node.config, restore.config_path, restore.node.id);
-    }
-    since_free(&restore.result.since);
-    status = cli_hand_over(config != NULL ? config->data : NULL, cli_end(code, &err));
-    config_free(config);
-    return status;
-}
+const struct command backup_restore_commands[] = {
+    {.words = "backup restore",
+     .summary = "Restore a lost region from its backups onto a new node",
+     .description =
+         "The node must never have run. It becomes the region's only node, and the command prints "
+         "the next steps. To restore single secrets, use 'backup restore-secret'.",
+     .args = ARGS(BACKUP_SOURCE_OPTIONS, BACKUP_AT, OPT_JSON),
+     .example = "--at '2026-12-23 14:05' --recovery-key recovery.pem",
+     .check = backup_check_time,
+     .run = run_restore},
+    {0},
+};

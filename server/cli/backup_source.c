@@ -3,12 +3,12 @@
 #include "base/bytes.h"
 #include "base/iso_time.h"
 #include "base/locked.h"
-#include "base/print.h"
+#include "base/ticker.h"
 #include "base/world.h"
 #include "crypto/root_key/root_source.h"
 #include "net/proxy.h"
-#include "server/cli/time_option.h"
 #include "server/cli/typed.h"
+#include "server/command/progress.h"
 
 #include <string.h>
 
@@ -47,9 +47,9 @@ static enum errc fetch_roots(const struct config *config, struct recovered *ret,
     return code;
 }
 
-static enum errc recover_roots(struct backup_source *source, const char *path, struct err *err) {
+static enum errc recover_roots(struct backup_source *source, struct err *err) {
     struct recovery_key *key = NULL;
-    enum errc code = recovery_key_open(path, true, &key, err);
+    enum errc code = recovery_key_open(source->recovery_key, true, &key, err);
 
     if (code == OK) {
         code = recovery_read(source->repository, key, source->roots, err);
@@ -67,7 +67,7 @@ static size_t find_root(const struct recovered *roots, const uint8_t id[KEYRING_
     return i;
 }
 
-/* The keyring gets the root keys of these places, the first as the one in force. */
+/* Loads the root keys with these indexes into the keyring. The first becomes the active key. */
 static enum errc hold(const struct backup_source *source, size_t first, size_t second) {
     const struct recovered *roots = source->roots;
     struct root_keys keys = {.n = first == second ? 1 : 2};
@@ -80,7 +80,8 @@ static enum errc hold(const struct backup_source *source, size_t first, size_t s
     return code;
 }
 
-/* A keyring holds two root keys, and a target may have objects of many. */
+/* A keyring holds only two root keys, while the objects in a target may use many. Keys are
+ * therefore loaded on demand. */
 static bool need_root(void *arg, const uint8_t id[KEYRING_ROOT_ID]) {
     struct backup_source *source = arg;
     const size_t at = find_root(source->roots, id);
@@ -89,78 +90,205 @@ static bool need_root(void *arg, const uint8_t id[KEYRING_ROOT_ID]) {
     return at < source->roots->n && hold(source, at, at) == OK;
 }
 
-enum errc backup_source_open(const struct backup_source_options *options, struct backup_source *ret,
-                             struct err *err) {
-    const struct config *config = options->config;
-    const char *place = options->from != NULL ? options->from : config->backup_target;
-    struct repository_options repository = {
-        .target = {.place = place, .credentials = config->backup_credentials, .must_exist = true},
-        .region = config->region,
-        .world = world_system(),
-        .need_root = need_root,
-        .need_root_arg = ret};
+static struct target_options target_of(const struct backup_source *source) {
+    return (struct target_options){.place = source->from != NULL ? source->from
+                                                                 : source->config->backup_target,
+                                   .credentials = source->config->backup_credentials,
+                                   .must_exist = true};
+}
+
+enum errc backup_source_open(struct backup_source *source, struct err *err) {
+    const struct config *config = source->config;
+    struct repository_options repository = {.target = target_of(source),
+                                            .region = config->region,
+                                            .world = world_system(),
+                                            .need_root = need_root,
+                                            .need_root_arg = source};
     struct err why;
     enum errc code;
 
     proxy_fall_back_to_settings(config->outbound_proxy, config->outbound_no_proxy);
-    *ret = (struct backup_source){.options = *options,
-                                  .keyring = keyring_new_sealed(config->region, world_system()),
-                                  .roots = locked_new(sizeof(*ret->roots))};
-    if (ret->keyring == NULL || ret->roots == NULL) {
+    repository.keyring = source->keyring = keyring_new_sealed(config->region, world_system());
+    source->roots = locked_new(sizeof(*source->roots));
+    if (source->keyring == NULL || source->roots == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    if (place[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "say where the backups are: --from TARGET, or [backup] target");
+    if (repository.target.place[0] == '\0') {
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "the location of the backups is unknown. Use --from TARGET, or set [backup] target");
     }
-    repository.keyring = ret->keyring;
-    code = repository_open(&repository, &ret->repository, err);
-    if (code == OK && options->recovery_key != NULL) {
-        code = recover_roots(ret, options->recovery_key, err);
-    } else if (code == OK && fetch_roots(config, ret->roots, &why) != OK) {
-        code = err_set(err, why.code, "%s. A recovery key opens backups too: --recovery-key FILE",
+    code = repository_open(&repository, &source->repository, err);
+    if (code == OK && source->recovery_key != NULL) {
+        code = recover_roots(source, err);
+    } else if (code == OK && fetch_roots(config, source->roots, &why) != OK) {
+        code = err_set(err, why.code, "%s. If the root key is lost, use --recovery-key FILE",
                        why.message);
     }
     if (code == OK) {
-        code = hold(ret, 0, ret->roots->n - 1);
+        code = hold(source, 0, source->roots->n - 1);
         code = code == OK ? OK : err_default(err, code);
     }
     return code;
 }
 
-void backup_source_close(struct backup_source *source) {
+/* --- advice after a failure --- */
+
+enum { LOOKED_AT = 32 }; /* limits the search, because a bucket may have many unrelated folders */
+
+struct folders {
+    char names[LOOKED_AT][TARGET_NAME];
+    size_t n;
+};
+
+static bool keep_folder(void *arg, const char *name) {
+    struct folders *folders = arg;
+
+    if (strchr(name, '/') != NULL) {
+        (void)snprintf(folders->names[folders->n++], TARGET_NAME, "%s", name);
+    }
+    return folders->n < LOOKED_AT;
+}
+
+static bool note_backup(void *arg, const char *name) {
+    uint64_t number;
+
+    *(bool *)arg = numbered_name_read(name, &number, NULL);
+    return !*(bool *)arg;
+}
+
+/* `folder` is "" or ends with '/'. */
+static bool has_backups(struct target *target, const char *folder) {
+    char name[TARGET_NAME + sizeof(BACKUPS_FOLDER)];
+    struct err ignored;
+    bool is_there = false;
+
+    (void)snprintf(name, sizeof(name), "%s" BACKUPS_FOLDER, folder);
+    return target_list(target, name, note_backup, &is_there, &ignored) == OK && is_there;
+}
+
+static void list_regions(struct target *target, char *out, size_t room) {
+    struct folders folders = {.n = 0};
+    struct err ignored;
+    size_t len = 0;
+
+    out[0] = '\0';
+    if (target_list(target, "", keep_folder, &folders, &ignored) != OK) {
+        return;
+    }
+    for (size_t i = 0; i < folders.n && len < room; i++) {
+        const char *name = folders.names[i];
+        if (has_backups(target, name)) {
+            len += (size_t)snprintf(out + len, room - len, "%s%.*s", len > 0 ? ", " : "",
+                                    (int)strlen(name) - 1, name);
+        }
+    }
+}
+
+static bool is_empty(const struct backup_source *source) {
+    struct name_list list = {.n = 0};
+    struct err ignored;
+    const bool is_known = source->repository != NULL &&
+                          name_list_read(source->repository, BACKUPS_FOLDER, &list, &ignored) == OK;
+    const size_t n = list.n;
+
+    name_list_free(&list);
+    return is_known && n == 0;
+}
+
+/* The target has no backups of this region. The usual causes are a path that is one level too deep,
+ * and the wrong region in the configuration. */
+static void advise_target(const struct backup_source *source, struct err *err) {
+    const struct target_options options = target_of(source);
+    const struct err why = *err;
+    struct target *target = NULL;
+    struct err ignored;
+    char regions[512];
+
+    if (target_open(&options, &target, &ignored) != OK) {
+        return;
+    }
+    list_regions(target, regions, sizeof(regions));
+    if (has_backups(target, "")) {
+        (void)err_set(err, why.code,
+                      "%s. The target is a region's own folder: use its parent folder instead",
+                      why.message);
+    } else if (regions[0] != '\0') {
+        (void)err_set(err, why.code, "%s. The target has backups of %s: check [node] region",
+                      why.message, regions);
+    }
+    target_close(target);
+}
+
+enum errc backup_source_close(struct backup_source *source, enum errc code, struct err *err) {
+    if (code == ERR_CRYPTO && source->lacks_root) {
+        const struct err why = *err;
+        code = err_set(err, code, "%s. %s", why.message,
+                       source->recovery_key == NULL
+                           ? "Provide that root key in [keys] root_key, or use --recovery-key FILE"
+                           : "This recovery key does not decrypt that root key. Leave out "
+                             "--recovery-key, and provide the key in [keys] root_key");
+    } else if (code == ERR_RESOURCE_NOT_FOUND && is_empty(source)) {
+        advise_target(source, err);
+    }
     repository_close(source->repository);
     keyring_free(source->keyring);
     locked_free(source->roots, sizeof(*source->roots));
+    return code;
 }
 
-/* --- a moment --- */
+/* --- the state at a point in time --- */
 
-enum { AHEAD_MS = 60 * 1000 }; /* another machine's clock */
+enum { CLOCK_SKEW_MS = 60 * 1000, PROGRESS_MS = 250 };
 
-bool backup_source_moment(const char *text, int64_t *ret_ms) {
+int64_t backup_time(const struct cli *cli) {
+    return arg_given(cli, "at") ? arg_number(cli, "at") : REBUILD_LATEST;
+}
+
+enum errc backup_check_time(struct cli *cli, struct err *err) {
     const int64_t now_ms = world_wall_ms(world_system());
-    char moment[ISO_TIME], now[ISO_TIME];
+    char at[ISO_TIME], now[ISO_TIME];
 
-    *ret_ms = REBUILD_LATEST;
-    if (text == NULL) {
-        return true;
+    if (arg_number(cli, "at") <= now_ms + CLOCK_SKEW_MS) {
+        return OK;
     }
-    if (!time_option_read(text, now_ms, ret_ms)) {
-        print(stderr, "redoubt: --at must be " TIME_OPTION_FORMS "\n");
-        return false;
+    iso_time(arg_number(cli, "at"), at);
+    iso_time(now_ms, now);
+    return cli_usage(cli, err,
+                     "--at is in the future: it means %s, and the time now is %s. A time is in UTC "
+                     "unless it has a zone, as in \"2026-12-23 14:05 +02:00\"",
+                     at, now);
+}
+
+/* Runs on the ticker's thread. The main thread prints nothing during a rebuild. */
+static uint64_t show_progress(void *arg) {
+    const struct rebuild_progress *progress = arg;
+    const int64_t moment_ms = atomic_load(&progress->moment_ms);
+    char moment[ISO_TIME], unit[ISO_TIME + 32] = "rows";
+
+    if (moment_ms > 0) {
+        iso_time(moment_ms, moment);
+        (void)snprintf(unit, sizeof(unit), "rows, log at %s", moment);
     }
-    if (*ret_ms > now_ms + AHEAD_MS) {
-        iso_time(*ret_ms, moment);
-        iso_time(now_ms, now);
-        print(
-            stderr,
-            "redoubt: --at is in the future: %s, and it is %s. A time without a zone is UTC; with "
-            "one it is \"2026-12-23 14:05 +02:00\"\n",
-            moment, now);
-        return false;
-    }
-    return true;
+    progress_show(unit, atomic_load(&progress->rows),
+                  moment_ms > 0 ? 0 : atomic_load(&progress->all_rows));
+    return PROGRESS_MS;
+}
+
+enum errc backup_source_rebuild(struct backup_source *source, struct rebuild_options options,
+                                struct rebuilt *ret, struct detour *ret_detour, struct err *err) {
+    struct rebuild_progress progress = {.rows = 0};
+    struct ticker ticker = {.is_there = false};
+    enum errc code;
+
+    options.repository = source->repository;
+    options.region = source->config->region;
+    options.progress = &progress;
+    ticker_start(&ticker, "progress", PROGRESS_MS, show_progress, &progress);
+    code = state_rebuild_around(&options, ret, ret_detour, err);
+    ticker_join(&ticker);
+    progress_clear();
+    return code;
 }
 
 /* --- root keys of a state --- */
@@ -171,13 +299,13 @@ static enum errc no_root(struct backup_source *source, const uint8_t id[KEYRING_
 
     source->lacks_root = true;
     hex_encode(id, KEYRING_ROOT_ID, text);
-    return err_set(err, ERR_CRYPTO, "the region's root key was %s then, which is not here", text);
+    return err_set(err, ERR_CRYPTO, "the restored state needs root key %s, which is not available",
+                   text);
 }
 
-enum errc backup_source_roots(struct backup_source *source, const struct config *config,
-                              struct engine *engine, struct root_keys *ret, uint64_t *ret_lost,
-                              struct err *err) {
-    const struct root_key_manager_options look = {.region = config->region,
+enum errc backup_source_roots(struct backup_source *source, struct engine *engine,
+                              struct root_keys *ret, uint64_t *ret_lost, struct err *err) {
+    const struct root_key_manager_options look = {.region = source->config->region,
                                                   .keyring = source->keyring,
                                                   .engine = engine,
                                                   .world = world_system()};
@@ -186,7 +314,7 @@ enum errc backup_source_roots(struct backup_source *source, const struct config 
     size_t first, best;
 
     root_key_look(&look, &status);
-    if (!status.is_named) { /* a region that has only just begun has one */
+    if (!status.is_named) { /* a new region has not recorded its root key yet, and has only one */
         size_t in_force;
         (void)keyring_roots(source->keyring, status.ids, &in_force);
         memcpy(status.in_force, status.ids[in_force], KEYRING_ROOT_ID);
@@ -196,7 +324,8 @@ enum errc backup_source_roots(struct backup_source *source, const struct config 
         return no_root(source, status.in_force, err);
     }
     for (size_t i = 0; least > 0 && i < source->roots->n; i++) {
-        /* Alone first; while a region's root key is changed another one is needed beside it. */
+        /* Try the active key alone, then with each other key. A second key is needed if the backup
+         * was taken during a root key rotation. */
         const size_t second = i == 0 ? first : i <= first ? i - 1 : i;
         struct root_key_status with = {.lost = 0};
         if (hold(source, first, second) != OK) {
@@ -220,8 +349,7 @@ enum errc backup_source_hold_roots(void *arg, struct engine *engine, struct err 
     struct root_keys *keys = locked_new(sizeof(*keys));
     uint64_t lost;
     enum errc code = keys == NULL ? err_default(err, ERR_NO_MEMORY)
-                                  : backup_source_roots(source, source->options.config, engine,
-                                                        keys, &lost, err);
+                                  : backup_source_roots(source, engine, keys, &lost, err);
 
     locked_free(keys, sizeof(*keys));
     return code;

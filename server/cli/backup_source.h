@@ -1,48 +1,62 @@
-/* The backups of a region as a command reads them, with or without a server: the target, and the
- * root keys that its objects lie under. */
+/* Opens a region's backups for a command, without a running server. This module finds the target
+ * and the root keys, and adds advice to an error if either is wrong. */
 #ifndef SERVER_CLI_BACKUP_SOURCE_H
 #define SERVER_CLI_BACKUP_SOURCE_H
 
-#include "backup/rebuild.h"
+#include "backup/detour.h"
 #include "backup/recovery.h"
-#include "server/config/config.h"
-#include "storage/engine/engine.h"
+#include "server/command/command.h"
 
-struct backup_source_options {
-    const struct config *config; /* all borrowed */
-    const char *from;            /* the target; NULL: the configuration's */
-    /* File of the private half of the recovery key: the root keys come out of the target. NULL:
-     * [keys] root_key says where they are, and what is typed is asked for. */
-    const char *recovery_key;
-};
+#define BACKUP_SOURCE_OPTIONS                                                                      \
+    OPT_NODE,                                                                                      \
+        OPT(ARG_FOLDER, "from", "TARGET",                                                          \
+            "Read this folder or s3://BUCKET/PREFIX instead of [backup] target"),                  \
+        OPT(ARG_FILE, "recovery-key", "FILE",                                                      \
+            "Decrypt with this private recovery key instead of the root key")
+#define BACKUP_AT                                                                                  \
+    OPT(ARG_TIME, "at", "TIME", "Restore the state of this time instead of the latest state")
+/* The initializer of a struct backup_source for a command with BACKUP_SOURCE_OPTIONS. */
+#define BACKUP_SOURCE_OF(cli)                                                                      \
+    {                                                                                              \
+        .config = (cli)->server.config, .from = arg_text(cli, "from"),                             \
+        .recovery_key = arg_text(cli, "recovery-key")                                              \
+    }
 
 struct backup_source {
-    struct backup_source_options options;
-    struct keyring *keyring; /* owned, as what follows */
+    /* The caller sets these three members, which are borrowed, and zeroes the rest. */
+    const struct config *config;
+    const char *from;         /* the target, or NULL for [backup] target */
+    const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
+
+    struct keyring *keyring;
     struct repository *repository;
-    struct recovered *roots; /* the root keys that were found */
-    bool lacks_root;         /* and another one was needed */
+    struct recovered *roots; /* the root keys that are available */
+    bool lacks_root;         /* a root key was needed that is not in `roots` */
 };
 
-/* *ret is to be closed in any case, and stays where it is until then. Errors as of
- * root_source_fetch, recovery_read and target_open.
- */
-MUSTCHECK enum errc backup_source_open(const struct backup_source_options *options,
-                                       struct backup_source *ret, struct err *err);
-void backup_source_close(struct backup_source *source);
+/* May prompt for a passphrase. The source must not move until it is closed. */
+MUSTCHECK enum errc backup_source_open(struct backup_source *source, struct err *err);
+/* Call this even if the source was not opened. `code` and `err` are the command's result. Adds
+ * advice to the message if a root key or the backups were not found, and returns `code`. */
+MUSTCHECK enum errc backup_source_close(struct backup_source *source, enum errc code,
+                                        struct err *err);
 
-/* What --at says; REBUILD_LATEST without it (NULL). False: it is no time, or none that has been,
- * and the person has been told. */
-MUSTCHECK bool backup_source_moment(const char *text, int64_t *ret_ms);
+/* Refuses an --at that is in the future. */
+command_fn backup_check_time;
+/* Returns the value of --at, or REBUILD_LATEST. */
+int64_t backup_time(const struct cli *cli);
+/* Runs state_rebuild_around on the source's backups, and shows its progress on a terminal. */
+MUSTCHECK enum errc backup_source_rebuild(struct backup_source *source,
+                                          struct rebuild_options options, struct rebuilt *ret,
+                                          struct detour *ret_detour, struct err *err);
 
-/* The root keys that a server needs for the state in this store: the one in force first, and
- * another one that something still lies under; *ret_lost: so many keys and secrets lie under one
- * that is not here. The keyring has them afterwards. ERR_CRYPTO: the one in force is not here. To
- * be wiped. */
-MUSTCHECK enum errc backup_source_roots(struct backup_source *source, const struct config *config,
-                                        struct engine *engine, struct root_keys *ret,
-                                        uint64_t *ret_lost, struct err *err);
-/* Only gives the keyring those root keys. `arg` is the source. */
+/* Loads the root keys that the state in `engine` needs into the keyring and into *ret, which the
+ * caller wipes. The active key comes first. A second key is added if some data is still encrypted
+ * under it. *ret_lost counts the KMS keys and secrets that neither key decrypts. Returns ERR_CRYPTO
+ * if the active key is not available. */
+MUSTCHECK enum errc backup_source_roots(struct backup_source *source, struct engine *engine,
+                                        struct root_keys *ret, uint64_t *ret_lost, struct err *err);
+/* Loads those root keys into the keyring only. `arg` is the source. */
 MUSTCHECK enum errc backup_source_hold_roots(void *arg, struct engine *engine, struct err *err);
 
 #endif

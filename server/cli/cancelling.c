@@ -1,5 +1,6 @@
 #include "server/cli/cancelling.h"
 
+#include "api/restore/restore_run.h"
 #include "base/check.h"
 
 #include <signal.h>
@@ -13,8 +14,7 @@ static atomic_bool is_cancelled;
 static atomic_int deadline = NO_DEADLINE; /* seconds after the signal */
 
 static void give_up(int signal) {
-    static const char message[] =
-        "redoubt: interrupted: what was done stays, and the same command does the rest\n";
+    static const char message[] = "redoubt: " RESTORE_INTERRUPTED "\n";
     const ssize_t n_written = write(STDERR_FILENO, message, sizeof(message) - 1);
 
     (void)signal;

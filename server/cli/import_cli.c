@@ -1,93 +1,114 @@
-#include "server/cli/import_cli.h"
-
+/* `redoubt import`: opens a source of secrets, and imports them through the local node's socket. */
 #include "base/locked.h"
-#include "base/print.h"
-#include "crypto/sigv4/credentials.h"
-#include "model/secret_id.h"
 #include "server/cli/cancelling.h"
-#include "server/cli/import_run.h"
+#include "server/cli/secrets_sink.h"
 #include "server/cli/typed.h"
 #include "server/config/root_credentials.h"
 #include "transfer/aws/service_source.h"
 #include "transfer/files/sealed_file.h"
 #include "transfer/files/secret_file.h"
+#include "transfer/import_run.h"
 #include "transfer/vault/vault_source.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-struct import_cli {
-    const char *config_path, *account, *dry_run, *replace, *json; /* of every kind */
-    const char *from, *region, *profile, *role;                   /* aws */
-    const char *without_policies;                                 /* aws, file */
-    const char *mount, *path;                                     /* vault, with `from` */
-    const char *prefix, *as;                                      /* files, and vault */
-    const char *columns;                                          /* csv */
-    const char *passphrase, *private_key;                         /* file */
-    char **words; /* behind the kind: patterns, or files */
-    size_t n_words;
-    struct service *service; /* owned */
-    size_t n_opened;         /* files */
+/* After a signal, a request in flight has this long to be answered and reported. */
+enum { CANCEL_SECONDS = 3 };
+
+struct import_job {
+    struct cli *cli;
     const atomic_bool *is_cancelled;
+    char default_account[LIMIT_ACCOUNT + 1]; /* "" if the region has no default */
 };
 
-/* --- kinds --- */
+/* Finds the default account and starts to catch signals. `needs_account` is set for a source that
+ * has no accounts of its own. */
+static enum errc import_begin(struct import_job *job, bool needs_account, struct err *err) {
+    const struct server *server = &job->cli->server;
+    struct credentials *credentials = NULL;
+    enum errc code = root_credentials_load(server->config, &credentials, err);
 
-static enum errc open_aws(struct import_cli *cli, struct source **ret, struct err *err) {
-    const struct service_options options = {.endpoint = cli->from,
-                                            .region = cli->region,
-                                            .profile = cli->profile,
-                                            .role = cli->role,
-                                            .is_cancelled = cli->is_cancelled};
-    enum errc code = service_new(&options, &cli->service, err);
-
-    return code == OK ? service_source_open(cli->service, (const char *const *)cli->words,
-                                            cli->n_words, ret, err)
-                      : code;
+    if (code == OK && credentials_account(credentials) != NULL) {
+        (void)snprintf(job->default_account, sizeof(job->default_account), "%s",
+                       credentials_account(credentials));
+    } else if (code == OK && needs_account && !arg_given(job->cli, "account")) {
+        code = err_set(err, ERR_INVALID_PARAMETER,
+                       "region %s has several accounts. Choose one with --account", server->region);
+    }
+    credentials_free(credentials);
+    job->is_cancelled = cancel_on_signals();
+    cancel_within(CANCEL_SECONDS);
+    return code;
 }
 
-static enum errc open_vault(struct import_cli *cli, struct source **ret, struct err *err) {
-    const struct vault_source_options options = {.address = cli->from,
-                                                 .mount = cli->mount,
-                                                 .path = cli->path,
-                                                 .prefix = cli->prefix,
-                                                 .is_cancelled = cli->is_cancelled};
+/* Takes the source. */
+static enum errc import_source(const struct import_job *job, struct source *source,
+                               struct err *err) {
+    struct cli *cli = job->cli;
+    struct secrets_sink sink;
+    const struct import_options options = {.sink = &sink.base,
+                                           .account = arg_text(cli, "account"),
+                                           .default_account = job->default_account,
+                                           .replaces = arg_on(cli, "replace"),
+                                           .is_without_policies = arg_on(cli, "without-policies")};
+    enum errc code;
 
-    return vault_source_open(&options, ret, err);
+    secrets_sink_begin(&sink, cli, source, job->is_cancelled);
+    code = import_run(&options, source, err);
+    secrets_sink_end(&sink);
+    source_free(source);
+    return code;
 }
 
-static enum errc open_file(struct import_cli *cli, enum secret_file_format format,
-                           struct source **ret, struct err *err) {
-    const struct secret_file_options options = {.format = format,
-                                                .path = cli->words[cli->n_opened],
-                                                .prefix = cli->prefix,
-                                                .as_one = cli->as,
-                                                .columns = cli->columns};
+static enum errc run_aws(struct cli *cli, struct err *err) {
+    struct import_job job = {.cli = cli};
+    struct service *service = NULL;
+    struct source *source = NULL;
+    size_t n;
+    char *const *patterns = arg_words(cli, "secrets", &n);
+    enum errc code = import_begin(&job, false, err);
+    const struct service_options options = {.endpoint = arg_text(cli, "from"),
+                                            .region = arg_text(cli, "region"),
+                                            .profile = arg_text(cli, "profile"),
+                                            .role = arg_text(cli, "role"),
+                                            .is_cancelled = job.is_cancelled};
 
-    return secret_file_open(&options, ret, err);
+    if (code == OK) {
+        code = service_new(&options, &service, err);
+    }
+    if (code == OK) {
+        code = service_source_open(service, (const char *const *)patterns, n, &source, err);
+    }
+    if (code == OK) {
+        code = import_source(&job, source, err);
+    }
+    service_free(service);
+    return code;
 }
 
-static enum errc open_env(struct import_cli *cli, struct source **ret, struct err *err) {
-    return open_file(cli, SECRET_FILE_ENV, ret, err);
+static enum errc run_vault(struct cli *cli, struct err *err) {
+    struct import_job job = {.cli = cli};
+    struct source *source = NULL;
+    enum errc code = import_begin(&job, true, err);
+    const struct vault_source_options options = {.address = arg_text(cli, "from"),
+                                                 .mount = arg_text(cli, "mount"),
+                                                 .path = arg_text(cli, "path"),
+                                                 .prefix = arg_text(cli, "prefix"),
+                                                 .is_cancelled = job.is_cancelled};
+
+    if (code == OK) {
+        code = vault_source_open(&options, &source, err);
+    }
+    return code == OK ? import_source(&job, source, err) : code;
 }
 
-static enum errc open_json(struct import_cli *cli, struct source **ret, struct err *err) {
-    return open_file(cli, SECRET_FILE_JSON, ret, err);
-}
-
-static enum errc open_csv(struct import_cli *cli, struct source **ret, struct err *err) {
-    return open_file(cli, SECRET_FILE_CSV, ret, err);
-}
-
-static enum errc open_kubernetes(struct import_cli *cli, struct source **ret, struct err *err) {
-    return open_file(cli, SECRET_FILE_KUBERNETES, ret, err);
-}
-
-static enum errc open_sealed(struct import_cli *cli, struct source **ret, struct err *err) {
-    const char *place = cli->passphrase; /* a file, or - */
+static enum errc open_sealed(const struct cli *cli, const char *path, struct source **ret,
+                             struct err *err) {
+    const char *place = arg_text(cli, "passphrase");
     struct typed *typed = locked_new(sizeof(*typed));
     struct secret passphrase = {NULL, 0};
-    struct sealed_file_key key = {.pem = cli->private_key};
+    struct sealed_file_key key = {.pem = arg_text(cli, "private-key")};
     enum errc code = typed != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 
     if (code == OK && place != NULL) {
@@ -97,158 +118,116 @@ static enum errc open_sealed(struct import_cli *cli, struct source **ret, struct
         key.passphrase = &passphrase;
     }
     if (code == OK) {
-        code = sealed_file_open(cli->words[cli->n_opened], &key, ret, err);
+        code = sealed_file_open(path, &key, ret, err);
     }
     locked_free(typed, sizeof(*typed));
     return code;
 }
 
-struct kind {
-    const char *name;
-    enum errc (*open)(struct import_cli *cli, struct source **ret, struct err *err);
-    bool takes_files;
-    const char *options; /* besides those of every kind */
-};
+/* A row's `data` points to the format of its files. It is NULL for encrypted exports. */
+static enum errc open_file(const struct cli *cli, const char *path, struct source **ret,
+                           struct err *err) {
+    const enum secret_file_format *format = cli->command->data;
+    struct secret_file_options options = {.path = path,
+                                          .prefix = arg_text(cli, "prefix"),
+                                          .as_one = arg_text(cli, "as"),
+                                          .columns = arg_text(cli, "columns")};
 
-static const struct kind kinds[] = {
-    {"aws", open_aws, false, "from region profile role without-policies"},
-    {"vault", open_vault, false, "from mount path prefix"},
-    {"env", open_env, true, "prefix as"},
-    {"json", open_json, true, "prefix as"},
-    {"csv", open_csv, true, "prefix columns"},
-    {"kubernetes", open_kubernetes, true, "prefix"},
-    {"file", open_sealed, true, "passphrase private-key without-policies"},
-};
+    if (format == NULL) {
+        return open_sealed(cli, path, ret, err);
+    }
+    options.format = *format;
+    return secret_file_open(&options, ret, err);
+}
 
-/* --- the whole --- */
+static enum errc run_files(struct cli *cli, struct err *err) {
+    struct import_job job = {.cli = cli};
+    size_t n;
+    char *const *paths = arg_words(cli, "files", &n);
+    enum errc code = import_begin(&job, true, err);
 
-/* After a signal, a request that is under way gets this long to be answered and reported. */
-enum { CANCEL_SECONDS = 3 };
-
-/* One source after another: a kind with files has one for each. */
-static int run_sources(struct import_cli *cli, const struct kind *kind,
-                       const struct import_options *options) {
-    int status = EXIT_SUCCESS;
-
-    do {
+    for (size_t i = 0; code == OK && i < n; i++) {
         struct source *source = NULL;
-        struct err err;
-        int ended;
-        /* Nothing is under way while a file is read and checked. */
-        cancel_within(kind->takes_files ? 0 : CANCEL_SECONDS);
-        if (kind->open(cli, &source, &err) != OK) {
-            return cli_fail(&err);
-        }
+        cancel_within(0); /* no request is in flight while a file is read */
+        code = open_file(cli, paths[i], &source, err);
         cancel_within(CANCEL_SECONDS);
-        ended = import_run(options, source);
-        status = ended == EXIT_SUCCESS ? status : ended;
-        source_free(source);
-    } while (kind->takes_files && ++cli->n_opened < cli->n_words &&
-             (status != EXIT_FAILURE || !atomic_load(cli->is_cancelled)));
-    return status;
-}
-
-static int run(struct import_cli *cli, const struct kind *kind) {
-    struct config *config = NULL;
-    struct credentials *credentials = NULL;
-    struct err err;
-    enum errc code = config_load(cli->config_path, &config, &err);
-    int status = EXIT_FAILURE;
-
-    if (code == OK) {
-        code = root_credentials_load(config, &credentials, &err);
-    }
-    if (code == OK && strcmp(kind->name, "aws") != 0 && cli->account == NULL &&
-        credentials_account(credentials) == NULL) {
-        code = err_set(&err, ERR_INVALID_PARAMETER,
-                       "the region has several accounts: name one with --account");
-    }
-    if (code == OK) {
-        cli->is_cancelled = cancel_on_signals(); /* what is on its way arrives */
-        const struct import_options options = {.data = config->data,
-                                               .account = cli->account,
-                                               .usual = credentials_account(credentials),
-                                               .is_dry_run = cli->dry_run != NULL,
-                                               .replaces = cli->replace != NULL,
-                                               .is_json = cli->json != NULL,
-                                               .is_without_policies = cli->without_policies != NULL,
-                                               .is_cancelled = cli->is_cancelled};
-        status = run_sources(cli, kind, &options);
-    }
-    service_free(cli->service);
-    credentials_free(credentials);
-    config_free(config);
-    return code == OK ? status : cli_fail(&err);
-}
-
-static bool is_good(const struct import_cli *cli, const struct kind *kind) {
-    if (cli->account != NULL && !account_is_valid(cli->account)) {
-        print(stderr, "redoubt: --account must be twelve digits\n");
-        return false;
-    }
-    if (kind->takes_files && cli->n_words == 0) {
-        print(stderr, "redoubt: name a file; - is the standard input\n");
-        return false;
-    }
-    return kind->takes_files || strcmp(kind->name, "aws") == 0 || cli->n_words == 0;
-}
-
-/* A word of `words`, which have blanks between them. */
-static bool has_word(const char *words, const char *word) {
-    const size_t len = strlen(word);
-
-    for (const char *at = words; (at = strstr(at, word)) != NULL; at += len) {
-        if ((at == words || at[-1] == ' ') && (at[len] == ' ' || at[len] == '\0')) {
-            return true;
+        if (code == OK) {
+            code = import_source(&job, source, err);
         }
     }
-    return false;
+    return code;
 }
 
-static bool read_import_options(struct import_cli *cli, const struct kind *kind, int argc,
-                                char **argv) {
-    const struct option_slot all[] = {
-        {"from", &cli->from, OPTION_FREE},
-        {"region", &cli->region, OPTION_FREE},
-        {"profile", &cli->profile, OPTION_FREE},
-        {"role", &cli->role, OPTION_FREE},
-        {"without-policies", &cli->without_policies, OPTION_FLAG},
-        {"mount", &cli->mount, OPTION_FREE},
-        {"path", &cli->path, OPTION_FREE},
-        {"prefix", &cli->prefix, OPTION_FREE},
-        {"as", &cli->as, OPTION_FREE},
-        {"columns", &cli->columns, OPTION_FREE},
-        {"passphrase", &cli->passphrase, OPTION_FREE},
-        {"private-key", &cli->private_key, OPTION_FREE},
-    };
-    struct option_slot slots[OPTIONS_MAX] = {
-        {"config", &cli->config_path, OPTION_NEEDED},
-        {"account", &cli->account, OPTION_FREE},
-        {"dry-run", &cli->dry_run, OPTION_FLAG},
-        {"replace", &cli->replace, OPTION_FLAG},
-        {"json", &cli->json, OPTION_FLAG},
-    };
-    size_t n = 5;
-
-    for (size_t i = 0; i < ARRAY_LEN(all) && n < OPTIONS_MAX; i++) {
-        if (has_word(kind->options, all[i].name)) {
-            slots[n++] = all[i];
-        }
+#define IMPORT_OPTIONS                                                                             \
+    OPT_NODE,                                                                                      \
+        OPT(ARG_ACCOUNT, "account", "ACCOUNT",                                                     \
+            "Import into this account instead of the default one"),                                \
+        OPT_SWITCH("replace", "Overwrite existing secrets that differ from the source"),           \
+        SECRETS_DRY_RUN, OPT_JSON
+#define FILES            OPERAND(ARG_FILE, "files", "FILE", "The files, or - for standard input", IS_REPEATED)
+#define PREFIX           OPT(ARG_TEXT, "prefix", "TEXT", "Put this text in front of each secret's name")
+#define AS_ONE           OPT(ARG_TEXT, "as", "NAME", "Store all entries as one JSON secret with this name")
+#define WITHOUT_POLICIES OPT_SWITCH("without-policies", "Do not import resource policies")
+#define FORMAT(name)                                                                               \
+    .run = run_files, .data = &(const enum secret_file_format) {                                   \
+        name                                                                                       \
     }
-    return read_options(argc, argv, slots, n);
-}
 
-int import_cli(const char *name, int argc, char **argv) {
-    struct import_cli cli = {.words = argv + 1};
-    const struct kind *kind = kinds;
-
-    while (strcmp(kind->name, name) != 0) {
-        kind++;
-        CHECK(kind < kinds + ARRAY_LEN(kinds));
-    }
-    while (take_word(&argc, &argv) != NULL) {
-        cli.n_words++;
-    }
-    return read_import_options(&cli, kind, argc, argv) && is_good(&cli, kind) ? run(&cli, kind)
-                                                                              : CLI_USAGE;
-}
+const struct command import_commands[] = {
+    {.words = "import aws",
+     .summary = "Import secrets from AWS Secrets Manager or a compatible service",
+     .description =
+         "Secrets keep their versions, labels, tags, resource policy and account. Credentials are "
+         "found as the AWS CLI finds them. Run the command again to import later changes.",
+     .args =
+         ARGS(OPERAND(ARG_SECRET, "secrets", "NAME|PATTERN",
+                      "The secrets to import; all by default", IS_OPTIONAL, IS_REPEATED),
+              OPT(ARG_TEXT, "from", "URL", "Read from this endpoint instead of AWS"),
+              OPT(ARG_TEXT, "region", "REGION", "The source's region"),
+              OPT(ARG_TEXT, "profile", "NAME", "The AWS profile that has the source's credentials"),
+              OPT(ARG_TEXT, "role", "ARN", "Assume this role in the source"), WITHOUT_POLICIES,
+              IMPORT_OPTIONS),
+     .example = "'app/*' --region us-east-1 --dry-run",
+     .run = run_aws},
+    {.words = "import vault",
+     .summary = "Import secrets with all versions from HashiCorp Vault or OpenBao",
+     .args =
+         ARGS(OPT(ARG_TEXT, "from", "URL", "Vault's address, instead of $VAULT_ADDR"),
+              OPT(ARG_TEXT, "mount", "PATH", "The mount of the key/value engine (default: secret)"),
+              OPT(ARG_TEXT, "path", "FOLDER", "Import only the secrets below this path"), PREFIX,
+              IMPORT_OPTIONS),
+     .example = "--mount kv --path team --prefix vault/",
+     .run = run_vault},
+    {.words = "import env",
+     .summary = "Import each variable of a .env file as a secret",
+     .args = ARGS(FILES, PREFIX, AS_ONE, IMPORT_OPTIONS),
+     .example = ".env --prefix shop/",
+     FORMAT(SECRET_FILE_ENV)},
+    {.words = "import json",
+     .summary = "Import the members of a JSON object, or the output of the AWS CLI",
+     .args = ARGS(FILES, PREFIX, AS_ONE, IMPORT_OPTIONS),
+     .example = "secrets.json --as shop/settings",
+     FORMAT(SECRET_FILE_JSON)},
+    {.words = "import csv",
+     .summary = "Import the rows of a CSV file, such as a password manager's export",
+     .args = ARGS(FILES, PREFIX,
+                  OPT(ARG_TEXT, "columns", "TITLE,...", "The header for a file that has none"),
+                  IMPORT_OPTIONS),
+     .example = "passwords.csv --prefix team/ --dry-run",
+     FORMAT(SECRET_FILE_CSV)},
+    {.words = "import kubernetes",
+     .summary = "Import Kubernetes Secret manifests in YAML or JSON",
+     .args = ARGS(FILES, PREFIX, IMPORT_OPTIONS),
+     .example = "secrets.yaml --prefix cluster/",
+     FORMAT(SECRET_FILE_KUBERNETES)},
+    {.words = "import file",
+     .summary = "Import an encrypted file that 'export secrets --out' has written",
+     .args = ARGS(
+         FILES,
+         OPT(ARG_FILE, "passphrase", "FILE|-", "Read the passphrase from FILE, or prompt for it"),
+         OPT(ARG_FILE, "private-key", "FILE", "Decrypt with this private key (PEM)"),
+         WITHOUT_POLICIES, IMPORT_OPTIONS),
+     .example = "secrets.sealed --passphrase -",
+     .run = run_files},
+    {0},
+};

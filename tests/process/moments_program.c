@@ -86,8 +86,7 @@ static void answer(const struct backup_source *source, const char *region, const
 }
 
 int main(int argc, char **argv) {
-    struct backup_source_options options = {.from = NULL};
-    struct backup_source source;
+    struct backup_source source = {.from = NULL};
     struct config *config = NULL;
     char line[64];
     struct err err;
@@ -98,12 +97,12 @@ int main(int argc, char **argv) {
     }
     code = config_load(argv[1], &config, &err);
     if (code == OK) {
-        options.config = config;
-        code = backup_source_open(&options, &source, &err);
+        source.config = config;
+        code = backup_source_open(&source, &err);
         while (code == OK && fgets(line, sizeof(line), stdin) != NULL) {
             answer(&source, config->region, argv[2], strtoll(line, NULL, 10));
         }
-        backup_source_close(&source);
+        code = backup_source_close(&source, code, &err);
     }
     if (code != OK) {
         (void)fprintf(stderr, "%s\n", err.message);

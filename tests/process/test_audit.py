@@ -151,6 +151,9 @@ def test_tampering_is_found(one):
         return done.stdout
     verify([line.replace("s/4", "s/x") for line in lines], "record 6 was changed")
     verify(lines[:5] + lines[6:], "record 6 is missing")
+    result = json.loads(audit(one, "verify", "--json", fails=True))
+    assert (result["records"], result["first"], result["last"], result["not_delivered"]) == (9, 1, 10, [])
+    assert "record 6" in result["findings"][0]["error"] and json.loads(audit(one, "key", "--json")) == {"key": key}
     verify(lines[:5] + [lines[6], lines[5]] + lines[7:], "record 6 is out of order: it follows record 7")
     assert "nothing is wrong" in verify(lines[:8], "the end is cut off: record 8 is the last one in the trail, but 10 were written")
     verify(lines)

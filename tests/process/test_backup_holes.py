@@ -114,7 +114,7 @@ def test_the_server_reports_and_heals():
             assert ask(cluster, "status")["backups"] == before["backups"] + (kind != "key")
         assert ask(cluster, "inspect")["layers"] == 1
         assert cluster.metric(REGION, "redoubt_backup_damaged") == 1 and cluster.metric(REGION, "redoubt_backup_faults_found_total") == 3
-        assert "restorable     every moment since" in backup(cluster, REGION, "status")
+        assert "restorable     any time since" in backup(cluster, REGION, "status")
         assert len(ask(cluster, "verify")["faults"]) == cluster.metric(REGION, "redoubt_backup_faults") == 2
         burn(cluster, REGION)
         (cluster.node_folder(REGION) / "root.key").unlink()

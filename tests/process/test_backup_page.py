@@ -21,7 +21,7 @@ SECONDS = 60
 LOOKS = ("status", "rejoin", "get-secret-value")  # asked again until they show what the page says
 # What is another one each time, once blanks are single ones.
 CHANGES = (TIME, r"[0-9a-f]{8}-[0-9a-f]{12}-[0-9a-f]{8}", r"\b([0-9a-f]{32}|[0-9a-f]{16}|[0-9a-f]{8})\b",
-           DURATION, r"\b[\d.]+ (bytes|KiB|MiB)\b", r"\b\d+( of \d+)?(?= rows)|(?<=entry )\d+")
+           DURATION, r"\b[\d.]+ (bytes|KiB|MiB)\b", r"\b\d+( of \d+)?(?= rows)|(?<=log index )\d+")
 
 
 class Place:

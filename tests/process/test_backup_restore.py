@@ -172,9 +172,10 @@ def test_what_was_taken_away_since_is_named(world):
     burn(world, EAST)
     said = backup(world, EAST, "restore", "--at", moment)
     print(said)
-    paragraphs = {part.split(":")[0].split(" since")[0]: part for part in said.split("\n\n")}
-    assert f"access-key/{deleted['AccessKeyId']}" in paragraphs["Deleted"] and f"user/{ACCOUNT}/gone" in paragraphs["Deleted"]
-    assert f"access-key/{disabled['AccessKeyId']}" in paragraphs["Disabled"]
+    paragraphs = {part.partition(" later,")[0]: part for part in said.split("\n\n")}
+    assert f"access-key/{deleted['AccessKeyId']}" in paragraphs["These identities were deleted"]
+    assert f"user/{ACCOUNT}/gone" in paragraphs["These identities were deleted"]
+    assert f"access-key/{disabled['AccessKeyId']}" in paragraphs["These access keys were disabled"]
     assert f"user/{ACCOUNT}/changed" in said and f"kms-key/{ACCOUNT}/{made}" in said and "session-key/" in said
     assert kept["AccessKeyId"] not in said and f"user/{ACCOUNT}/same" not in said
     assert "1 join token." in said and "later changes are undone" in said
@@ -283,10 +284,10 @@ def test_what_cannot_come_back_is_told_with_what_to_do(world):
         assert why in backup(world, EAST, "restore", "--from", target, fails=True)
     (world.target / EAST).rename(world.target / "ap-south-1")
     for verb in ("restore", "list"):
-        assert "but of ap-south-1" in backup(world, EAST, verb, fails=True)
+        assert "has backups of ap-south-1" in backup(world, EAST, verb, fails=True)
     (world.target / "ap-south-1").rename(world.target / EAST)
     # On second thoughts, as long as no server has run on it.
-    assert "make sure that the region runs nowhere else" in backup(world, EAST, "restore")
+    assert "Make sure that the region runs nowhere else" in backup(world, EAST, "restore")
     backup(world, EAST, "restore", "--at", moment)
     dead = now()
     world.start(EAST)
@@ -295,7 +296,7 @@ def test_what_cannot_come_back_is_told_with_what_to_do(world):
     wait_safe(world, EAST)
     burn(world, EAST)
     said = backup(world, EAST, "restore", "--at", dead)
-    assert "The log has a gap there. The next moment that can come back is" in said and "no later change from before" in said
+    assert "The log has a gap at the requested time. The next restorable time is" in said and "no change between" in said
 
 
 def spoil(path):
@@ -352,7 +353,7 @@ def test_a_rotation_that_was_under_way_goes_on():
         eventually(lambda: region.told(arn)[-1:] == ["RotationSucceeded"], what="its end")
         wait_safe(cluster, EAST)
         burn(cluster, EAST)
-        assert f"secret/{ACCOUNT}/rotates" in backup(cluster, EAST, "restore", "--at", moment).partition("Rotated since")[2]
+        assert f"secret/{ACCOUNT}/rotates" in backup(cluster, EAST, "restore", "--at", moment).partition("rotated later")[2]
         steps = len(region.functions.steps(token))
         cluster.start(EAST)
         region.wait_rotated(arn, token)
@@ -426,4 +427,4 @@ def test_a_passphrase_is_asked_for():
         burn(cluster, EAST)
         config.write_text(typed)
         assert "is wrong" in backup(cluster, EAST, "restore", text="another passphrase", fails=True)
-        assert "is back as it was" in backup(cluster, EAST, "restore", text="a long passphrase")
+        assert "Restored region" in backup(cluster, EAST, "restore", text="a long passphrase")

@@ -142,7 +142,7 @@ def test_a_dry_run_says_with_its_status_that_something_would_change(region):
         change(name)
     expected = {name: "changed" for name in changes} | {"dry/gone": "recreated", "dry/refused": "refused"}
     rows, said = restore(region, "dry/*", "never", "--at", then, "--dry-run", code=3)
-    assert {name: row["outcome"] for name, row in rows.items()} == expected and "there was no secret never then" in said
+    assert {name: row["outcome"] for name, row in rows.items()} == expected and "no secret matched never at" in said
     restore(region, "dry/*", "--at", then, code=1)
     rows, _ = restore(region, "dry/*", "--at", then, "--dry-run", code=1)
     assert {row["outcome"] for row in rows.values()} == {"unchanged", "refused"}
@@ -244,19 +244,19 @@ def test_what_is_wrong_is_told(region):
     client = region.client(REGION)
     client.create_secret(Name="wrong/a", SecretString="a")
     then = moment(region)
-    assert "there was no secret wrong/b then" in restore(region, "wrong/a", "wrong/b", "--at", then, code=1)[1]
-    assert "there was no secret wrong/*c then" in restore(region, "wrong/*c", code=1)[1]
-    assert "name an earlier time with --at" in restore(region, "--tag", "of-none", "--dry-run")[1]
+    assert "no secret matched wrong/b at" in restore(region, "wrong/a", "wrong/b", "--at", then, code=1)[1]
+    assert "no secret matched wrong/*c at" in restore(region, "wrong/*c", code=1)[1]
+    assert "Use --at to choose an earlier time" in restore(region, "--tag", "of-none", "--dry-run")[1]
     assert "--at must be a time" in restore(region, "wrong/a", "--at", "yesterday", code=2)[1]
-    assert "name secrets" in restore(region, "--at", then, code=2)[1]
-    assert "from before" in restore(region, "wrong/a", "--at", "2020-01-01", code=1)[1]
-    assert "is of region eu-west-1" in restore(region, f"arn:aws:secretsmanager:eu-west-1:{ACCOUNT}:secret:wrong/a", code=1)[1]
+    assert "name the secrets" in restore(region, "--at", then, code=2)[1]
+    assert "cannot be restored to that time" in restore(region, "wrong/a", "--at", "2020-01-01", code=1)[1]
+    assert "belongs to region eu-west-1" in restore(region, f"arn:aws:secretsmanager:eu-west-1:{ACCOUNT}:secret:wrong/a", code=1)[1]
     own = region.folder / "backups" / REGION
-    assert "Name the folder that this one is in" in restore(region, "wrong/a", "--from", str(own), code=1)[1]
+    assert "use its parent folder" in restore(region, "wrong/a", "--from", str(own), code=1)[1]
     full = region.config(region.nodes_of(REGION)[0]).with_name("full.conf")
     full.write_text(region.config(region.nodes_of(REGION)[0]).read_text().replace("[node]", "[node]\ndisk_reserve_mib = 1048576"))
     said = subprocess.run([*command(region, "wrong/a"), "--config", str(full)], capture_output=True, text=True, timeout=60)
-    assert said.returncode == 1 and "ask on another node" in said.stderr
+    assert said.returncode == 1 and "Run the command on another node" in said.stderr
     assert "--account must be" in restore(region, "wrong/a", "--account", "12", code=1)[1]
     assert "--at is in the future" in restore(region, "wrong/a", "--at", "2999-01-01", code=2)[1]
 

@@ -289,7 +289,7 @@ def an_export_waits_for_lagging_reads(scene):
     scene.here.put_resource_policy(SecretId=name, ResourcePolicy=POLICY)
     first = {"DescribeSecret": 5, "GetResourcePolicy": 1}
     scene.proxy.rule = lambda call: "lag" if call.nth <= first.get(call.operation, 0) else None
-    assert "1 secrets exported" in scene.run("export", "secrets", name, "--to", scene.proxy.endpoint, "--region", REGION)
+    assert "1 exported" in scene.run("export", "secrets", name, "--to", scene.proxy.endpoint, "--region", REGION)
     assert facts(scene.there, name) == facts(scene.here, name) and "ResourcePolicy" in scene.there.get_resource_policy(SecretId=name)
 
 

@@ -51,7 +51,7 @@ def has_value(client, name):
 def test_a_deny_holds_at_the_destination_before_a_value_arrives(place):
     create_guarded(place.here, "carried/arn")
     unchanged = create_guarded(place.here, "carried/star", Resource="*")
-    assert send(place, "carried/*").stdout == "2 secrets exported, 0 the same already, 0 could not be\n"
+    assert send(place, "carried/*").stdout == "2 exported, 0 unchanged, 0 failed\n"
     for name in ("carried/arn", "carried/star"):
         assert place.there.get_secret_value(SecretId=name)["SecretString"] == "value"
         assert not place.there.describe_secret(SecretId=name).get("Tags")
@@ -60,7 +60,8 @@ def test_a_deny_holds_at_the_destination_before_a_value_arrives(place):
     assert policy_of(place.there, "carried/star") == unchanged
     writes = [call.operation for call in place.proxy.calls if "SecretString" in call.members or "ResourcePolicy" in call.members]
     assert writes == ["PutResourcePolicy", "PutSecretValue"] * 2
-    assert send(place, "carried/*").stdout == "0 secrets exported, 2 the same already, 0 could not be\n"
+    assert send(place, "carried/*").stdout == "0 exported, 2 unchanged, 0 failed\n"
+    assert json.loads(send(place, "carried/*", "--json").stdout) == {"exported": 0, "unchanged": 2, "failed": 0}
 
 
 def test_a_copy_that_lacks_the_policy_is_not_the_same(place):
@@ -68,7 +69,7 @@ def test_a_copy_that_lacks_the_policy_is_not_the_same(place):
     assert "earlier: Its resource policy is left out." in send(place, "earlier", "--without-policies").stderr
     assert "earlier: The destination has the secret, but not its resource policy" in send(place, "earlier", status=1).stderr
     assert policy_of(place.there, "earlier") is None
-    assert send(place, "earlier", "--replace").stdout.startswith("1 secrets exported")
+    assert send(place, "earlier", "--replace").stdout.startswith("1 exported")
     assert policy_of(place.there, "earlier") == policy
 
 
@@ -78,10 +79,10 @@ def test_no_value_arrives_if_the_destination_refuses_the_policy(place):
     create_guarded(place.here, "refused/public", Effect="Allow")
     place.here.create_secret(Name="refused/not", SecretString="value")
     done = send(place, "refused/*", status=1)
-    assert done.stdout == "1 secrets exported, 0 the same already, 2 could not be\n"
+    assert done.stdout == "1 exported, 0 unchanged, 2 failed\n"
     for name in ("refused/principal", "refused/public"):
         assert f"{name}: Its resource policy cannot be set" in done.stderr and not has_value(place.there, name)
-    assert send(place, "refused/*", "--without-policies").stdout == "2 secrets exported, 1 the same already, 0 could not be\n"
+    assert send(place, "refused/*", "--without-policies").stdout == "2 exported, 1 unchanged, 0 failed\n"
     assert has_value(place.there, "refused/principal")
 
 
@@ -104,9 +105,9 @@ def test_a_policy_that_cannot_be_read_is_named(place, tmp_path):
     passphrase.write_text("a passphrase that is long enough\n")
     command = ["export", "secrets", "unread", "--endpoint", place.home.endpoint(HERE)]
     done = run(place, *command, "--out", tmp_path / "first", "--passphrase", passphrase, status=1, env=env)
-    assert "unread: It is not exported" in done.stderr and done.stdout == "0 secrets exported, 0 the same already, 1 could not be\n"
+    assert "unread: The secret is not exported" in done.stderr and done.stdout == "0 exported, 0 unchanged, 1 failed\n"
     done = run(place, *command, "--out", tmp_path / "second", "--passphrase", passphrase, "--without-policies", env=env)
-    assert "unread: Its resource policy cannot be read" in done.stderr and done.stdout.startswith("1 secrets exported")
+    assert "unread: Its resource policy cannot be read" in done.stderr and done.stdout.startswith("1 exported")
     assert run(place, *command, "--as", "plain-env", env=env).stdout == "UNREAD='value'\n"
 
 

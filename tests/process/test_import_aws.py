@@ -35,8 +35,8 @@ def start(place, pattern, *options):
 
 
 def sums(printed):
-    """(came, changed, the same, in conflict, cannot come)"""
-    found = re.search(r"(?m)^(\d+) \D+, (\d+) \D+, (\d+) the same already, (\d+) in conflict, (\d+) cannot come$", printed)
+    """(imported, changed, unchanged, refused, failed)"""
+    found = re.search(r"(?m)^(\d+) \D+, (\d+) \D+, (\d+) unchanged, (\d+) refused, (\d+) failed$", printed)
     assert found, printed
     return tuple(int(number) for number in found.groups())
 
@@ -163,7 +163,7 @@ def test_what_was_changed_here_stays_unless_told_otherwise(place):
     place.there.put_secret_value(SecretId="mine/1", SecretString="changed there alone")
     before = everything(place.here, "mine/0")
     counted, printed = run(place, "mine/*", status=1)
-    assert counted == (0, 1, 0, 1, 0) and re.search(r"(?m)^mine/0 +conflict", printed), printed
+    assert counted == (0, 1, 0, 1, 0) and re.search(r"(?m)^mine/0 +refused", printed), printed
     assert everything(place.here, "mine/0") == before
     assert everything(place.here, "mine/1") == everything(place.there, "mine/1")
     assert run(place, "mine/*", "--replace")[0] == (0, 1, 1, 0, 0)
@@ -174,7 +174,7 @@ def test_what_was_changed_here_stays_unless_told_otherwise(place):
 def test_a_dry_run_changes_nothing(place):
     fill(place, "dry", 2)
     counted, printed = run(place, "dry/*", "--dry-run", status=3)
-    assert counted == (2, 0, 0, 0, 0) and len(re.findall(r"(?m)^dry/\d +would come", printed)) == 2, printed
+    assert counted == (2, 0, 0, 0, 0) and len(re.findall(r"(?m)^dry/\d +to import", printed)) == 2, printed
     assert not many(place.here, "dry/") and set(place.proxy.counts()) == {"ListSecrets", "GetResourcePolicy"}, "no value is read"
     run(place, "dry/*")
     assert run(place, "dry/*", "--dry-run")[0] == (0, 0, 2, 0, 0)
@@ -186,7 +186,7 @@ def test_a_secret_that_may_not_be_read_is_told(place):
     arn = place.there.describe_secret(SecretId="denied/3")["ARN"]
     place.proxy.rule = lambda call: "AccessDeniedException" if call.operation == "GetSecretValue" and call.members["SecretId"] == arn else None
     counted, printed = run(place, "denied/*", status=1)
-    assert counted == (4, 0, 0, 0, 1) and re.search(r"(?m)^denied/3 +cannot come +.*not authorized", printed), printed
+    assert counted == (4, 0, 0, 0, 1) and re.search(r"(?m)^denied/3 +failed +.*not authorized", printed), printed
     assert set(many(place.here, "denied/")) == {f"denied/{i}" for i in (0, 1, 2, 4)}
     place.proxy.forget()
     assert run(place, "denied/*")[0] == (1, 0, 4, 0, 0)
@@ -222,11 +222,11 @@ def test_an_export_goes_on_where_it_was_killed(place):
     process = subprocess.Popen(command, env=place.service.environment())
     assert process.wait(timeout=60) == -signal.SIGKILL
     place.proxy.forget()
-    assert export() == "2 secrets exported, 2 the same already, 0 could not be\n"
+    assert export() == "2 exported, 2 unchanged, 0 failed\n"
     for i in range(4):
         ours, theirs = (everything(client, f"back/{i}")[0] for client in (place.here, place.there))
         assert [ours[member] == theirs[member] for member in ("Description", "Tags", "VersionIdsToStages")] == [True] * 3, (ours, theirs)
-    assert export() == "0 secrets exported, 4 the same already, 0 could not be\n"
+    assert export() == "0 exported, 4 unchanged, 0 failed\n"
 
 
 @everywhere

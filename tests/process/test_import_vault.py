@@ -46,7 +46,7 @@ def bring(region, vault, *arguments, status=0, **variables):
 
 
 def summary(came=0, changed=0, same=0, conflict=0, cannot=0):
-    return f"{came} came, {changed} changed, {same} the same already, {conflict} in conflict, {cannot} cannot come"
+    return f"{came} imported, {changed} changed, {same} unchanged, {conflict} refused, {cannot} failed"
 
 
 class Reader(threading.local):

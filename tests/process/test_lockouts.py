@@ -71,7 +71,7 @@ def test_a_lockout_is_named_and_only_the_node_removes_it(place):
     policy = create_locked(place, "locked")
     place.proxy.forget()
     preview = bring(place, "locked", "--dry-run", status=3)
-    assert CAUSE in preview and "--without-policies" in preview and "1 would come" in preview
+    assert CAUSE in preview and "--without-policies" in preview and "1 to import" in preview
     assert set(place.proxy.counts()) == {"ListSecrets", "GetResourcePolicy"}
     assert CAUSE in bring(place, "locked")
     assert not can_read(place.here, "locked")
@@ -118,7 +118,7 @@ def test_a_deny_that_names_the_former_arn_still_applies(place, tail):
     create(place.there, name, Effect="Deny", **statement)
     assert "now name its new ARN" in bring(place, name)
     assert can_read(place.here, name) and not can_read(strong, name)
-    assert "1 the same already" in bring(place, name)
+    assert "1 unchanged" in bring(place, name)
 
     statement.update(Principal={"AWS": ACCOUNT}, Resource=former.replace(name, f"{name}/allowed"))
     policy = create(place.there, f"{name}/allowed", Effect="Allow", **statement)
@@ -130,7 +130,7 @@ def test_a_dry_run_knows_that_a_policy_cannot_be_read(place):
     place.there.create_secret(Name="hidden", SecretString="value")
     place.proxy.rule = lambda call: "AccessDeniedException" if call.operation == "GetResourcePolicy" else None
     try:
-        assert "1 cannot come" in bring(place, "hidden", "--dry-run", status=1)
+        assert "1 failed" in bring(place, "hidden", "--dry-run", status=1)
     finally:
         place.proxy.forget()
 

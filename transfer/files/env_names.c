@@ -14,7 +14,7 @@ static const char *const reserved[] = {
     "LD_ASSUME_KERNEL", "LD_DYNAMIC_WEAK", "LD_HWCAP_MASK", "LD_SHOW_AUXV", "LD_USE_LOAD_BIAS",
     "DYLD_*", "GLIBC_TUNABLES", "GCONV_PATH", "GETCONF_DIR", "LOCPATH", "NLSPATH", "MALLOC_*",
     "HOSTALIASES", "LOCALDOMAIN", "RES_OPTIONS", "RESOLV_HOST_CONF", "TZDIR", "TERMINFO*",
-    /* Where programs and their settings are found. */
+    /* Search paths for programs and their settings. */
     "PATH", "HOME", "SHELL", "TMPDIR", "XDG_*", "EDITOR", "VISUAL", "PAGER", "MANPAGER", "BROWSER",
     "LESSOPEN", "LESSCLOSE", "SSH_ASKPASS*", "SSH_AUTH_SOCK", "SUDO_ASKPASS",
     /* Shells. */
@@ -40,7 +40,7 @@ static const char *const reserved[] = {
     "GIT_SSH", "GIT_*_COMMAND", "GIT_ASKPASS", "GIT_CONFIG*", "GIT_DIR", "GIT_EXEC_PATH",
     "GIT_EXTERNAL_DIFF", "GIT_*EDITOR", "GIT_PAGER", "GIT_TEMPLATE_DIR", "AWS_CONFIG_FILE",
     "AWS_SHARED_CREDENTIALS_FILE", "AWS_PAGER",
-    /* Where connections go, and which authorities are trusted. */
+    /* Proxies, endpoints and trusted certificate authorities. */
     "HTTP_PROXY", "HTTPS_PROXY", "FTP_PROXY", "ALL_PROXY", "NO_PROXY", "AWS_ENDPOINT_URL*",
     "DOCKER_HOST", "SSL_CERT_FILE", "SSL_CERT_DIR", "SSLKEYLOGFILE", "OPENSSL_CONF*",
     "OPENSSL_ENGINES", "OPENSSL_MODULES", "AWS_CA_BUNDLE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE",

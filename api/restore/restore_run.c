@@ -1,0 +1,159 @@
+#include "api/restore/restore_run.h"
+
+#include "storage/view_names.h"
+
+#include <string.h>
+
+struct run {
+    const struct past_source *source;
+    const struct secret_choice *choice;
+    struct restore_sink *sink;
+    struct name_place batch[RESTORE_ROWS]; /* selected secrets of one account */
+    size_t n;
+    struct name_place after; /* the scan for the next batch starts after this name */
+    bool is_over;
+    struct restore_row last; /* is not reported yet, because more of its values may follow */
+    bool has_last;
+};
+
+static enum errc check_cancelled(const struct run *run, struct err *err) {
+    return atomic_load(run->sink->is_cancelled) ? err_set(err, ERR_UNAVAILABLE, RESTORE_INTERRUPTED)
+                                                : OK;
+}
+
+static bool select_secret(void *arg, const struct name_place *place,
+                          const Redoubt__Secret *secret) {
+    struct run *run = arg;
+
+    if (atomic_load(run->sink->is_cancelled)) {
+        return false;
+    }
+    if (secret_choice_takes(run->choice, place->account, secret)) {
+        if (run->n == ARRAY_LEN(run->batch) ||
+            (run->n > 0 && strcmp(run->batch[0].account, place->account) != 0)) {
+            run->is_over = false;
+            return false;
+        }
+        run->batch[run->n++] = *place;
+    }
+    run->after = *place;
+    return true;
+}
+
+static enum errc select_batch(struct run *run, struct err *err) {
+    const bool is_first = run->after.account[0] == '\0';
+    enum errc code;
+
+    run->n = 0;
+    run->is_over = true;
+    code = view_each_name(run->source->view, is_first ? NULL : &run->after, select_secret, run);
+    if (code != OK) {
+        return err_set(err, code, "cannot list the secrets in the backup: %s", errc_sentence(code));
+    }
+    return check_cancelled(run, err);
+}
+
+/* Sends as much of the batch as fits into one request, from the secret *at and its value *place,
+ * and advances both. A bare request has no values and changes nothing. */
+static enum errc send_some(struct run *run, bool is_bare, size_t *at, struct past_place *place,
+                           struct err *err) {
+    struct buf body;
+    enum errc code = OK;
+
+    buf_init(&body, RESTORE_REQUEST_BYTES);
+    while (*at < run->n) {
+        const struct name_place *name = &run->batch[*at];
+        code =
+            past_secret_write(run->source, name->account, name->name, is_bare, place, &body, err);
+        if (code != OK || !place->is_done) {
+            break;
+        }
+        *place = (struct past_place){.values = 0};
+        ++*at;
+    }
+    if (code == OK && body.len == 0) {
+        code = err_set(err, ERR_LIMIT_EXCEEDED, "secret %s is too large for a request",
+                       run->batch[*at].name);
+    } else if (code == OK) {
+        code = run->sink->send(run->sink, run->batch[0].account, &body,
+                               is_bare || run->sink->is_dry_run, err);
+    }
+    buf_fini(&body);
+    return code;
+}
+
+/* Removes the secrets that still exist in the region from the batch. */
+static enum errc keep_deleted(struct run *run, struct err *err) {
+    const struct restore_page *response = &run->sink->response;
+    struct past_place place = {.values = 0};
+    size_t at = 0, n = 0;
+    enum errc code = OK;
+
+    while (code == OK && at < run->n) {
+        const size_t first = at;
+        code = send_some(run, true, &at, &place, err);
+        for (size_t i = 0; code == OK && i < response->n && first + i < at; i++) {
+            if (response->rows[i].is_deleted) {
+                run->batch[n++] = run->batch[first + i];
+            }
+        }
+    }
+    run->n = n;
+    return code;
+}
+
+static void report_last(struct run *run) {
+    if (run->has_last) {
+        run->sink->report(run->sink, &run->last, false);
+    }
+}
+
+/* A secret that takes several requests gets a row from each. The first row describes the secret,
+ * and the worst row decides the outcome. */
+static void take_response(struct run *run, bool continues_last) {
+    for (size_t i = 0; i < run->sink->response.n; i++) {
+        const struct restore_row *row = &run->sink->response.rows[i];
+        if (i > 0 || !continues_last) {
+            report_last(run);
+            run->last = *row;
+            run->has_last = true;
+        } else if (row->outcome == RESTORE_REFUSED ||
+                   (row->outcome == RESTORE_CHANGED && run->last.outcome == RESTORE_UNCHANGED)) {
+            run->last.outcome = row->outcome;
+            if (row->note[0] != '\0') {
+                memcpy(run->last.note, row->note, sizeof(row->note));
+            }
+        }
+    }
+}
+
+static enum errc restore_batch(struct run *run, bool only_deleted, struct err *err) {
+    struct past_place place = {.values = 0};
+    size_t at = 0;
+    enum errc code = select_batch(run, err);
+
+    if (code == OK && only_deleted) {
+        code = keep_deleted(run, err);
+    }
+    while (code == OK && at < run->n) {
+        const bool continues_last = place.values > 0;
+        code = send_some(run, false, &at, &place, err);
+        if (code == OK) {
+            take_response(run, continues_last);
+            code = check_cancelled(run, err);
+        }
+    }
+    return code;
+}
+
+enum errc restore_run(const struct past_source *source, const struct secret_choice *choice,
+                      bool only_deleted, struct restore_sink *sink, struct err *err) {
+    struct run run = {.source = source, .choice = choice, .sink = sink};
+    enum errc code = OK;
+
+    while (code == OK && !run.is_over) {
+        code = restore_batch(&run, only_deleted, err);
+    }
+    report_last(&run);
+    return code;
+}

@@ -1,0 +1,36 @@
+/* Sends selected secrets of a rebuilt state to the running region, in batches. Values go from that
+ * state to the sink and nowhere else. One thread. */
+#ifndef API_RESTORE_RESTORE_RUN_H
+#define API_RESTORE_RESTORE_RUN_H
+
+#include "api/restore/past_secrets.h"
+#include "api/restore/restore_report.h"
+#include "api/restore/secret_choice.h"
+
+#include <stdatomic.h>
+
+/* The most bytes of PastSecrets in a request, before base64 encoding. */
+enum { RESTORE_REQUEST_BYTES = LIMIT_IDENTITY_DOCUMENT / 4 * 3 };
+
+#define RESTORE_INTERRUPTED                                                                        \
+    "interrupted. Completed changes are kept; run the same command again to finish"
+
+/* The destination of a restore or an import. It is the first member of its owner's struct. */
+struct restore_sink {
+    /* Sends encoded PastSecrets of one account, and fills `response` with a row for each secret. */
+    enum errc (*send)(struct restore_sink *sink, const char *account, const struct buf *secrets,
+                      bool is_dry_run, struct err *err);
+    /* Takes the final result of one secret. With `has_failed`, the source could not supply the
+     * secret, and row->outcome is meaningless. */
+    void (*report)(struct restore_sink *sink, const struct restore_row *row, bool has_failed);
+    struct restore_page response;
+    bool is_dry_run;
+    const atomic_bool *is_cancelled;
+};
+
+/* With `only_deleted`, secrets that still exist in the region are left out. */
+MUSTCHECK enum errc restore_run(const struct past_source *source,
+                                const struct secret_choice *choice, bool only_deleted,
+                                struct restore_sink *sink, struct err *err);
+
+#endif

@@ -1,0 +1,24 @@
+/* The result of restoring a whole region, including what the target knows about later events. */
+#ifndef BACKUP_RESTORED_H
+#define BACKUP_RESTORED_H
+
+#include "backup/detour.h"
+#include "backup/since.h"
+
+struct restored {
+    int64_t at_ms; /* the requested time, or REBUILD_LATEST */
+    struct rebuilt rebuilt;
+    struct detour detour;
+    /* restored_review fills in the following members. */
+    struct since since;              /* owned: later changes that the restore undoes */
+    char since_why[ERR_MESSAGE_MAX]; /* why `since` is incomplete, or "" */
+    uint64_t highest_term;           /* the highest Raft term in the target */
+    int64_t last_ms;                 /* the time of the last change in the target */
+    int64_t gap_ms; /* if the log has a gap at `at_ms`, the next restorable time; otherwise 0 */
+};
+
+/* Compares the rebuilt state with the rest of the target. The state's engine must be open. */
+MUSTCHECK enum errc restored_review(struct restored *restored, struct repository *repository,
+                                    struct err *err);
+
+#endif

@@ -1,0 +1,29 @@
+/* Sends the secrets of `import` and `backup restore-secret` to the local node, and prints the
+ * results. */
+#ifndef SERVER_CLI_SECRETS_SINK_H
+#define SERVER_CLI_SECRETS_SINK_H
+
+#include "api/restore/restore_run.h"
+#include "server/command/command.h"
+
+#define SECRETS_DRY_RUN                                                                            \
+    OPT_SWITCH("dry-run", "Only show what would change, and exit with 3 if anything would")
+
+/* An outcome in addition to enum restore_outcome: the source could not supply the secret. */
+enum { SECRETS_FAILED = RESTORE_REFUSED + 1 };
+
+struct secrets_sink {
+    struct restore_sink base;
+    struct cli *cli;
+    const struct source *source; /* NULL for a restore */
+    struct pager pager;
+    uint64_t total, outcomes[SECRETS_FAILED + 1];
+};
+
+/* Begins the list of results. `source` is borrowed, and is NULL for a restore. */
+void secrets_sink_begin(struct secrets_sink *sink, struct cli *cli, const struct source *source,
+                        const atomic_bool *is_cancelled);
+/* Prints the totals. Sets cli->status if a secret was refused or a dry run found changes. */
+void secrets_sink_end(struct secrets_sink *sink);
+
+#endif
