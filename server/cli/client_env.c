@@ -1,5 +1,9 @@
 #include "server/cli/client_env.h"
 
+#include "base/print.h"
+#include "server/cli/server_place.h"
+#include "server/command/members.h"
+
 #include <ctype.h>
 
 /* These variables may be left over from earlier work in the shell. They would override the exported
@@ -79,4 +83,31 @@ void client_env_write(struct buf *out, const struct client_env *env) {
     for (size_t i = 0; i < CLIENT_SERVICES; i++) {
         client_env_export(out, "AWS_ENDPOINT_URL_", client_services[i], env->url);
     }
+}
+
+static struct secret borrow_secret(const json_t *key, const char *member) {
+    const char *text = member_text(key, member);
+
+    return (struct secret){(uint8_t *)(uintptr_t)text, strlen(text)};
+}
+
+bool client_env_print(const struct server *server, const json_t *key) {
+    const struct secret secret = borrow_secret(key, "SecretAccessKey");
+    const struct secret token = borrow_secret(key, "SessionToken");
+    struct client_env env = {.key_id = member_text(key, "AccessKeyId"),
+                             .key = &secret,
+                             .token = token.len > 0 ? &token : NULL,
+                             .region = server->region,
+                             .url = server->endpoint};
+    struct server_access access;
+    AUTO(buf_fini) struct buf text;
+
+    buf_init(&text, CLIENT_ENV_MAX);
+    if (server->config != NULL) {
+        server_place_access(server->config, &access);
+        env.url = access.url;
+        env.ca = access.ca[0] != '\0' ? access.ca : NULL;
+    }
+    client_env_write(&text, &env);
+    return !text.failed && print_bytes(stdout, text.data, text.len);
 }

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/wipe.h"
+#include "server/command/client.h"
 
 /* The services that Redoubt serves, as a profile's `services` section and AWS_ENDPOINT_URL_* name
  * them. Every service needs its own variable: some SDKs ignore AWS_ENDPOINT_URL, and would send
@@ -26,5 +27,9 @@ void client_env_write(struct buf *out, const struct client_env *env);
 void client_env_export(struct buf *out, const char *begin, const char *name, const char *value);
 /* Writes the text as one shell word, quoted if necessary. */
 void shell_word_write(struct buf *out, const char *text, size_t len);
+
+/* Prints the lines for a key of this server. `key` has the members AccessKeyId, SecretAccessKey and
+ * optionally SessionToken. Returns false if the lines could not be written. */
+MUSTCHECK bool client_env_print(const struct server *server, const json_t *key);
 
 #endif

@@ -1,781 +1,533 @@
-#include "server/cli/identity_cli.h"
-
+/* `redoubt export`, `account`, `user`, `group`, `role`, `policy` and `access-key`: manage
+ * identities without an AWS client. The server runs these requests as the root of the account. */
 #include "api/iam/apply/identity_parts.h"
-#include "api/iam/apply/identity_wire.h"
 #include "base/print.h"
-#include "base/text_file.h"
-#include "crypto/sigv4/credentials.h"
-#include "model/json_text.h"
-#include "server/cli/admin_client.h"
+#include "model/secret_id.h"
 #include "server/cli/client_env.h"
-#include "server/cli/identity_rows.h"
-#include "server/cli/server_place.h"
-#include "server/cli/signed_client.h"
-#include "server/config/root_credentials.h"
+#include "server/cli/default_account.h"
+#include "server/cli/identity_client.h"
 #include "storage/directory.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-/* A file that is applied, and what of it the server takes at once: inside a request its quotes take
- * two characters. */
-enum { FILE_MOST = 256 * 1024 * 1024, WHOLE_MOST = LIMIT_IDENTITY_DOCUMENT * 7 / 8 };
-
-#define APPLY  "/v1/identities/apply"
-#define EXPORT "/v1/identities/export"
-#define CALL   "/v1/identities/call"
-
-/* The options of all verbs, as bits and in the order of `texts`. */
-enum {
-    ACCOUNT = 1,
-    USER = 2,
-    ROLE = 4,
-    PATH = 8,
-    DOCUMENT = 16,
-    TRUST = 32,
-    LABEL = 64,
-    PROFILE = 128,
-    JSON = 256,
-    DRY_RUN = 512,
-    PRUNE = 1024,
-    GROUP = 2048,
-    POLICY = 4096,
-    ENV = 8192,
-    OPTIONS = 14,
-};
-
-static const struct {
-    const char *name;
-    bool is_flag;
-} options[OPTIONS] = {{"account", false},  {"user", false},   {"role", false}, {"path", false},
-                      {"document", false}, {"trust", false},  {"name", false}, {"profile", false},
-                      {"json", true},      {"dry-run", true}, {"prune", true}, {"group", false},
-                      {"policy", false},   {"env", true}};
-
-struct cli {
-    const struct group *group;
-    const char *what;           /* the word behind the verb: a name, an id, a file */
-    const char *texts[OPTIONS]; /* NULL: not given */
-    const char *config_path;
-    struct config *config; /* owned */
-    char usual_account[LIMIT_ACCOUNT + 1];
-};
-
-/* A kind of things, as commands, documents and operations call them. */
-struct group {
-    const char *word;
-    const char *section; /* NULL: accounts */
+/* The `data` of a row that works on one kind of resource. */
+struct kind {
+    const char *word, *section; /* in messages, and in a document */
     enum directory_kind kind;
-    const char *name; /* member of requests */
-    const char *create;
+    const char *create, *name_member, *document_member; /* the IAM operation and its members */
 };
 
-static const struct group accounts = {"account", NULL, DIRECTORY_ACCOUNT, NULL, NULL};
-static const struct group users = {"user", "users", DIRECTORY_USER, "UserName", "CreateUser"};
-static const struct group groups = {"group", "groups", DIRECTORY_GROUP, "GroupName", "CreateGroup"};
-static const struct group roles = {"role", "roles", DIRECTORY_ROLE, "RoleName", "CreateRole"};
-static const struct group policies = {"policy", "policies", DIRECTORY_POLICY, "PolicyName",
-                                      "CreatePolicy"};
-static const struct group keys = {"access-key", NULL, DIRECTORY_ACCESS_KEY, NULL, NULL};
+static const struct kind accounts = {.word = "account", .section = "accounts"};
+static const struct kind users = {"user", "users", DIRECTORY_USER, "CreateUser", "UserName", NULL};
+static const struct kind groups = {"group",       "groups",    DIRECTORY_GROUP,
+                                   "CreateGroup", "GroupName", NULL};
+static const struct kind roles = {"role",       "roles",    DIRECTORY_ROLE,
+                                  "CreateRole", "RoleName", "AssumeRolePolicyDocument"};
+static const struct kind policies = {"policy",       "policies",   DIRECTORY_POLICY,
+                                     "CreatePolicy", "PolicyName", "PolicyDocument"};
 
-static const char *option(const struct cli *cli, unsigned bit) {
-    return cli->texts[__builtin_ctz(bit)];
+/* Calls an IAM operation, and takes `request`. Without an account, the server uses the account of
+ * the access key that the request names. */
+static enum errc iam(struct cli *cli, const char *account, const char *operation, json_t *request,
+                     json_t **ret, struct err *err) {
+    const enum errc code =
+        identities_send(cli, "ChangeIdentities", operation, account, request, ret, err);
+
+    json_decref(request);
+    return code;
 }
 
-/* --- files --- */
+/* The operand of an `account` command is its account. */
+static enum errc account_of(struct cli *cli, char out[LIMIT_ACCOUNT + 1], struct err *err) {
+    if (cli->command->data != &accounts) {
+        return default_account(cli, out, err);
+    }
+    (void)snprintf(out, LIMIT_ACCOUNT + 1, "%s", arg_text(cli, "subject"));
+    return account_is_valid(arg_text(cli, "subject"))
+               ? OK
+               : err_set(err, ERR_INVALID_PARAMETER, "an account id must be twelve digits");
+}
 
-/* A policy, in which the server would only see that something is wrong. */
-static enum errc read_policy(const char *path, struct buf *out, struct err *err) {
-    struct identity_parts *parsed = NULL;
-    struct secret text = {NULL, 0};
-    enum errc code = text_file_read(path, LIMIT_IDENTITY_DOCUMENT - 1, &text, err);
+static enum errc not_found(const struct cli *cli, struct err *err) {
+    const struct kind *kind = cli->command->data;
 
+    return err_set(err, ERR_RESOURCE_NOT_FOUND, "there is no %s %s", kind->word,
+                   arg_text(cli, "subject"));
+}
+
+/* --- export, show, list --- */
+
+static enum errc print_document(struct cli *cli, const char *account, const char *entry,
+                                struct err *err) {
+    AUTO(json_text_release) json_t *document = json_pack("{s:{}}", "accounts");
+    json_t *found = member_get(document, "accounts");
+    enum errc code = identities_export(cli, account, entry, found, err);
+    struct buf text;
+
+    if (code == OK && cli->command->data != NULL && json_object_size(found) == 0) {
+        return not_found(cli, err);
+    }
+    buf_init(&text, SIZE_MAX / 8);
+    if (code == OK && !json_text_write(&text, document, JSON_INDENT(2))) {
+        code = err_default(err, ERR_NO_MEMORY);
+    }
+    if (code == OK) {
+        print_json(stdout, text.data, text.len);
+        if (fflush(stdout) != 0 || ferror(stdout) != 0) {
+            code = err_set(err, ERR_IO, "cannot write the document to standard output");
+        }
+    }
+    buf_fini(&text);
+    return code;
+}
+
+static enum errc run_export(struct cli *cli, struct err *err) {
+    return print_document(cli, arg_text(cli, "account"), NULL, err);
+}
+
+static enum errc run_show(struct cli *cli, struct err *err) {
+    const struct kind *kind = cli->command->data;
+    char account[LIMIT_ACCOUNT + 1];
+    struct directory_name entry;
+    const enum errc code = account_of(cli, account, err);
+
+    if (code != OK || kind == &accounts) {
+        return code == OK ? print_document(cli, account, NULL, err) : code;
+    }
+    return directory_name(&entry, kind->kind, account, arg_text(cli, "subject"))
+               ? print_document(cli, NULL, entry.text, err)
+               : not_found(cli, err);
+}
+
+static json_t *size_of(const json_t *entry, const char *member) {
+    const json_t *value = member_get(entry, member);
+    const size_t size = json_is_array(value) ? json_array_size(value) : json_object_size(value);
+
+    return json_integer((json_int_t)size);
+}
+
+static json_t *list_row(const struct kind *kind, const char *name, const json_t *entry) {
+    const char *path = member_get(entry, "path") != NULL ? member_text(entry, "path") : "/";
+    json_t *row = kind == &accounts ? MEMBERS("account", name, "name", member_text(entry, "name"))
+                                    : MEMBERS("name", name, "path", path);
+
+    if (kind == &accounts) {
+        member_set(row, "users", size_of(entry, "users"));
+        member_set(row, "roles", size_of(entry, "roles"));
+        member_set(row, "policies", size_of(entry, "policies"));
+    } else if (kind == &policies) {
+        member_set_text(row, "description", member_text(entry, "description"));
+    } else {
+        member_set(row, "own_policies", size_of(entry, "policies"));
+        member_set(row, "attached", size_of(entry, "attached"));
+    }
+    return row;
+}
+
+static void print_list(struct cli *cli, const char *json_name, json_t *rows) {
+    out_member(cli, json_name, json_incref(rows));
+    if (!cli->is_json) {
+        out_table(cli, cli->command->columns, rows);
+    }
+}
+
+static enum errc run_list(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *found = json_object();
+    AUTO(json_text_release) json_t *rows = json_array();
+    const struct kind *kind = cli->command->data;
+    char account[LIMIT_ACCOUNT + 1] = "";
+    const char *name;
+    json_t *entries, *entry;
+    enum errc code = kind == &accounts ? OK : default_account(cli, account, err);
+
+    code = code == OK ? identities_export(cli, account, NULL, found, err) : code;
     if (code != OK) {
         return code;
     }
-    code = identity_parts_read(path, (const char *)text.data, text.len, &parsed, err);
-    identity_parts_free(parsed);
-    buf_append(out, text.data, text.len + 1);
-    secret_fini(&text);
-    return code == OK && out->failed ? err_default(err, ERR_NO_MEMORY) : code;
-}
-
-/* --- the server --- */
-
-static bool is_error(const struct buf *answer, enum errc code) {
-    char name[32];
-
-    return admin_text_read(answer, "error", name, sizeof(name)) &&
-           strcmp(name, admin_error_name(code)) == 0;
-}
-
-/* The answer is the caller's to buf_fini, in any case. ERR_LIMIT_EXCEEDED:
- * it does not fit one commit. */
-static enum errc ask(const struct cli *cli, const char *path, const char *how, const char *account,
-                     struct buf *document, struct buf *answer, struct err *err) {
-    struct admin_ask question = {.id = 0};
-    enum errc code;
-
-    buf_init(answer, 0);
-    buf_append_u8(document, '\0');
-    if (document->failed) {
-        return err_set(err, ERR_INVALID_PARAMETER, "that is too long for one request");
+    entries = kind == &accounts ? found : member_get(member_get(found, account), kind->section);
+    json_object_foreach(entries, name, entry) {
+        CHECK(json_array_append_new(rows, list_row(kind, name, entry)) == 0);
     }
-    question.document = (char *)document->data;
-    document->len--;
-    if (account != NULL &&
-        snprintf(question.account, sizeof(question.account), "%s", account) != LIMIT_ACCOUNT) {
-        return err_set(err, ERR_INVALID_PARAMETER, "an account has an id of twelve digits");
-    }
-    (void)snprintf(question.how, sizeof(question.how), "%s", how);
-    code = admin_client_ask(cli->config->data, path, &question, NULL, answer, err);
-    return code != OK && is_error(answer, ERR_LIMIT_EXCEEDED) ? ERR_LIMIT_EXCEEDED : code;
-}
-
-/* An operation of IAM, its request from pairs as identity_request_write has them. */
-static enum errc call(const struct cli *cli, const char *operation, const char *const *pairs,
-                      struct buf *answer, struct err *err) {
-    struct buf request;
-    enum errc code;
-
-    buf_init(&request, LIMIT_HTTP_BODY);
-    identity_request_write(&request, pairs);
-    code = ask(cli, CALL, operation, option(cli, ACCOUNT), &request, answer, err);
-    buf_fini(&request);
-    return code;
-}
-
-/* The same, of an operation whose answer says nothing more. The exit status. */
-static int call_and_end(const struct cli *cli, const char *operation, const char *const *pairs) {
-    struct buf answer;
-    struct err err;
-    enum errc code = call(cli, operation, pairs, &answer, &err);
-
-    buf_fini(&answer);
-    return cli_end(code, &err);
-}
-
-/* `entry` NULL: all of the account, or of all accounts. */
-static enum errc load(const struct cli *cli, const char *account, const char *entry,
-                      struct identity_book *book, struct err *err) {
-    struct admin_ask question = {.id = 0};
-    enum errc code = OK;
-
-    if (account != NULL &&
-        snprintf(question.account, sizeof(question.account), "%s", account) != LIMIT_ACCOUNT) {
-        return err_set(err, ERR_INVALID_PARAMETER, "an account has an id of twelve digits");
-    }
-    (void)snprintf(question.secret, sizeof(question.secret), "%s", entry != NULL ? entry : "");
-    do {
-        struct buf answer;
-        code = admin_client_ask(cli->config->data, EXPORT, &question, NULL, &answer, err);
-        if (code == OK) {
-            code = identity_book_add(book, &answer, question.after, sizeof(question.after));
-            code = code == OK ? OK : err_set(err, code, "the server's answer cannot be read");
-        }
-        buf_fini(&answer);
-    } while (code == OK && question.after[0] != '\0');
-    return code;
-}
-
-/* --- apply --- */
-
-/* Changes go to standard output, whether there are any to the exit status. */
-static int show_changes(const struct cli *cli, const struct buf *answer, bool is_dry,
-                        const char *if_nothing) {
-    bool is_json = option(cli, JSON) != NULL;
-    struct err err;
-    size_t n = 0;
-
-    if (identity_changes_print(answer, is_json ? NULL : stdout, &n) != OK) {
-        (void)err_set(&err, ERR_MALFORMED, "the server's answer cannot be read");
-        return cli_fail(&err);
-    }
-    if (is_json) {
-        print_json(stdout, answer->data, answer->len);
-    }
-    if (n == 0 && if_nothing != NULL) {
-        print(stderr, "redoubt: %s\n", if_nothing);
-        return EXIT_FAILURE;
-    }
-    if (n == 0 && !is_json) {
-        print(stdout, "nothing changes\n");
-    }
-    return n > 0 && is_dry ? EXIT_WOULD_CHANGE : EXIT_SUCCESS;
-}
-
-static int apply(const struct cli *cli, struct buf *document, const char *how,
-                 const char *if_nothing) {
-    struct buf answer;
-    struct err err;
-    int status = ask(cli, APPLY, how, NULL, document, &answer, &err) == OK
-                     ? show_changes(cli, &answer, strstr(how, "dry-run") != NULL, if_nothing)
-                     : cli_fail(&err);
-
-    buf_fini(&answer);
-    return status;
-}
-
-/* The parts of the last division, one after the other. */
-static enum errc apply_division(const struct cli *cli, struct identity_parts *parts,
-                                const char *how, struct err *err) {
-    enum errc code = OK;
-
-    while (code == OK) {
-        struct buf document, answer;
-        buf_init(&document, LIMIT_IDENTITY_DOCUMENT);
-        if (!identity_parts_next(parts, &document)) {
-            buf_fini(&document);
-            return OK;
-        }
-        code = ask(cli, APPLY, how, NULL, &document, &answer, err);
-        if (code == OK && identity_parts_answer(parts, &answer) != OK) {
-            code = err_set(err, ERR_MALFORMED, "the server's answer cannot be read");
-        }
-        buf_fini(&answer);
-        buf_fini(&document);
-    }
-    return code;
-}
-
-static enum errc apply_account(const struct cli *cli, struct identity_parts *parts,
-                               const char *account, bool is_dry, struct err *err) {
-    struct identity_book *book = identity_book_new();
-    char how[ADMIN_HOW_TEXT];
-    enum errc code =
-        book != NULL ? load(cli, account, NULL, book, err) : err_default(err, ERR_NO_MEMORY);
-
-    (void)snprintf(how, sizeof(how), "%s%s", is_dry ? "dry-run " : "",
-                   option(cli, PRUNE) != NULL ? "exact" : "");
-    if (code == OK && identity_parts_divide(parts, account, is_dry) != OK) {
-        code = err_default(err, ERR_NO_MEMORY);
-    }
-    code = code == OK ? apply_division(cli, parts, how, err) : code;
-    if (code == OK &&
-        identity_parts_remove(parts, account, book, option(cli, PRUNE) != NULL) != OK) {
-        code = err_default(err, ERR_NO_MEMORY);
-    }
-    if (code == OK && is_dry) {
-        identity_parts_tell_removed(parts);
-    } else if (code == OK) {
-        code = apply_division(cli, parts, how, err);
-    }
-    identity_book_free(book);
-    return code;
-}
-
-/* What does not fit one commit takes several. All of it is checked before the first. */
-static int apply_parts(const struct cli *cli, struct identity_parts *parts) {
-    const bool is_dry = option(cli, DRY_RUN) != NULL;
-    struct buf answer;
-    struct err err;
-    enum errc code = identity_parts_check(parts, &err);
-    int status;
-
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    for (unsigned round = 0; round < (is_dry ? 1 : 2) && code == OK; round++) {
-        const char *account;
-        identity_parts_again(parts);
-        for (size_t i = 0; code == OK && (account = identity_parts_account(parts, i)) != NULL;
-             i++) {
-            code = apply_account(cli, parts, account, round == 0, &err);
-        }
-        if (code != OK && round == 0) {
-            return cli_fail(&err);
-        }
-    }
-    buf_init(&answer, FILE_MOST);
-    identity_parts_answers(parts, !is_dry && code == OK, &answer);
-    status = show_changes(cli, &answer, is_dry, NULL);
-    buf_fini(&answer);
-    if (code != OK) {
-        print(stderr,
-              "redoubt: %s\nredoubt: what is listed has happened, the rest has not: apply "
-              "the file again\n",
-              err.message);
-        return EXIT_FAILURE;
-    }
-    return status;
-}
-
-static int run_apply(struct cli *cli) {
-    struct identity_parts *parts = NULL;
-    struct secret text = {NULL, 0};
-    struct buf whole, answer;
-    struct err err;
-    char how[ADMIN_HOW_TEXT];
-    enum errc code = ERR_LIMIT_EXCEEDED;
-    int status;
-
-    if (text_file_read(cli->what, FILE_MOST, &text, &err) != OK) {
-        return cli_fail(&err);
-    }
-    if (identity_parts_read(strcmp(cli->what, "-") == 0 ? "standard input" : cli->what,
-                            (const char *)text.data, text.len, &parts, &err) != OK) {
-        secret_fini(&text);
-        return cli_fail(&err);
-    }
-    secret_fini(&text);
-    (void)snprintf(how, sizeof(how), "%s%s", option(cli, DRY_RUN) != NULL ? "dry-run " : "",
-                   option(cli, PRUNE) != NULL ? "prune" : "");
-    buf_init(&answer, 0);
-    buf_init(&whole, WHOLE_MOST);
-    if (identity_parts_whole(parts, &whole)) {
-        code = ask(cli, APPLY, how, NULL, &whole, &answer, &err);
-    }
-    status = code == OK ? show_changes(cli, &answer, option(cli, DRY_RUN) != NULL, NULL)
-             : code == ERR_LIMIT_EXCEEDED ? apply_parts(cli, parts)
-                                          : cli_fail(&err);
-    buf_fini(&whole);
-    buf_fini(&answer);
-    identity_parts_free(parts);
-    return status;
-}
-
-/* {"accounts": {ACCOUNT: `value`}}, or one section deeper for all but accounts. */
-static int apply_one(const struct cli *cli, const char *value, const char *how,
-                     const char *if_nothing) {
-    const char *account = cli->group == &accounts ? cli->what : option(cli, ACCOUNT);
-    struct buf document;
-    int status;
-
-    buf_init(&document, LIMIT_IDENTITY_DOCUMENT);
-    buf_append_str(&document, "{\"accounts\":{");
-    json_text_string(&document, account, strlen(account));
-    buf_append_str(&document, ":");
-    if (cli->group != &accounts) {
-        buf_printf(&document, "{\"%s\":{", cli->group->section);
-        json_text_string(&document, cli->what, strlen(cli->what));
-        buf_printf(&document, ":%s}}", value);
-    } else {
-        buf_append_str(&document, value);
-    }
-    buf_append_str(&document, "}}");
-    status = apply(cli, &document, how, if_nothing);
-    buf_fini(&document);
-    return status;
-}
-
-/* --- export, list, show --- */
-
-static int print_book(const struct identity_book *book) {
-    return identity_book_print(book, stdout) == OK && fflush(stdout) == 0 ? EXIT_SUCCESS
-                                                                          : EXIT_FAILURE;
-}
-
-static void count(void *arg, const struct identity_row *row) {
-    (void)row;
-    ++*(size_t *)arg;
-}
-
-static int show(const struct cli *cli, const char *account, const char *entry) {
-    struct identity_book *book = identity_book_new();
-    struct err err;
-    size_t n = 0;
-    int status = EXIT_FAILURE;
-
-    if (book == NULL) {
-        (void)err_default(&err, ERR_NO_MEMORY);
-        return cli_fail(&err);
-    }
-    if (load(cli, account, entry, book, &err) != OK) {
-        status = cli_fail(&err);
-    } else {
-        identity_book_each(book, NULL, count, &n);
-        if (n == 0 && cli->what != NULL) {
-            print(stderr, "redoubt: there is no %s %s\n", cli->group->word, cli->what);
-        } else {
-            status = print_book(book);
-        }
-    }
-    identity_book_free(book);
-    return status;
-}
-
-static int run_export(struct cli *cli) {
-    return show(cli, option(cli, ACCOUNT), NULL);
-}
-
-static int run_show(struct cli *cli) {
-    struct directory_name name;
-
-    if (cli->group == &accounts) {
-        return show(cli, cli->what, NULL);
-    }
-    if (!directory_name(&name, cli->group->kind, option(cli, ACCOUNT), cli->what)) {
-        print(stderr, "redoubt: there is no %s %s\n", cli->group->word, cli->what);
-        return EXIT_FAILURE;
-    }
-    return show(cli, NULL, name.text);
-}
-
-static int run_list(struct cli *cli) {
-    struct identity_book *book = identity_book_new();
-    struct err err;
-    enum errc code = book != NULL ? load(cli, option(cli, ACCOUNT), NULL, book, &err)
-                                  : err_default(&err, ERR_NO_MEMORY);
-
-    if (code == OK) {
-        identity_rows_print(book, cli->group->section, option(cli, JSON) != NULL);
-    }
-    identity_book_free(book);
-    return cli_end(code, &err);
-}
-
-/* --- one thing --- */
-
-static int run_create_account(struct cli *cli) {
-    const char *const pairs[] = {"name", option(cli, LABEL) != NULL ? option(cli, LABEL) : "",
-                                 NULL};
-    struct buf value;
-    int status;
-
-    buf_init(&value, LIMIT_ADMIN_BODY);
-    identity_request_write(&value, pairs);
-    buf_append_u8(&value, '\0');
-    status = value.failed ? EXIT_FAILURE : apply_one(cli, (const char *)value.data, "new", NULL);
-    buf_fini(&value);
-    return status;
-}
-
-/* As the service does it: refused where there is one of that name. */
-static int run_create(struct cli *cli) {
-    const char *file = option(cli, DOCUMENT) != NULL ? option(cli, DOCUMENT) : option(cli, TRUST);
-    const char *member = cli->group == &roles ? "AssumeRolePolicyDocument" : "PolicyDocument";
-    struct buf document;
-    struct buf answer;
-    struct err err;
-    enum errc code = OK;
-
-    buf_init(&document, LIMIT_IDENTITY_DOCUMENT);
-    if (file != NULL) {
-        code = read_policy(file, &document, &err);
-    }
-    if (code == OK) {
-        const char *const pairs[] = {cli->group->name,
-                                     cli->what,
-                                     "Path",
-                                     option(cli, PATH),
-                                     member,
-                                     (const char *)document.data,
-                                     NULL};
-        code = call(cli, cli->group->create, pairs, &answer, &err);
-        buf_fini(&answer);
-    }
-    buf_fini(&document);
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    print(option(cli, ENV) != NULL ? stderr : stdout, "+ %s %s\n", cli->group->word, cli->what);
-    return EXIT_SUCCESS;
-}
-
-static int run_delete(struct cli *cli) {
-    char nothing[256];
-
-    (void)snprintf(nothing, sizeof(nothing), "there is no %s %s", cli->group->word, cli->what);
-    return apply_one(cli, "null", "", nothing);
-}
-
-/* `verb`: Attach or Detach. A name means the account's own policy, and without one AWS's. */
-static int tie(struct cli *cli, const char *verb) {
-    const char *user = option(cli, USER);
-    const char *role = option(cli, ROLE);
-    const char *group = option(cli, GROUP);
-    const bool is_name = strchr(cli->what, ':') == NULL;
-    char arn[2048 + 1];
-    char operation[32];
-    const char *const pairs[] = {"PolicyArn", arn,         "UserName", user, "RoleName",
-                                 role,        "GroupName", group,      NULL};
-    struct buf answer;
-    struct err err, ignored;
-    enum errc code;
-
-    if ((user != NULL) + (role != NULL) + (group != NULL) != 1) {
-        return CLI_USAGE;
-    }
-    (void)snprintf(arn, sizeof(arn), "%s", cli->what);
-    if (is_name) {
-        (void)snprintf(arn, sizeof(arn), "arn:aws:iam::%s:policy/%s", option(cli, ACCOUNT),
-                       cli->what);
-    }
-    (void)snprintf(operation, sizeof(operation), "%s%sPolicy", verb,
-                   user != NULL   ? "User"
-                   : role != NULL ? "Role"
-                                  : "Group");
-    code = call(cli, operation, pairs, &answer, &err);
-    if (code != OK && is_name && is_error(&answer, ERR_RESOURCE_NOT_FOUND)) {
-        buf_fini(&answer);
-        (void)snprintf(arn, sizeof(arn), "arn:aws:iam::aws:policy/%s", cli->what);
-        code = call(cli, operation, pairs, &answer, &ignored);
-    }
-    buf_fini(&answer);
-    return cli_end(code, &err);
-}
-
-static int run_attach(struct cli *cli) {
-    return tie(cli, "Attach");
-}
-
-static int run_detach(struct cli *cli) {
-    return tie(cli, "Detach");
-}
-
-/* --- members of a group --- */
-
-static int change_member(struct cli *cli, const char *operation) {
-    const char *const pairs[] = {"GroupName", cli->what, "UserName", option(cli, USER), NULL};
-
-    return call_and_end(cli, operation, pairs);
-}
-
-static int run_add(struct cli *cli) {
-    return change_member(cli, "AddUserToGroup");
-}
-
-static int run_remove(struct cli *cli) {
-    return change_member(cli, "RemoveUserFromGroup");
+    print_list(cli, kind->section, rows);
+    return OK;
 }
 
 /* --- access keys --- */
 
-/* The reply of CreateAccessKey as lines for a shell. */
-static enum errc print_env(const struct cli *cli, const struct buf *answer) {
-    struct server_access access = {.ca = ""};
-    struct secret id = {NULL, 0}, key = {NULL, 0};
-    struct client_env env = {.key = &key, .region = cli->config->region, .url = cli->config->data};
-    struct buf text;
-    enum errc code = identity_key_read(answer, &id, &key);
+/* Returns the request for a user's keys, or for the root's keys if `user` is NULL. An empty name is
+ * sent as it is, so that `--user "$UNSET"` cannot yield a key of the root. */
+static json_t *owner_of(const char *user) {
+    return user != NULL ? json_pack("{s:s}", "UserName", user) : json_object();
+}
 
-    if (!signed_client_is_for(cli->config->data)) {
-        server_place_access(cli->config, &access);
-        env.url = access.url;
-        env.ca = access.ca[0] != '\0' ? access.ca : NULL;
+static enum errc print_key(struct cli *cli, const json_t *key, struct err *err) {
+    const char *id = member_text(key, "AccessKeyId"), *secret = member_text(key, "SecretAccessKey");
+    bool is_printed = id[0] != '\0' && secret[0] != '\0';
+
+    if (is_printed && arg_on(cli, "env")) {
+        is_printed = client_env_print(&cli->server, key);
+    } else if (is_printed && cli->is_json) {
+        out_json(cli, key);
+    } else if (is_printed && arg_given(cli, "profile")) {
+        print(stdout, "[%s]\naws_access_key_id = %s\naws_secret_access_key = %s\n",
+              arg_text(cli, "profile"), id, secret);
+    } else if (is_printed) {
+        print(stdout, "access key %s\nsecret     %s\nThe secret is not shown again.\n", id, secret);
     }
-    buf_init(&text, CLIENT_ENV_MAX);
+    return is_printed && fflush(stdout) == 0 && ferror(stdout) == 0
+               ? OK
+               : err_set(err, ERR_IO,
+                         "the access key %s was created, but its secret could not be written. "
+                         "Delete that key and create another one",
+                         id);
+}
+
+static enum errc create_key(struct cli *cli, const char *account, const char *user,
+                            struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const enum errc code = iam(cli, account, "CreateAccessKey", owner_of(user), &response, err);
+
+    return code == OK ? print_key(cli, member_get(response, "AccessKey"), err) : code;
+}
+
+static enum errc run_create_key(struct cli *cli, struct err *err) {
+    char account[LIMIT_ACCOUNT + 1];
+    const enum errc code = default_account(cli, account, err);
+
+    return code == OK ? create_key(cli, account, arg_text(cli, "user"), err) : code;
+}
+
+static enum errc run_list_keys(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    AUTO(json_text_release) json_t *rows = json_array();
+    char account[LIMIT_ACCOUNT + 1];
+    const json_t *key;
+    size_t i;
+    enum errc code = default_account(cli, account, err);
+
     if (code == OK) {
-        env.key_id = (const char *)id.data;
-        client_env_write(&text, &env);
-        code = !text.failed && print_bytes(stdout, text.data, text.len) ? OK : ERR_IO;
+        code = iam(cli, account, "ListAccessKeys", owner_of(arg_text(cli, "user")), &response, err);
     }
-    buf_fini(&text);
-    secret_fini(&id);
-    secret_fini(&key);
-    return code;
-}
-
-static int run_create_key(struct cli *cli) {
-    const char *const pairs[] = {"UserName", option(cli, USER), NULL};
-    const char *profile = option(cli, PROFILE);
-    enum identity_key_form form = option(cli, JSON) != NULL ? IDENTITY_KEY_JSON
-                                  : profile != NULL         ? IDENTITY_KEY_FILE
-                                                            : IDENTITY_KEY_TEXT;
-    struct buf answer;
-    struct err err;
-    enum errc code = call(cli, "CreateAccessKey", pairs, &answer, &err);
-
-    if (code == OK &&
-        ((option(cli, ENV) != NULL ? print_env(cli, &answer)
-                                   : identity_key_print(&answer, form, profile, stdout)) != OK ||
-         fflush(stdout) != 0)) {
-        code = err_set(&err, ERR_IO,
-                       "the key was made, and its secret could not be written: delete it, and make "
-                       "another one");
+    if (code != OK) {
+        return code;
     }
-    buf_fini(&answer);
-    return cli_end(code, &err);
-}
-
-/* With its policy and its key; a policy that cannot be attached leaves no user behind. */
-static int run_create_user(struct cli *cli) {
-    const char *const pairs[] = {"UserName", cli->what, NULL};
-    int status = run_create(cli);
-
-    cli->texts[__builtin_ctz(USER)] = cli->what;
-    if (status == EXIT_SUCCESS && option(cli, POLICY) != NULL) {
-        cli->what = option(cli, POLICY);
-        status = run_attach(cli);
-        if (status != EXIT_SUCCESS && call_and_end(cli, "DeleteUser", pairs) == EXIT_SUCCESS) {
-            print(stderr, "- user %s\n", option(cli, USER));
-        }
+    json_array_foreach(member_get(response, "AccessKeyMetadata"), i, key) {
+        CHECK(json_array_append_new(rows, MEMBERS("id", member_text(key, "AccessKeyId"), "status",
+                                                  member_text(key, "Status"))) == 0);
     }
-    return status == EXIT_SUCCESS && option(cli, ENV) != NULL ? run_create_key(cli) : status;
+    print_list(cli, "access_keys", rows);
+    return OK;
 }
 
-static int run_list_keys(struct cli *cli) {
-    const char *const pairs[] = {"UserName", option(cli, USER), NULL};
-    struct buf answer;
-    struct err err;
-    enum errc code = call(cli, "ListAccessKeys", pairs, &answer, &err);
+/* The row's `data` is the key's new status, or NULL to delete the key. */
+static enum errc run_change_key(struct cli *cli, struct err *err) {
+    const char *status = cli->command->data;
 
-    if (code == OK && identity_key_rows_print(&answer, option(cli, JSON) != NULL) != OK) {
-        code = err_set(&err, ERR_MALFORMED, "the server's answer cannot be read");
+    return iam(cli, NULL, status != NULL ? "UpdateAccessKey" : "DeleteAccessKey",
+               MEMBERS("AccessKeyId", arg_text(cli, "id"), "Status", status), NULL, err);
+}
+
+/* --- policies and group members --- */
+
+/* `verb` is "Attach" or "Detach", and `holder` is "User", "Role" or "Group". A policy name means
+ * the account's own policy if that exists, and otherwise the AWS managed policy. */
+static enum errc tie_policy(struct cli *cli, const char *account, const char *verb,
+                            const char *policy, const char *holder, const char *name,
+                            struct err *err) {
+    const bool is_arn = strchr(policy, ':') != NULL;
+    char operation[32], member[16], arn[2048 + 1];
+    struct err ignored;
+    enum errc code;
+
+    (void)snprintf(operation, sizeof(operation), "%s%sPolicy", verb, holder);
+    (void)snprintf(member, sizeof(member), "%sName", holder);
+    (void)snprintf(arn, sizeof(arn), "arn:aws:iam::%s:policy/%s", account, policy);
+    code = iam(cli, account, operation, MEMBERS("PolicyArn", is_arn ? policy : arn, member, name),
+               NULL, err);
+    if (code != ERR_RESOURCE_NOT_FOUND || is_arn) {
+        return code;
     }
-    buf_fini(&answer);
-    return cli_end(code, &err);
+    (void)snprintf(arn, sizeof(arn), "arn:aws:iam::aws:policy/%s", policy);
+    return iam(cli, account, operation, MEMBERS("PolicyArn", arn, member, name), NULL, &ignored);
 }
 
-/* `status` NULL: it goes. Whose it is the server knows. */
-static int change_key(struct cli *cli, const char *status) {
-    const char *const pairs[] = {"AccessKeyId", cli->what, "Status", status, NULL};
+static enum errc run_tie(struct cli *cli, struct err *err) {
+    static const char *const holders[][2] = {
+        {"user", "User"}, {"role", "Role"}, {"group", "Group"}};
+    const size_t i = arg_given(cli, "user") ? 0 : arg_given(cli, "role") ? 1 : 2;
+    char account[LIMIT_ACCOUNT + 1];
+    const enum errc code = default_account(cli, account, err);
 
-    return call_and_end(cli, status != NULL ? "UpdateAccessKey" : "DeleteAccessKey", pairs);
+    return code == OK ? tie_policy(cli, account, cli->command->data, arg_text(cli, "subject"),
+                                   holders[i][1], arg_text(cli, holders[i][0]), err)
+                      : code;
 }
 
-static int run_activate(struct cli *cli) {
-    return change_key(cli, "Active");
+/* The row's `data` is the IAM operation. */
+static enum errc run_membership(struct cli *cli, struct err *err) {
+    char account[LIMIT_ACCOUNT + 1];
+    const enum errc code = default_account(cli, account, err);
+
+    return code == OK ? iam(cli, account, cli->command->data,
+                            MEMBERS("GroupName", arg_text(cli, "subject"), "UserName",
+                                    arg_text(cli, "user")),
+                            NULL, err)
+                      : code;
 }
 
-static int run_deactivate(struct cli *cli) {
-    return change_key(cli, "Inactive");
-}
+/* --- create, delete --- */
 
-static int run_delete_key(struct cli *cli) {
-    return change_key(cli, NULL);
-}
+/* Applies a document whose only entry is the command's operand. Takes `value`. */
+static enum errc apply_one(struct cli *cli, json_t *value, const char *how, struct err *err) {
+    const struct kind *kind = cli->command->data;
+    AUTO(json_text_release) json_t *entry = value;
+    AUTO(json_text_release) json_t *document = NULL;
+    AUTO(json_text_release) json_t *response = NULL;
+    char account[LIMIT_ACCOUNT + 1];
+    enum errc code = account_of(cli, account, err);
 
-/* --- the table --- */
-
-static const struct verb {
-    const struct group *group; /* NULL: none */
-    const char *name;
-    bool has_word;
-    unsigned needs, allows; /* options besides --config */
-    int (*run)(struct cli *cli);
-} verbs[] = {
-    {NULL, "apply", true, 0, DRY_RUN | PRUNE | JSON, run_apply},
-    {NULL, "export", false, 0, ACCOUNT, run_export},
-    {&accounts, "create", true, 0, LABEL, run_create_account},
-    {&accounts, "list", false, 0, JSON, run_list},
-    {&accounts, "show", true, 0, 0, run_show},
-    {&accounts, "delete", true, 0, 0, run_delete},
-    {&users, "create", true, ACCOUNT, PATH | POLICY | ENV, run_create_user},
-    {&users, "list", false, ACCOUNT, JSON, run_list},
-    {&users, "show", true, ACCOUNT, 0, run_show},
-    {&users, "delete", true, ACCOUNT, 0, run_delete},
-    {&groups, "create", true, ACCOUNT, PATH, run_create},
-    {&groups, "add", true, ACCOUNT | USER, 0, run_add},
-    {&groups, "remove", true, ACCOUNT | USER, 0, run_remove},
-    {&groups, "list", false, ACCOUNT, JSON, run_list},
-    {&groups, "show", true, ACCOUNT, 0, run_show},
-    {&groups, "delete", true, ACCOUNT, 0, run_delete},
-    {&roles, "create", true, ACCOUNT | TRUST, PATH, run_create},
-    {&roles, "list", false, ACCOUNT, JSON, run_list},
-    {&roles, "show", true, ACCOUNT, 0, run_show},
-    {&roles, "delete", true, ACCOUNT, 0, run_delete},
-    {&policies, "create", true, ACCOUNT | DOCUMENT, PATH, run_create},
-    {&policies, "attach", true, ACCOUNT, USER | ROLE | GROUP, run_attach},
-    {&policies, "detach", true, ACCOUNT, USER | ROLE | GROUP, run_detach},
-    {&policies, "list", false, ACCOUNT, JSON, run_list},
-    {&policies, "show", true, ACCOUNT, 0, run_show},
-    {&policies, "delete", true, ACCOUNT, 0, run_delete},
-    {&keys, "create", false, ACCOUNT, USER | JSON | PROFILE | ENV, run_create_key},
-    {&keys, "list", false, ACCOUNT, USER | JSON, run_list_keys},
-    {&keys, "deactivate", true, 0, 0, run_deactivate},
-    {&keys, "activate", true, 0, 0, run_activate},
-    {&keys, "delete", true, 0, 0, run_delete_key},
-};
-
-static const struct verb *find_verb(const struct group *group, const char *name) {
-    for (size_t i = 0; i < ARRAY_LEN(verbs); i++) {
-        if (verbs[i].group == group && strcmp(verbs[i].name, name) == 0) {
-            return &verbs[i];
-        }
+    if (code != OK) {
+        return code;
     }
-    return NULL;
-}
-
-static bool read_words(const struct verb *verb, struct cli *cli, int argc, char **argv) {
-    struct option_slot slots[OPTIONS + 1] = {{"config", &cli->config_path, OPTION_SERVER}};
-    size_t n = 1;
-
-    for (size_t i = 0; i < OPTIONS; i++) {
-        unsigned bit = 1U << i;
-        if (((verb->needs | verb->allows) & bit) != 0) {
-            slots[n++] =
-                (struct option_slot){options[i].name, &cli->texts[i],
-                                     (verb->needs & bit) != 0 && bit != ACCOUNT ? OPTION_NEEDED
-                                     : options[i].is_flag                       ? OPTION_FLAG
-                                                                                : OPTION_FREE};
-        }
+    document = kind == &accounts ? json_pack("{s:{s:O}}", "accounts", account, entry)
+                                 : json_pack("{s:{s:{s:{s:O}}}}", "accounts", account,
+                                             kind->section, arg_text(cli, "subject"), entry);
+    code = identities_send(cli, "ApplyIdentities", how, NULL, document, &response, err);
+    if (code != OK || json_array_size(member_get(response, "changes")) == 0) {
+        return code == OK ? not_found(cli, err) : code;
     }
-    cli->what = verb->has_word ? take_word(&argc, &argv) : NULL;
-    if (cli->what != NULL && cli->what[0] == '-' && cli->what[1] != '\0') {
-        return false; /* -h must not become a user; "-" is standard input */
+    identities_print_changes(cli, response);
+    return OK;
+}
+
+static enum errc run_create_account(struct cli *cli, struct err *err) {
+    const char *label = arg_given(cli, "name") ? arg_text(cli, "name") : "";
+
+    return apply_one(cli, json_pack("{s:s}", "name", label), "new", err);
+}
+
+static enum errc run_delete(struct cli *cli, struct err *err) {
+    return apply_one(cli, json_null(), NULL, err);
+}
+
+/* A new user is deleted again if its policy cannot be attached. */
+static enum errc equip_user(struct cli *cli, const char *account, const char *user,
+                            struct err *err) {
+    const char *policy = arg_text(cli, "policy");
+    struct err ignored;
+    const enum errc code =
+        policy != NULL ? tie_policy(cli, account, "Attach", policy, "User", user, err) : OK;
+
+    if (code != OK && iam(cli, account, "DeleteUser", owner_of(user), NULL, &ignored) == OK) {
+        print(stderr, "- user %s\n", user);
     }
-    return verb->has_word == (cli->what != NULL) && read_options(argc, argv, slots, n);
+    return code == OK && arg_on(cli, "env") ? create_key(cli, account, user, err) : code;
 }
 
-/* Without --account: that of the node's credentials file, if all its keys are of one. */
-static bool has_account(const struct verb *verb, struct cli *cli) {
-    struct credentials *credentials = NULL;
+static enum errc run_create(struct cli *cli, struct err *err) {
+    const struct kind *kind = cli->command->data;
+    const char *name = arg_text(cli, "subject");
+    const char *file = arg_text(cli, kind == &roles ? "trust" : "document");
+    AUTO(json_text_release) json_t *text = NULL;
+    char account[LIMIT_ACCOUNT + 1];
+    enum errc code = default_account(cli, account, err);
 
-    if ((verb->needs & ACCOUNT) == 0 || option(cli, ACCOUNT) != NULL) {
-        return true;
+    /* The file is parsed locally, because IAM's error would not name the line of a mistake. */
+    if (code == OK && file != NULL) {
+        code = identity_file_read(file, LIMIT_IDENTITY_DOCUMENT - 1, NULL, &text, err);
     }
-    if (!signed_client_is_for(cli->config->data) &&
-        root_credentials_load(cli->config, &credentials, NULL) == OK &&
-        credentials_account(credentials) != NULL) {
-        (void)snprintf(cli->usual_account, sizeof(cli->usual_account), "%s",
-                       credentials_account(credentials));
-        cli->texts[__builtin_ctz(ACCOUNT)] = cli->usual_account;
-    } else {
-        print(stderr, "redoubt: --account is missing\n");
+    if (code == OK) {
+        code = iam(cli, account, kind->create,
+                   MEMBERS(kind->name_member, name, "Path", arg_text(cli, "path"),
+                           kind->document_member, json_string_value(text)),
+                   NULL, err);
     }
-    credentials_free(credentials);
-    return option(cli, ACCOUNT) != NULL;
-}
-
-static int run(const struct group *group, const char *name, int argc, char **argv) {
-    const struct verb *verb = find_verb(group, name);
-    struct cli cli = {.group = group};
-    struct err err;
-    int status;
-
-    CHECK(verb != NULL);
-    if (!read_words(verb, &cli, argc, argv)) {
-        return CLI_USAGE;
+    if (code != OK) {
+        return code;
     }
-    if (server_place_open(cli.config_path, &cli.config, &err) != OK) {
-        return cli_fail(&err);
+    print(arg_on(cli, "env") ? stderr : stdout, "+ %s %s\n", kind->word, name);
+    return kind == &users ? equip_user(cli, account, name, err) : OK;
+}
+
+/* --- rows --- */
+
+#define NAME(help)  OPERAND(ARG_TEXT, "subject", "NAME", help)
+#define ACCOUNT_ID  OPERAND(ARG_TEXT, "subject", "ACCOUNT", "The account's id: twelve digits")
+#define KEY_ID      OPERAND(ARG_TEXT, "id", "ID", "The access key's id")
+#define IN_ACCOUNT  OPT_DEFAULT_ACCOUNT, OPT_SERVER
+#define PATH        OPT(ARG_TEXT, "path", "/PATH/", "The path in the ARN (default: /)")
+#define ALWAYS_JSON OPT_SWITCH("json", "Print JSON, which is the default")
+
+/* The rows that users, groups, roles and policies have in common. */
+#define LIST(word, kind, columns_)                                                                 \
+    {                                                                                              \
+        .words = word " list", .summary = "List the " #kind " of an account",                      \
+        .args = ARGS(IN_ACCOUNT, OPT_JSON), .example = "--account 111122223333", .run = run_list,  \
+        .data = &(kind), .columns = (columns_)                                                     \
     }
-    status = has_account(verb, &cli) ? verb->run(&cli) : CLI_USAGE;
-    config_free(cli.config);
-    return status;
-}
+#define SHOW(word, kind, name)                                                                     \
+    {                                                                                              \
+        .words = word " show", .summary = "Print a " word " as JSON that `apply` accepts",         \
+        .args = ARGS(NAME("The " word), IN_ACCOUNT, ALWAYS_JSON), .example = (name),               \
+        .run = run_show, .data = &(kind)                                                           \
+    }
+#define DELETE(word, kind, name, summary_)                                                         \
+    {                                                                                              \
+        .words = word " delete", .summary = (summary_),                                            \
+        .args = ARGS(NAME("The " word), IN_ACCOUNT, OPT_JSON), .example = (name),                  \
+        .run = run_delete, .data = &(kind)                                                         \
+    }
 
-int identity_cli_apply(const char *name, int argc, char **argv) {
-    return run(NULL, name, argc, argv);
-}
+static const struct column principal_columns[] = {
+    COL("NAME", "name"),
+    COL("PATH", "path"),
+    COL_AS("OWN POLICIES", "own_policies", COLUMN_COUNT),
+    COL_AS("ATTACHED", "attached", COLUMN_COUNT),
+    {0}};
+static const struct arg member_args[] = {
+    NAME("The group"), OPT(ARG_TEXT, "user", "NAME", "The user", IS_REQUIRED), IN_ACCOUNT, {0}};
+static const struct arg tie_args[] = {
+    OPERAND(ARG_TEXT, "subject", "NAME|ARN", "A policy of the account, or an AWS managed policy"),
+    OPT(ARG_TEXT, "user", "NAME", "The user", IS_REQUIRED, .group = 1),
+    OPT(ARG_TEXT, "role", "NAME", "The role", .group = 1),
+    OPT(ARG_TEXT, "group", "NAME", "The group", .group = 1),
+    IN_ACCOUNT,
+    {0}};
 
-int identity_cli_export(const char *name, int argc, char **argv) {
-    return run(NULL, name, argc, argv);
-}
-
-int identity_cli_account(const char *name, int argc, char **argv) {
-    return run(&accounts, name, argc, argv);
-}
-
-int identity_cli_user(const char *name, int argc, char **argv) {
-    return run(&users, name, argc, argv);
-}
-
-int identity_cli_group(const char *name, int argc, char **argv) {
-    return run(&groups, name, argc, argv);
-}
-
-int identity_cli_role(const char *name, int argc, char **argv) {
-    return run(&roles, name, argc, argv);
-}
-
-int identity_cli_policy(const char *name, int argc, char **argv) {
-    return run(&policies, name, argc, argv);
-}
-
-int identity_cli_key(const char *name, int argc, char **argv) {
-    return run(&keys, name, argc, argv);
-}
+const struct command identity_commands[] = {
+    {.words = "export",
+     .summary = "Print accounts, users, groups, roles and policies for `apply`",
+     .args = ARGS(OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true),
+                  OPT_SERVER, ALWAYS_JSON),
+     .example = "> people.json",
+     .run = run_export},
+    {.words = "account create",
+     .summary = "Create an account",
+     .description = "`redoubt access-key create --account ACCOUNT` creates its first root key.",
+     .args =
+         ARGS(ACCOUNT_ID, OPT(ARG_TEXT, "name", "NAME", "A display name"), OPT_SERVER, OPT_JSON),
+     .example = "111122223333 --name payments",
+     .run = run_create_account,
+     .data = &accounts},
+    {.words = "account list",
+     .summary = "List the accounts",
+     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .example = "--json",
+     .run = run_list,
+     .data = &accounts,
+     .columns = COLUMNS(
+         COL("ACCOUNT", "account"), COL("NAME", "name"), COL_AS("USERS", "users", COLUMN_COUNT),
+         COL_AS("ROLES", "roles", COLUMN_COUNT), COL_AS("POLICIES", "policies", COLUMN_COUNT))},
+    {.words = "account show",
+     .summary = "Print an account as JSON that `apply` accepts",
+     .args = ARGS(ACCOUNT_ID, OPT_SERVER, ALWAYS_JSON),
+     .example = "111122223333",
+     .run = run_show,
+     .data = &accounts},
+    {.words = "account delete",
+     .summary = "Delete an account that has no secrets, with its users, roles and policies",
+     .args = ARGS(ACCOUNT_ID, OPT_SERVER, OPT_JSON),
+     .example = "111122223333",
+     .run = run_delete,
+     .data = &accounts},
+    {.words = "user create",
+     .summary = "Create a user, optionally with a policy and an access key",
+     .args = ARGS(NAME("The user"), IN_ACCOUNT, PATH,
+                  OPT(ARG_TEXT, "policy", "NAME|ARN",
+                      "Attach this policy; a user starts with no permissions"),
+                  OPT_SWITCH("env", "Create an access key, and print it as shell exports")),
+     .example = "alice --policy SecretsManagerReadWrite --env > alice.env",
+     .run = run_create,
+     .data = &users},
+    LIST("user", users, principal_columns),
+    SHOW("user", users, "alice"),
+    DELETE("user", users, "alice", "Delete a user with its access keys and inline policies"),
+    {.words = "group create",
+     .summary = "Create a group, whose policies apply to all its users",
+     .args = ARGS(NAME("The group"), IN_ACCOUNT, PATH),
+     .example = "developers",
+     .run = run_create,
+     .data = &groups},
+    {.words = "group add",
+     .summary = "Add a user to a group",
+     .args = member_args,
+     .example = "developers --user alice",
+     .run = run_membership,
+     .data = "AddUserToGroup"},
+    {.words = "group remove",
+     .summary = "Remove a user from a group",
+     .args = member_args,
+     .example = "developers --user alice",
+     .run = run_membership,
+     .data = "RemoveUserFromGroup"},
+    LIST("group", groups, principal_columns),
+    SHOW("group", groups, "developers"),
+    DELETE("group", groups, "developers",
+           "Delete a group and its inline policies, but not its users"),
+    {.words = "role create",
+     .summary = "Create a role",
+     .args = ARGS(NAME("The role"),
+                  OPT(ARG_FILE, "trust", "FILE|-",
+                      "The trust policy, which says who may assume the role", IS_REQUIRED),
+                  IN_ACCOUNT, PATH),
+     .example = "deploy --trust trust.json",
+     .run = run_create,
+     .data = &roles},
+    LIST("role", roles, principal_columns),
+    SHOW("role", roles, "deploy"),
+    DELETE("role", roles, "deploy", "Delete a role and its inline policies"),
+    {.words = "policy create",
+     .summary = "Create a managed policy for users, groups and roles",
+     .args = ARGS(NAME("The policy"),
+                  OPT(ARG_FILE, "document", "FILE|-", "The policy document", IS_REQUIRED),
+                  IN_ACCOUNT, PATH),
+     .example = "read-db --document read-db.json",
+     .run = run_create,
+     .data = &policies},
+    {.words = "policy attach",
+     .summary = "Attach a policy to a user, a role or a group",
+     .args = tie_args,
+     .example = "read-db --user alice",
+     .run = run_tie,
+     .data = "Attach"},
+    {.words = "policy detach",
+     .summary = "Detach a policy from a user, a role or a group",
+     .args = tie_args,
+     .example = "read-db --user alice",
+     .run = run_tie,
+     .data = "Detach"},
+    LIST("policy", policies,
+         COLUMNS(COL("NAME", "name"), COL("PATH", "path"), COL("DESCRIPTION", "description"))),
+    SHOW("policy", policies, "read-db"),
+    DELETE("policy", policies, "read-db", "Delete a policy that is not attached"),
+    {.words = "access-key create",
+     .summary = "Create an access key, and print its secret once",
+     .args = ARGS(OPT(ARG_TEXT, "user", "NAME", "The key's owner (default: the account's root)"),
+                  IN_ACCOUNT,
+                  OPT(ARG_TEXT, "profile", "NAME", "Print a section for ~/.aws/credentials"),
+                  OPT_SWITCH("env", "Print shell exports"), OPT_JSON),
+     .example = "--user alice --profile alice >> ~/.aws/credentials",
+     .run = run_create_key},
+    {.words = "access-key list",
+     .summary = "List the access keys of a user or of the account's root",
+     .args = ARGS(OPT(ARG_TEXT, "user", "NAME", "The keys' owner (default: the account's root)"),
+                  IN_ACCOUNT, OPT_JSON),
+     .example = "--user alice",
+     .run = run_list_keys,
+     .columns = COLUMNS(COL("ACCESS KEY", "id"), COL("STATUS", "status"))},
+    {.words = "access-key deactivate",
+     .summary = "Deactivate an access key, so that its requests are refused at once",
+     .args = ARGS(KEY_ID, OPT_SERVER),
+     .example = "AKIAIOSFODNN7EXAMPLE",
+     .run = run_change_key,
+     .data = "Inactive"},
+    {.words = "access-key activate",
+     .summary = "Activate an access key again",
+     .args = ARGS(KEY_ID, OPT_SERVER),
+     .example = "AKIAIOSFODNN7EXAMPLE",
+     .run = run_change_key,
+     .data = "Active"},
+    {.words = "access-key delete",
+     .summary = "Delete an access key",
+     .args = ARGS(KEY_ID, OPT_SERVER),
+     .example = "AKIAIOSFODNN7EXAMPLE",
+     .run = run_change_key},
+    {0}};

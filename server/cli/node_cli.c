@@ -1,234 +1,240 @@
-#include "server/cli/node_cli.h"
-
-#include "base/check.h"
-#include "base/folder.h"
+/* `redoubt node`: the commands that ask a running server about the region's members. */
+#include "api/admin/admin_wire.h"
 #include "base/node_id.h"
 #include "base/print.h"
-#include "cluster/raft/bootstrap.h"
 #include "cluster/raft/transport/member.h"
-#include "crypto/tls/tls.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/node_cli_internal.h"
-#include "server/cli/options.h"
-#include "server/cli/server_place.h"
-#include "server/cli/signed_client.h"
-#include "server/node/prepare.h"
+#include "server/cli/node_options.h"
+#include "server/node/local_node.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
+/* --- list --- */
 
-/* --- id --- */
-
-int node_cli_id(struct node_cli *cli) {
-    print(stdout, "%016" PRIx64 "\n", cli->node.id);
-    return EXIT_SUCCESS;
+static const char *state_of(const struct node_member *member) {
+    if (member->has_twin) {
+        return "runs twice";
+    }
+    if (member->is_installing) {
+        return "installing";
+    }
+    if (!member->is_live && !member->is_self) {
+        return "silent";
+    }
+    if (member->is_outdated) {
+        return "outdated";
+    }
+    if (member->is_sealed) {
+        return "sealed";
+    }
+    return member->is_disk_full ? "disk full" : "live";
 }
 
-/* --- bootstrap --- */
+static void add_member(struct text_table *table, const struct node_member *member) {
+    const uint64_t ms = member->heard_ago_ms;
 
-int node_cli_bootstrap(struct node_cli *cli) {
-    struct err err;
-    enum errc code = local_node_check_stopped(&cli->node, &err);
-
-    if (code == OK) {
-        code = local_node_bootstrap(&cli->node, cli->members, &err);
+    text_table_add(table, "%016" PRIx64, member->id);
+    text_table_add(table, "%s",
+                   member->is_leader  ? "leader"
+                   : member->is_voter ? "voter"
+                                      : "spare");
+    text_table_add(table, "%s", state_of(member));
+    if (member->is_self || ms == UINT64_MAX) {
+        text_table_add(table, "%s", member->is_self ? "-" : "never");
+    } else {
+        text_table_add(table, "%" PRIu64 " %s", ms < 10000 ? ms : ms / 1000,
+                       ms < 10000 ? "ms" : "s");
     }
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    print(stdout, "Node %016" PRIx64 " is a first member of region %s. Start its server.\n",
-          cli->node.id, cli->config->region);
-    return EXIT_SUCCESS;
+    text_table_add(table, "%" PRIu64, member->match);
+    text_table_add(table, member->level_max != 0 ? "%u" : "?", (unsigned)member->level_max);
+    text_table_add(table, "%s", member->address);
 }
 
-/* --- recover --- */
+/* packaging/restart parses the first line and the first columns. */
+static enum errc run_list(struct cli *cli, struct err *err) {
+    static struct admin_status report;
+    const struct node_status *status = &report.status;
+    struct text_table table;
+    const enum errc code = cli->is_json ? cli_plain(cli, err)
+                                        : server_fetch(&cli->server, "ListNodes", NULL,
+                                                       &admin_status_json, &report, err);
 
-static const char recover_word[] = "yes-i-lose-what-others-have";
-
-static const char recover_warning[] =
-    "\n*** This node is now the only member of its region.\n"
-    "*** What other nodes acknowledged and this one did not have is LOST.\n"
-    "*** The other nodes must NEVER start again with the data that they have: two regions of the\n"
-    "*** same name would answer, each with its own truth. Delete their data folders' stores now, "
-    "and\n"
-    "*** let them join anew when this node runs.\n\n";
-
-int node_cli_recover(struct node_cli *cli) {
-    struct err err;
-    enum errc code;
-
-    if (cli->force_single == NULL || strcmp(cli->force_single, recover_word) != 0) {
-        print(stderr,
-              "redoubt: this is for a region whose majority is lost for good. What the "
-              "others have and this node has not is lost with it. If that is what you "
-              "want: --force-single %s\n",
-              recover_word);
-        return CLI_USAGE;
+    if (code != OK || cli->is_json) {
+        return code;
     }
-    code = local_node_check_stopped(&cli->node, &err);
-    code = code == OK ? local_node_recover(&cli->node, &err) : code;
-    if (code != OK) {
-        return cli_fail(&err);
+    print(stdout, "region %s, level %u, %s\n", report.region, (unsigned)status->level,
+          status->leader == 0            ? "as this node sees it: the region has no leader"
+          : status->leader == status->id ? "as its leader sees it"
+                                         : "as this node sees it: the leader does not answer");
+    text_table_init(&table, "NODE,ROLE,STATE,HEARD,MATCH,LEVEL,ADDRESS");
+    for (size_t i = 0; i < status->n_members; i++) {
+        add_member(&table, &status->members[i]);
     }
-    (void)print_bytes(stderr, recover_warning, strlen(recover_warning));
-    print(stdout, "Node %016" PRIx64 " goes on alone in region %s. Start its server.\n",
-          cli->node.id, cli->config->region);
-    return EXIT_SUCCESS;
+    text_table_end(&table, stdout);
+    return OK;
 }
 
-/* --- join, rebuild, prepare --- */
+/* --- status --- */
 
-int node_cli_join(struct node_cli *cli) {
-    char token[JOIN_TOKEN_TEXT + 1];
-    const struct join_options options = {cli->address, token, cli->ca_sha256, cli->learner != NULL};
-    struct err err;
-    enum errc code;
+static void print_node(const char *title, const struct node_status *status, uint64_t id) {
+    char text[NODE_ID_TEXT + 1], host[LIMIT_ADDRESS + 1], port[6];
+    struct member_address address;
 
-    if (cli->address == NULL || cli->token_file == NULL || cli->ca_sha256 == NULL) {
-        print(stderr, "redoubt: --address, --token-file and --ca-sha256 are needed\n");
-        return CLI_USAGE;
-    }
-    code = local_node_check_stopped(&cli->node, &err);
-    code = code == OK ? join_token_read(cli->token_file, token, &err) : code;
-    code = code == OK ? join_region(&cli->node, &options, &err) : code;
-    wipe(token, sizeof(token));
-    if (code != OK) {
-        return cli_fail(&err);
-    }
-    print(stdout,
-          "Node %016" PRIx64 " has joined region %s. Start its server: it gets the data, and "
-          "becomes a voter when it has them%s.\n",
-          cli->node.id, cli->config->region,
-          cli->learner != NULL ? " and is promoted (redoubt node promote)" : "");
-    return EXIT_SUCCESS;
-}
-
-static void print_moved(const char *place) {
-    print(stdout, "The old store is %s; delete it when nobody needs it any more.\n", place);
-}
-
-int node_cli_rebuild(struct node_cli *cli) {
-    struct err err;
-
-    if (local_node_check_stopped(&cli->node, &err) != OK ||
-        join_again(&cli->node, cli->address, print_moved, &err) != OK) {
-        return cli_fail(&err);
-    }
-    print(stdout,
-          "Node %016" PRIx64 " is a spare of region %s. Start its server: it gets the data, "
-          "and becomes a voter when it has them.\n",
-          cli->node.id, cli->config->region);
-    return EXIT_SUCCESS;
-}
-
-int node_cli_prepare(const char *name, int argc, char **argv) {
-    struct prepare_options options = {.nodes = NULL};
-    const char *path = NULL;
-    const struct option_slot slots[] = {
-        {"config", &path, OPTION_NEEDED},
-        {"nodes", &options.nodes, OPTION_NEEDED},
-        {"record", &options.record, OPTION_FREE},
-        {"hold", &options.hold, OPTION_FREE},
-    };
-    struct config *config = NULL;
-    struct err err;
-    int status;
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    if (config_load(path, &config, &err) != OK) {
-        return cli_fail(&err);
-    }
-    status = cli_hand_over(config->data, cli_end(node_prepare(config, &options, &err), &err));
-    config_free(config);
-    return status;
-}
-
-/* --- the table --- */
-
-enum member_word { WITHOUT, MAY, MUST };
-
-static const struct verb {
-    const char *name;
-    enum member_word member;
-    int (*run)(struct node_cli *cli);
-    bool asks_server; /* and nothing else: it may be anywhere */
-} verbs[] = {
-    {"id", WITHOUT, node_cli_id, false},
-    {"bootstrap", WITHOUT, node_cli_bootstrap, false},
-    {"token", WITHOUT, node_cli_token, true},
-    {"join", WITHOUT, node_cli_join, false},
-    {"list", WITHOUT, node_cli_list, true},
-    {"status", WITHOUT, node_cli_status, true},
-    {"promote", MUST, node_cli_change, true},
-    {"remove", MUST, node_cli_change, true},
-    {"transfer", MAY, node_cli_change, true},
-    {"raise-level", WITHOUT, node_cli_change, true},
-    {"recover", WITHOUT, node_cli_recover, false},
-    {"rebuild", WITHOUT, node_cli_rebuild, false},
-};
-
-static const struct verb *find_verb(const char *name) {
-    for (size_t i = 0; i < ARRAY_LEN(verbs); i++) {
-        if (strcmp(verbs[i].name, name) == 0) {
-            return &verbs[i];
+    print(stdout, "%-14s %s", title, node_id_text(id, text));
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (status->members[i].id == id &&
+            member_address_parse(status->members[i].address, &address) == OK &&
+            member_address_split(address.peer, host, port)) {
+            print(stdout, " (%s)", host);
         }
     }
-    CHECK(false);
-    return NULL;
+    print(stdout, "\n");
 }
 
-static int run_with_config(const struct verb *verb, struct node_cli *cli) {
-    struct err err;
-    const enum node_id_source source = verb->run == node_cli_rebuild ? NODE_ID_CERTIFICATE
-                                       : verb->run == node_cli_join  ? NODE_ID_CERTIFICATE_OR_RANDOM
-                                                                     : NODE_ID_RANDOM;
-    const bool is_away = verb->asks_server && signed_client_is_for(cli->config_path);
-    enum errc code = is_away ? server_place_open(cli->config_path, &cli->config, &err)
-                             : config_load(cli->config_path, &cli->config, &err);
-    int status;
+static void print_text(const char *title, const char *text) {
+    print(stdout, "%-14s %s\n", title, text);
+}
 
-    code = code == OK && !is_away ? local_node_open(cli->config, source, &cli->node, &err) : code;
-    status = code == OK ? verb->run(cli) : cli_fail(&err);
-    if (!verb->asks_server && cli->config != NULL) {
-        status = cli_hand_over(cli->config->data, status);
+static void print_number(const char *title, uint64_t value) {
+    if (value == UINT64_MAX) {
+        print_text(title, "not known");
+    } else {
+        print(stdout, "%-14s %" PRIu64 "\n", title, value);
     }
-    config_free(cli->config);
-    return status;
 }
 
-static bool words_are_known(const struct node_cli *cli) {
-    uint64_t id = 0;
+static enum errc run_status(struct cli *cli, struct err *err) {
+    static struct admin_status report;
+    const struct node_status *status = &report.status;
+    const enum errc code = cli->is_json ? cli_plain(cli, err)
+                                        : server_fetch(&cli->server, "ReadNode", NULL,
+                                                       &admin_status_json, &report, err);
 
-    if (cli->member != NULL && !node_id_read(cli->member, &id)) {
-        print(stderr, "redoubt: a node's id has %d hexadecimal digits\n", NODE_ID_TEXT);
-        return false;
+    if (code != OK || cli->is_json) {
+        return code;
     }
-    return true;
-}
-
-int node_cli(const char *verb_name, int argc, char **argv) {
-    const struct verb *verb = find_verb(verb_name);
-    struct node_cli cli = {.verb = verb_name,
-                           .member = verb->member != WITHOUT ? take_word(&argc, &argv) : NULL};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, verb->asks_server ? OPTION_SERVER : OPTION_NEEDED},
-        {"json", &cli.json, OPTION_FLAG},
-        {"lifetime", &cli.lifetime, OPTION_FREE},
-        {"members", &cli.members, OPTION_FREE},
-        {"address", &cli.address, OPTION_FREE},
-        {"token-file", &cli.token_file, OPTION_FREE},
-        {"ca-sha256", &cli.ca_sha256, OPTION_FREE},
-        {"learner", &cli.learner, OPTION_FLAG},
-        {"force-single", &cli.force_single, OPTION_FREE},
-    };
-
-    if ((verb->member == MUST && cli.member == NULL) ||
-        !read_options(argc, argv, slots, ARRAY_LEN(slots)) || !words_are_known(&cli)) {
-        return CLI_USAGE;
+    print_text("region", report.region);
+    print_node("node", status, status->id);
+    print_text("role", status->role);
+    print_node("leader", status, status->leader);
+    print_text("votes", status->is_voter ? "yes" : "no");
+    print_text("ready", status->ready ? "yes" : "no");
+    print_text("sealed", status->is_sealed ? "yes: the node does not have the root key" : "no");
+    if (status->is_outdated) {
+        print_text("outdated", "yes: the store lacks writes that the node acknowledged, or another "
+                               "process uses the node's id. The node is waiting to be rebuilt");
     }
-    return run_with_config(verb, &cli);
+    print_text("disk full", status->is_disk_full
+                                ? "yes: the node accepts no writes until space is freed"
+                                : "no");
+    print_number("level", status->level);
+    print_number("term", status->term);
+    print_number("commit", status->commit);
+    print_number("applied", status->applied);
+    print_number("log first", status->first);
+    print_number("log last", status->last);
+    print_number("log bytes", status->log_bytes);
+    print_number("snapshot", status->snapshot);
+    print_number("age ms", status->age_ms);
+    print_number("disk free", status->disk_free);
+    return OK;
 }
+
+/* --- token --- */
+
+/* Returns a peer listener at which a new node can join. Any member will do. */
+static const char *join_address(struct server *server, struct member_address *storage) {
+    const struct local_node node = {.config = server->config};
+    AUTO(json_text_release) json_t *response = NULL;
+    char own[LIMIT_ADDRESS + 1];
+    const char *address = "";
+    struct err ignored;
+
+    if (server->config != NULL && local_node_address(&node, false, own, &ignored) == OK) {
+        address = own;
+    } else if (server->config == NULL &&
+               server_call(server, "ListNodes", NULL, &response, &ignored) == OK) {
+        address = member_text(json_array_get(member_get(response, "members"), 0), "address");
+    }
+    if (member_address_parse(address, storage) == OK) {
+        return storage->peer;
+    }
+    return server->config != NULL ? server->config->peer_listen : "HOST:PEERPORT";
+}
+
+/* The printed command reads the token from standard input, because every user of a machine can read
+ * command lines. */
+static enum errc run_token(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    struct member_address storage;
+    const enum errc code =
+        server_call(&cli->server, "CreateJoinToken", cli->request, &response, err);
+
+    if (code != OK) {
+        return code;
+    }
+    member_set_text(response, "address", join_address(&cli->server, &storage));
+    if (cli->is_json) {
+        out_json(cli, response);
+        return OK;
+    }
+    cli_sentence(cli,
+                 "token        {token}\n"
+                 "authority    {ca_sha256} (sha256)\n\n"
+                 "On the new node, with the token in a file or on standard input:\n"
+                 "redoubt node join --config FILE --token-file - --ca-sha256 {ca_sha256} --address "
+                 "{address}",
+                 response);
+    return OK;
+}
+
+#define NODE(...) OPERAND(ARG_ID, "id", "ID", __VA_ARGS__, .member = "id")
+
+const struct command node_commands[] = {
+    {.words = "node list",
+     .summary = "List the nodes of the region",
+     .args = ARGS(OPT_SERVER, OPT_JSON, NODE_IGNORED),
+     .example = "--json",
+     .run = run_list,
+     .operation = "ListNodes"},
+    {.words = "node status",
+     .summary = "Show the role, log position and health of one node",
+     .args = ARGS(OPT_SERVER, OPT_JSON, NODE_IGNORED),
+     .example = "--endpoint https://node2.example.org:7400",
+     .run = run_status,
+     .operation = "ReadNode"},
+    {.words = "node token",
+     .summary = "Create a token with which one new node can join",
+     .args =
+         ARGS(OPT_SERVER,
+              OPT(ARG_DURATION, "lifetime", "DURATION", "How long the token is valid (default: 1h)",
+                  .member = "lifetime", .min = 1, .max = LIMIT_JOIN_TOKEN_S, .exits_1 = true),
+              OPT_JSON, NODE_IGNORED),
+     .example = "--lifetime 7d",
+     .run = run_token},
+    {.words = "node promote",
+     .summary = "Make a node that joined as a learner a voter",
+     .args = ARGS(NODE("The node"), OPT_SERVER, OPT_JSON, NODE_IGNORED),
+     .example = "5f3a9c0e7b1d2468",
+     .operation = "PromoteNode",
+     .success = "Node {id} is now a voter."},
+    {.words = "node remove",
+     .summary = "Remove a node from the region",
+     .args = ARGS(NODE("The node"), OPT_SERVER, OPT_JSON, NODE_IGNORED),
+     .example = "5f3a9c0e7b1d2468",
+     .operation = "RemoveNode",
+     .success = "Node {id} is no longer a member. Stop its server, and never start it again with "
+                "its present data."},
+    {.words = "node transfer",
+     .summary = "Transfer the leadership to another node",
+     .args = ARGS(NODE("The new leader (default: the leader chooses)", IS_OPTIONAL), OPT_SERVER,
+                  OPT_JSON, NODE_IGNORED),
+     .example = "5f3a9c0e7b1d2468",
+     .operation = "TransferLeadership",
+     .success = "The leadership was transferred."},
+    {.words = "node raise-level",
+     .summary = "Turn on this release's new features in the region",
+     .description =
+         "All nodes must run this release. Earlier releases cannot run in the region afterwards.",
+     .args = ARGS(OPT_SERVER, OPT_JSON, NODE_IGNORED),
+     .example = "",
+     .operation = "RaiseLevel",
+     .success = "The level is raised."},
+    {0}};

@@ -255,8 +255,10 @@ static const struct arg *find_option(const struct command *command, const char *
             if (arg->name[len] == '\0') {
                 return arg;
             }
-            found = arg;
-            n_found++;
+            if (found == NULL || strcmp(found->name, arg->name) != 0) {
+                found = arg;
+                n_found++;
+            }
         }
     }
     return n_found == 1 ? found : NULL;

@@ -1,87 +1,63 @@
 #include "server/setup/announce.h"
 
-#include "api/admin/region_endpoint.h"
 #include "base/print.h"
-#include "cluster/raft/join_client.h"
 #include "net/cloud_address.h"
-#include "server/cli/admin_client.h"
+#include "server/command/members.h"
+#include "server/node/join.h"
 
 #include <string.h>
 
-enum { CALL_MS = 10 * 1000, REASON = 300 };
+enum { CALL_MS = 10 * 1000 };
 
-/* An isolated region is left out: the new region would not know that it is isolated. */
-bool announce_is_for(const struct region_row *row) {
-    return !row->is_removed && !row->is_isolated && row->addresses[0] != '\0' &&
-           !cloud_address_is(row->addresses);
+/* An isolated peer is left out, because the new region would not know that the peer is isolated. */
+bool announce_is_for(const json_t *peer) {
+    const char *addresses = member_text(peer, "addresses");
+
+    return !member_bool(peer, "removed") && !member_bool(peer, "isolated") &&
+           addresses[0] != '\0' && !cloud_address_is(addresses);
 }
 
-static void fill_ask(const struct announcement *news, struct admin_ask *ret) {
-    *ret = (struct admin_ask){.addresses = (char *)(uintptr_t)news->address};
-    (void)snprintf(ret->region, sizeof(ret->region), "%s", news->region);
-    (void)snprintf(ret->how, sizeof(ret->how), "%s",
-                   news->is_isolated ? REGION_ISOLATED : REGION_TRUSTED);
-}
-
-enum errc announce_here(const struct config *config, const struct announcement *news,
-                        struct err *err) {
-    struct admin_ask ask;
-
-    fill_ask(news, &ask);
-    return admin_client_print(config->data, "/v1/regions/add", &ask, NULL, NULL, err);
-}
-
-/* Tries the region's nodes in turn. A repeated introduction does no harm. */
-static enum errc introduce(const struct config *config, const struct region_row *row,
-                           const struct buf *body, struct err *err) {
+/* Tries the peer's nodes in turn. A repeated introduction does no harm. */
+static enum errc introduce(const struct config *config, const json_t *peer, const json_t *request,
+                           struct err *err) {
     enum errc code = ERR_UNAVAILABLE;
-    bool is_refused = false;
+    int status = 0;
 
-    for (const char *at = row->addresses; code != OK && !is_refused && *at != '\0';) {
+    for (const char *at = member_text(peer, "addresses");
+         (status == 0 || status >= 500) && *at != '\0';) {
         const size_t len = strcspn(at, ",");
-        char address[LIMIT_ADDRESS + 1], reason[REASON];
+        char address[LIMIT_ADDRESS + 1];
         struct join_call call = {.address = address,
-                                 .region = row->name,
+                                 .region = member_text(peer, "name"),
                                  .ca_path = config->peer_ca,
                                  .cert_path = config->peer_cert,
                                  .key_path = config->peer_key,
-                                 .method = "POST",
-                                 .path = REGION_INTRODUCE_PATH,
-                                 .body = body,
+                                 .path = "/v1/regions/introduce",
                                  .timeout_ms = CALL_MS};
         (void)snprintf(address, sizeof(address), "%.*s", (int)len, at);
-        code = join_call_run(&call, err);
-        if (code == OK && call.status != 200) {
-            admin_client_reason(&call.answer, reason, sizeof(reason));
-            code = err_set(err, ERR_ACCESS_DENIED, "%s",
-                           call.status == 404 ? "It runs an earlier release." : reason);
-            is_refused = call.status < 500;
-        }
-        buf_fini(&call.answer);
+        code = join_post(&call, request, NULL, err);
+        status = call.status;
         at += len + (at[len] == ',');
     }
-    return code;
+    return status == 404 ? err_set(err, code, "It runs an earlier release.") : code;
 }
 
-void announce_to_others(const struct config *config, const struct region_rows *others,
-                        const struct announcement *news) {
-    struct admin_ask ask;
-    struct buf body;
+void announce_to_peers(const struct config *config, const json_t *peers, const json_t *request,
+                       const char *ca_sha256) {
+    const char *region = member_text(request, "region");
+    const json_t *peer;
+    size_t i;
 
-    fill_ask(news, &ask);
-    buf_init(&body, LIMIT_ADMIN_BODY);
-    admin_ask_write(&body, &ask);
-    for (size_t i = 0; i < others->n; i++) {
-        const struct region_row *row = &others->rows[i];
+    json_array_foreach(peers, i, peer) {
+        const char *name = member_text(peer, "name");
         struct err why;
-        if (announce_is_for(row) && introduce(config, row, &body, &why) != OK) {
+        if (announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {
             print(stderr,
-                  "redoubt: %s could not be told of %s: %s\n"
-                  "When both run, type on a node of %s:\n"
+                  "redoubt: could not announce %s to %s: %s\n"
+                  "When both regions run, type this on a node of %s:\n"
                   "  sudo redoubt region add %s --address %s --ca-sha256 %s%s\n",
-                  row->name, news->region, why.message, row->name, news->region, news->address,
-                  news->fingerprint, news->is_isolated ? " --isolated yes" : "");
+                  region, name, why.message, name, region, member_text(request, "addresses"),
+                  ca_sha256, member_is(request, "how", "isolated") ? " --isolated" : "");
         }
     }
-    buf_fini(&body);
 }

@@ -1,23 +1,19 @@
-/* `redoubt init`: a new deployment, of one region with one node. */
-#include "server/setup/setup_cli.h"
-
+/* `redoubt init`: creates a new deployment with one region and one node. */
 #include "base/print.h"
 #include "crypto/tls/tls.h"
 #include "model/secret_id.h"
 #include "server/setup/install.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 struct init {
     const char *region, *hosts, *port, *account;
-    struct install_options install;
     char typed_region[TLS_HOSTS_MAX], typed_hosts[TLS_HOSTS_MAX], machine[HOST_NAME_MAX + 1];
     char hosts_with_port[2 * TLS_HOSTS_MAX];
 };
 
-/* Returns what was typed, or `usual` for an empty line; NULL: the input has ended. */
+/* Returns the answer, or `usual` for an empty line, or NULL at the end of the input. */
 static const char *ask(const char *question, const char *usual, char out[TLS_HOSTS_MAX]) {
     size_t len = 0;
 
@@ -29,14 +25,16 @@ static const char *ask(const char *question, const char *usual, char out[TLS_HOS
     for (const char *at = out; *at != '\0'; at++) {
         if (strchr(" \t\r\n", *at) == NULL ||
             (*at == ' ' && len > 0 && out[len - 1] != ',' && strchr(" \t\r\n,", at[1]) == NULL)) {
-            out[len++] = *at; /* a blank within a name is a mistake, and stays one */
+            out[len++] =
+                *at; /* A space inside a name is kept, so that the name is refused later. */
         }
     }
     out[len] = '\0';
     return len > 0 ? out : usual;
 }
 
-static bool complete(struct init *init) {
+/* On a terminal, asks for the region and the host if they were not given. */
+static enum errc complete(struct cli *cli, struct init *init, struct err *err) {
     const bool asks = isatty(STDIN_FILENO) == 1;
 
     if (gethostname(init->machine, sizeof(init->machine) - 1) != 0) {
@@ -46,19 +44,14 @@ static bool complete(struct init *init) {
         init->region = ask("Name of the region", "us-east-1", init->typed_region);
     }
     if (init->region == NULL || !region_name_is_valid(init->region)) {
-        print(stderr, "redoubt: --region must be a name such as us-east-1\n");
-        return false;
+        return cli_usage(cli, err, "--region must be a name such as us-east-1");
     }
     if (init->hosts == NULL) {
         init->hosts = asks ? ask("Name or address by which others reach this machine",
                                  init->machine, init->typed_hosts)
                            : init->machine;
     }
-    if (!account_is_valid(init->account)) {
-        print(stderr, "redoubt: --account must be twelve digits\n");
-        return false;
-    }
-    return init->hosts != NULL;
+    return init->hosts != NULL ? OK : cli_usage(cli, err, "--host is missing");
 }
 
 /* --port P is the same as --host HOST:P. */
@@ -73,13 +66,14 @@ static enum errc read_address(struct init *init, struct err *err) {
         snprintf(init->hosts_with_port, sizeof(init->hosts_with_port), "%s:%s%s", address.host,
                  init->port,
                  init->hosts + strcspn(init->hosts, ",")) >= (int)sizeof(init->hosts_with_port)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "--port must be one number, --host a few names");
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "--port must be a single number, and --host a short list of names");
     }
     init->hosts = init->hosts_with_port;
     return setup_address_read(init->hosts, &address, err);
 }
 
-/* What all regions will share: the authority, and the key of the account's root. */
+/* Creates the certificate authority that all regions will share, and the first node's setup. */
 static enum errc make_deployment(struct site *site, const struct init *init, struct setup *setup,
                                  struct err *err) {
     char ca[PATH_MAX], ca_key[PATH_MAX];
@@ -96,44 +90,59 @@ static enum errc make_deployment(struct site *site, const struct init *init, str
 static void print_made(const struct site *site, const struct init *init) {
     print(stdout,
           "Region %s is set up in %s:\n"
-          "  " SETUP_ROOT_KEY "   opens the region's secrets. Keep a copy elsewhere: without it "
+          "  " SETUP_ROOT_KEY "   decrypts the region's secrets. Keep a copy elsewhere: without it "
           "they are lost\n"
           "  " SETUP_CA_KEY "     lets `redoubt invite` add nodes and regions. Keep a copy too\n"
-          "  " SETUP_CA "     is what clients must trust (AWS_CA_BUNDLE)\n"
+          "  " SETUP_CA "     is the CA certificate that clients must trust (AWS_CA_BUNDLE)\n"
           "  " SETUP_ADMIN_ENV "  has the key of the administrator of account %s, for a shell\n",
           init->region, site->folder, init->account);
 }
 
-int init_cli(const char *name, int argc, char **argv) {
-    static struct init init = {.account = "123456789012"};
+static enum errc run_init(struct cli *cli, struct err *err) {
     static struct site site;
-    const struct option_slot slots[] = {
-        {"region", &init.region, OPTION_FREE},     {"host", &init.hosts, OPTION_FREE},
-        {"port", &init.port, OPTION_FREE},         {"account", &init.account, OPTION_FREE},
-        {"dir", &init.install.dir, OPTION_FREE},   {"data", &init.install.data, OPTION_FREE},
-        {"bind", &init.install.bind, OPTION_FREE}, {"start", &init.install.start, OPTION_FREE}};
+    struct init init = {.region = arg_text(cli, "region"),
+                        .hosts = arg_text(cli, "host"),
+                        .port = arg_text(cli, "port"),
+                        .account = arg_text(cli, "account")};
     struct setup setup;
-    struct err err;
-    enum errc code;
+    struct err why;
+    enum errc code = complete(cli, &init, err);
 
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
-        !install_options_read(&init.install) || !complete(&init)) {
-        return CLI_USAGE;
+    if (code != OK) {
+        return code;
     }
-    if (read_address(&init, &err) != OK) {
-        (void)cli_fail(&err);
-        return CLI_USAGE;
+    if (read_address(&init, &why) != OK) {
+        return cli_usage(cli, err, "%s", why.message);
     }
     setup_init(&setup);
-    code = site_open(&site, init.install.dir, init.install.data, &err);
-    code = code == OK ? site_check_new(&site, &err) : code;
-    code = code == OK ? make_deployment(&site, &init, &setup, &err) : code;
-    code = code == OK ? install_node(&site, &setup, &init.install, &err) : code;
+    code = site_open(&site, arg_text(cli, "dir"), arg_text(cli, "data"), err);
+    code = code == OK ? site_check_new(&site, err) : code;
+    code = code == OK ? make_deployment(&site, &init, &setup, err) : code;
+    code = code == OK ? install_node(&site, &setup, cli, err) : code;
     site_close(&site, code == OK);
     if (code == OK) {
         print_made(&site, &init);
-        code = install_start(&site, &setup, &init.install, &err);
+        code = install_start(&site, &setup, cli, err);
     }
     setup_fini(&setup);
-    return cli_end(code, &err);
+    return code;
 }
+
+const struct command init_commands[] = {
+    {.words = "init",
+     .summary = "Set up the first node of a new deployment",
+     .description = "Creates the certificate authority, the root key, the configuration and an "
+                    "administrator's access key, and starts the service. On a terminal it asks for "
+                    "a missing region or host.",
+     .args = ARGS(
+         OPT(ARG_REGION, "region", "REGION", "The name of the first region"),
+         OPT(ARG_TEXT, "host", "HOST[,HOST...]",
+             "The names by which others reach this machine (default: its host name)"),
+         OPT(ARG_TEXT, "port", "PORT",
+             "The API's port (default: 7400); PORT+100, +200 and +300 are used too"),
+         OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The first account", .initial = "123456789012"),
+         INSTALL_OPTIONS),
+     .example = "--region us-east-1 --host node1.example.org",
+     .check = install_check,
+     .run = run_init},
+    {0}};

@@ -6,9 +6,7 @@
 #include "crypto/root_key/root_source.h"
 #include "crypto/sigv4/credentials.h"
 #include "crypto/tls/tls.h"
-#include "server/cli/admin_client.h"
 #include "server/cli/client_env.h"
-#include "server/cli/options.h"
 #include "server/dev/probe.h"
 #include "server/node/join.h"
 
@@ -17,27 +15,22 @@
 
 enum { START_MS = 60 * 1000, LOOK_MS = 100 };
 
-bool install_options_read(struct install_options *options) {
-    if (!read_yes_or_no("start", options->start, options->dir == NULL, &options->starts)) {
-        return false;
+enum errc install_check(struct cli *cli, struct err *err) {
+    const char *bind = arg_text(cli, "bind");
+
+    if (arg_given(cli, "dir") && arg_on(cli, "start")) {
+        return cli_usage(cli, err, "--start starts the systemd service, which --dir does not use");
     }
-    if (options->dir != NULL && options->starts) {
-        print(stderr,
-              "redoubt: --start yes starts the systemd service, which --dir does not use\n");
-        return false;
+    if (arg_given(cli, "data") && !arg_given(cli, "dir")) {
+        return cli_usage(cli, err,
+                         "--data needs --dir: the service has its data in /var/lib/redoubt");
     }
-    if (options->data != NULL && options->dir == NULL) {
-        print(stderr,
-              "redoubt: --data needs --dir: the service has its data in /var/lib/redoubt\n");
-        return false;
+    if (bind != NULL && (strlen(bind) > SETUP_HOST || !tls_host_is_valid(bind, strlen(bind)))) {
+        return cli_usage(cli, err,
+                         "--bind must be an address of this machine, such as 192.0.2.7 or "
+                         "[2001:db8::7], without a port");
     }
-    if (options->bind != NULL && (strlen(options->bind) > SETUP_HOST ||
-                                  !tls_host_is_valid(options->bind, strlen(options->bind)))) {
-        print(stderr, "redoubt: --bind must be an address of this machine, such as 192.0.2.7 or "
-                      "[2001:db8::7], without a port\n");
-        return false;
-    }
-    return true;
+    return OK;
 }
 
 static enum errc own_address(const struct setup *setup, struct setup_address *ret,
@@ -74,16 +67,16 @@ static enum errc add_listener(struct setup *all, const char *name, const char *h
 }
 
 /* By default the node listens on all addresses, unless its own address is a loopback address. */
-static const char *bind_of(const struct setup_address *own, const struct install_options *options) {
-    if (options->bind != NULL || host_is_loopback(own->host)) {
-        return options->bind != NULL ? options->bind : own->host;
+static const char *bind_of(const struct setup_address *own, const char *given) {
+    if (given != NULL || host_is_loopback(own->host)) {
+        return given != NULL ? given : own->host;
     }
     return own->host[0] == '[' ? "[::]" : "0.0.0.0";
 }
 
 static enum errc add_listeners(struct setup *all, const struct setup_address *own,
-                               const struct install_options *options, struct err *err) {
-    const char *bind = bind_of(own, options);
+                               const struct cli *cli, struct err *err) {
+    const char *bind = bind_of(own, arg_text(cli, "bind"));
     char text[LIMIT_ADDRESS + 1];
     enum errc code = add_listener(all, "api listen", bind, own->port, err);
 
@@ -99,7 +92,7 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
 
 /* This machine's settings come first, so they override the inherited settings. */
 static enum errc make_config(const struct site *site, const struct setup *setup,
-                             const struct setup_address *own, const struct install_options *options,
+                             const struct setup_address *own, const struct cli *cli,
                              struct buf *out, struct err *err) {
     static const char *const files[][2] = {{"api tls_cert", "api.crt"},
                                            {"api tls_key", "api.key"},
@@ -113,7 +106,7 @@ static enum errc make_config(const struct site *site, const struct setup *setup,
     all.entries.cap += LIMIT_INVITATION;
     setup_add_text(&all, SETUP_SETTING, "node region", setup_find(setup, SETUP_FACT, "region"));
     setup_add_text(&all, SETUP_SETTING, "node data", site->has_data_inside ? "data" : site->data);
-    code = add_listeners(&all, own, options, err);
+    code = add_listeners(&all, own, cli, err);
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
         setup_add_text(&all, SETUP_SETTING, files[i][0], files[i][1]);
     }
@@ -208,8 +201,8 @@ static enum errc begin_store(struct site *site, const struct setup *setup, struc
     return code;
 }
 
-enum errc install_node(struct site *site, const struct setup *setup,
-                       const struct install_options *options, struct err *err) {
+enum errc install_node(struct site *site, const struct setup *setup, const struct cli *cli,
+                       struct err *err) {
     const bool is_first = setup_find(setup, SETUP_FACT, "token") == NULL;
     const char *account = setup_find(setup, SETUP_FACT, "account");
     struct setup_address own;
@@ -217,7 +210,7 @@ enum errc install_node(struct site *site, const struct setup *setup,
     enum errc code = own_address(setup, &own, err);
 
     buf_init(&config, LIMIT_INVITATION);
-    code = code == OK ? make_config(site, setup, &own, options, &config, err) : code;
+    code = code == OK ? make_config(site, setup, &own, cli, &config, err) : code;
     code = code == OK ? put_files(site, setup, err) : code;
     code = code == OK && account != NULL ? make_credentials(site, account, err) : code;
     code = code == OK && is_first ? make_root_key(site, err) : code;
@@ -234,7 +227,9 @@ enum errc install_node(struct site *site, const struct setup *setup,
 /* --- the start --- */
 
 static enum errc start_service(const struct site *site, struct err *err) {
-    static struct admin_status report;
+    AUTO(json_text_release) json_t *status = NULL;
+    struct server server;
+    bool is_ready = false;
     const struct child_run run = {.path = "/bin/systemctl",
                                   .arguments =
                                       (const char *const[]){"enable", "--now", "redoubt", NULL},
@@ -249,25 +244,34 @@ static enum errc start_service(const struct site *site, struct err *err) {
                        "See `journalctl -u redoubt`",
                        why.message);
     }
-    for (; world_mono_ms(world_system()) < until; pause_for(LOOK_MS, NULL)) {
-        if (admin_client_fetch(site->data, "/v1/status", NULL, NULL, &admin_status_json, &report,
-                               &why) == OK &&
-            report.status.ready && report.status.is_voter && !report.status.is_sealed) {
-            return OK;
-        }
+    if (server_open(&server, site->config, err) != OK) {
+        return err->code;
+    }
+    while (!is_ready && world_mono_ms(world_system()) < until) {
+        pause_for(LOOK_MS, NULL);
+        is_ready = server_call(&server, "ReadNode", NULL, &status, &why) == OK &&
+                   member_bool(status, "ready") && member_bool(status, "voter") &&
+                   !member_bool(status, "sealed");
+    }
+    server_close(&server);
+    if (is_ready) {
+        return OK;
     }
     return err_set(err, ERR_UNAVAILABLE,
                    "the node is set up and started, but %s. See `redoubt node status` and "
                    "`journalctl -u redoubt`",
-                   report.status.is_sealed ? "it is sealed: `redoubt key status` says why"
-                                           : "it is not ready yet. It may still be receiving the "
-                                             "region's data, or a firewall may block its ports");
+                   member_bool(status, "sealed")
+                       ? "it is sealed: `redoubt key status` says why"
+                       : "it is not ready yet. It may still be receiving the "
+                         "region's data, or a firewall may block its ports");
 }
 
-enum errc install_start(const struct site *site, const struct setup *setup,
-                        const struct install_options *options, struct err *err) {
+enum errc install_start(const struct site *site, const struct setup *setup, const struct cli *cli,
+                        struct err *err) {
     const char *region = setup_find(setup, SETUP_FACT, "region");
-    const bool starts = options->starts && access("/run/systemd/system", F_OK) == 0;
+    const bool wants_start =
+        arg_given(cli, "start") ? arg_on(cli, "start") : !arg_given(cli, "dir");
+    const bool starts = wants_start && access("/run/systemd/system", F_OK) == 0;
     char address[LIMIT_ADDRESS + 1];
     struct setup_address own;
     struct buf word;

@@ -3,22 +3,26 @@
 #ifndef SERVER_SETUP_INSTALL_H
 #define SERVER_SETUP_INSTALL_H
 
+#include "server/command/command.h"
 #include "server/setup/site.h"
 
-/* The options of both commands; NULL: not given. */
-struct install_options {
-    const char *dir, *data, *bind, *start;
-    bool starts; /* the service: set by install_options_read */
-};
-/* Prints the reason and returns false if an option is wrong. */
-bool install_options_read(struct install_options *options);
+/* The options of both commands, and their check. */
+#define INSTALL_OPTIONS                                                                            \
+    OPT(ARG_FOLDER, "dir", "FOLDER",                                                               \
+        "Set the node up in this folder, and not as the systemd service"),                         \
+        OPT(ARG_FOLDER, "data", "FOLDER",                                                          \
+            "With --dir: the data folder (default: `data` inside --dir)"),                         \
+        OPT(ARG_TEXT, "bind", "ADDRESS", "Listen only on this local address"),                     \
+        OPT_SWITCH("start",                                                                        \
+                   "Start the service, which is the default without --dir; `--start no` does not")
+command_fn install_check;
 
 /* If the setup has a join token, the node joins its region. Otherwise the node founds a new region
  * and creates the region's root key. */
 MUSTCHECK enum errc install_node(struct site *site, const struct setup *setup,
-                                 const struct install_options *options, struct err *err);
+                                 const struct cli *cli, struct err *err);
 /* Starts the service and waits for it, or prints the command that starts the node. */
 MUSTCHECK enum errc install_start(const struct site *site, const struct setup *setup,
-                                  const struct install_options *options, struct err *err);
+                                  const struct cli *cli, struct err *err);
 
 #endif

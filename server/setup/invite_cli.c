@@ -1,17 +1,14 @@
-/* `redoubt invite`: for each new machine a setup, which waits at this node, and the line that
- * fetches it. */
-#include "server/setup/setup_cli.h"
-
-#include "api/admin/invitation_endpoint.h"
+/* `redoubt invite`: stores a setup for each new machine at this node, and prints the line with
+ * which the machine fetches its setup. */
 #include "api/admin/invitations.h"
 #include "base/ini_file.h"
 #include "base/print.h"
 #include "cluster/raft/transport/member.h"
 #include "crypto/tls/tls.h"
 #include "model/secret_id.h"
-#include "server/cli/admin_client.h"
 #include "server/cli/client_env.h"
 #include "server/cli/region_cli.h"
+#include "server/command/command.h"
 #include "server/config/root_credentials.h"
 #include "server/setup/announce.h"
 #include "server/setup/inherit.h"
@@ -32,19 +29,26 @@ struct guest {
 };
 
 struct invite {
+    struct cli *cli;
+    const struct config *config;
     const char *ca_key;
-    const char *isolated;            /* the flag; NULL: not given */
+    bool is_isolated;
     struct credentials *credentials; /* owned; it has no keys if the node has no such file */
     char usual_ca_key[PATH_MAX];
-    struct config *config; /* owned */
-    struct admin_status group;
-    struct region_rows others; /* owned */
-    struct invitation common;  /* without a secret */
+    json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
+    struct invitation common; /* the part that all invitations share; it has no secret */
     struct guest guests[GUESTS];
     size_t n;
 };
 
-/* --- what is asked for --- */
+/* Parses the address of the region's member `i`. Returns false if the member has no listeners. */
+static bool member_at(const struct invite *invite, size_t i, struct member_address *ret) {
+    const json_t *member = json_array_get(member_get(invite->status, "members"), i);
+
+    return member_address_parse(member_text(member, "address"), ret) == OK;
+}
+
+/* --- checking the request --- */
 
 static enum errc read_guest(const struct invite *invite, struct guest *guest, struct err *err) {
     const char *word = guest->hosts, *sign = strchr(word, '=');
@@ -56,8 +60,8 @@ static enum errc read_guest(const struct invite *invite, struct guest *guest, st
     }
     (void)snprintf(guest->region, sizeof(guest->region), "%.*s", (int)len, word);
     if (len > LIMIT_REGION_NAME || !region_name_is_valid(guest->region)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: a region has a name such as us-east-1",
-                       word);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s: the region must have a name such as us-east-1", word);
     }
     guest->is_new_region = strcmp(guest->region, invite->config->region) != 0;
     guest->hosts = sign + 1;
@@ -68,8 +72,10 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
                              struct err *err) {
     char peer[LIMIT_ADDRESS + 1];
     struct member_address member;
+    const json_t *row;
+    size_t i;
 
-    if (invite->isolated != NULL && !guest->is_new_region) {
+    if (invite->is_isolated && !guest->is_new_region) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "--isolated is for new regions, and %s would be a node of %s: write "
                        "REGION=%s",
@@ -79,7 +85,8 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     for (const struct guest *other = invite->guests; other < guest; other++) {
         if (guest->is_new_region && strcmp(other->region, guest->region) == 0) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "%s begins with one machine: invite its other nodes there",
+                           "%s begins with one machine. Invite its other nodes from that machine "
+                           "after it has joined",
                            guest->region);
         }
         if (strcmp(other->address.host, guest->address.host) == 0 &&
@@ -87,18 +94,18 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
             return err_set(err, ERR_INVALID_PARAMETER, "%s is named twice", guest->address.host);
         }
     }
-    for (size_t i = 0; guest->is_new_region && i < invite->others.n; i++) {
-        if (strcmp(invite->others.rows[i].name, guest->region) == 0 &&
-            !invite->others.rows[i].is_removed) {
-            return err_set(err, ERR_RESOURCE_EXISTS,
-                           "%s is a region already: invite its nodes there. If it has never "
-                           "joined, first run `redoubt region remove %s`",
-                           guest->region, guest->region);
+    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        if (guest->is_new_region && member_is(row, "name", guest->region) &&
+            !member_bool(row, "removed")) {
+            return err_set(
+                err, ERR_RESOURCE_EXISTS,
+                "%s is a region already: invite more nodes from its first machine. If it has never "
+                "joined, first run `redoubt region remove %s`",
+                guest->region, guest->region);
         }
     }
-    for (size_t i = 0; i < invite->group.status.n_members; i++) {
-        if (member_address_parse(invite->group.status.members[i].address, &member) == OK &&
-            strcmp(member.peer, peer) == 0) {
+    json_array_foreach(member_get(invite->status, "members"), i, row) {
+        if (member_at(invite, i, &member) && strcmp(member.peer, peer) == 0) {
             return err_set(err, ERR_RESOURCE_EXISTS,
                            "%s is a node already. If it is lost, first run `redoubt node remove`",
                            guest->address.host);
@@ -120,56 +127,47 @@ static enum errc find_ca_key(struct invite *invite, struct err *err) {
                ? OK
                : err_set(err, ERR_INVALID_REQUEST,
                          "this machine does not have the authority's key (" SETUP_CA_KEY
-                         "): invite on the region's first machine, or name it with --ca-key");
+                         "). Run this command on the region's first machine, or name the key with "
+                         "--ca-key");
 }
 
 static enum errc find_own_address(struct invite *invite, struct err *err) {
-    const struct node_status *status = &invite->group.status;
     struct member_address own;
+    const json_t *row;
+    size_t i;
 
-    for (size_t i = 0; i < status->n_members; i++) {
-        if (status->members[i].id == status->id &&
-            member_address_parse(status->members[i].address, &own) == OK) {
+    json_array_foreach(member_get(invite->status, "members"), i, row) {
+        if (member_is(row, "id", member_text(invite->status, "node")) &&
+            member_at(invite, i, &own)) {
             (void)snprintf(invite->common.address, sizeof(invite->common.address), "%s", own.peer);
             return OK;
         }
     }
-    return err_set(err, ERR_INVALID_REQUEST,
-                   "other machines have no address of this node: set [raft] listen, [raft] address "
-                   "and [peer] address, and restart it");
+    return err_set(
+        err, ERR_INVALID_REQUEST,
+        "this node has no address that other machines can reach: set [raft] listen, [raft] address "
+        "and [peer] address, and restart it");
 }
 
 /* Checks the request, and reads the state of the region. Changes nothing. */
-static enum errc look(struct invite *invite, const char *config_path, struct err *err) {
-    char absolute[PATH_MAX]; /* so that the folders which settings name are the same there */
-    enum errc code = config_load(realpath(config_path, absolute) != NULL ? absolute : config_path,
-                                 &invite->config, err);
+static enum errc check_request(struct invite *invite, struct err *err) {
+    struct server *server = &invite->cli->server;
+    enum errc code = OK;
 
-    if (code == OK) {
-        (void)snprintf(invite->common.region, sizeof(invite->common.region), "%.*s",
-                       LIMIT_REGION_NAME, invite->config->region);
-    }
+    (void)snprintf(invite->common.region, sizeof(invite->common.region), "%.*s", LIMIT_REGION_NAME,
+                   server->region);
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         code = read_guest(invite, &invite->guests[i], err);
     }
     code = code == OK ? find_ca_key(invite, err) : code;
-    if (code != OK) {
-        return code;
-    }
-    code = tls_fingerprint(invite->config->peer_ca, invite->common.fingerprint, err);
     if (code == OK) {
-        code = admin_client_fetch(invite->config->data, "/v1/status", NULL, NULL,
-                                  &admin_status_json, &invite->group, err);
+        code = tls_fingerprint(invite->config->peer_ca, invite->common.fingerprint, err);
     }
-    if (code == OK) {
-        code = admin_client_fetch(invite->config->data, "/v1/regions", NULL, NULL,
-                                  &region_rows_json, &invite->others, err);
-    }
+    code = code == OK ? server_call(server, "ReadNode", NULL, &invite->status, err) : code;
+    code = code == OK ? server_call(server, "ListRegions", NULL, &invite->regions, err) : code;
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
-    if (code == OK && invite->isolated != NULL) {
-        code = region_check_isolation(invite->config, err);
-    }
+    code = code == OK && invite->is_isolated ? region_check_isolation(invite->config, err) : code;
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         code = check_guest(invite, &invite->guests[i], err);
     }
@@ -179,22 +177,16 @@ static enum errc look(struct invite *invite, const char *config_path, struct err
 /* --- the setups --- */
 
 static enum errc add_for_node(const struct invite *invite, struct setup *setup, struct err *err) {
-    const struct admin_ask ask = {.lifetime_s = INVITATION_LIFETIME_S};
-    char token[ADMIN_TOKEN_TEXT + 1] = "";
-    struct buf answer;
+    AUTO(json_text_release) json_t *request = json_object();
+    AUTO(json_text_release) json_t *response = NULL;
     enum errc code = inherit_settings(setup, invite->config, err);
 
-    buf_init(&answer, 0);
+    member_set(request, "lifetime", json_integer(INVITATION_LIFETIME_S));
     if (code == OK) {
-        code = admin_client_ask(invite->config->data, "/v1/tokens", &ask, NULL, &answer, err);
+        code = server_call(&invite->cli->server, "CreateJoinToken", request, &response, err);
     }
-    if (code == OK && !admin_text_read(&answer, "token", token, sizeof(token))) {
-        code = err_set(err, ERR_MALFORMED, "the server's answer cannot be read");
-    }
-    setup_add_text(setup, SETUP_FACT, "token", token);
+    setup_add_text(setup, SETUP_FACT, "token", member_text(response, "token"));
     setup_add_text(setup, SETUP_FACT, "member", invite->common.address);
-    wipe(token, sizeof(token));
-    buf_fini(&answer);
     return code;
 }
 
@@ -205,7 +197,7 @@ static void add_peer(struct setup *setup, const char *region, const char *addres
     setup_add(setup, SETUP_SETTING, name, addresses, len);
 }
 
-/* With the nodes that are invited now. */
+/* Adds this region as a peer, including the nodes that this command invites. */
 static void add_own_region(const struct invite *invite, struct setup *setup) {
     char text[LIMIT_ADDRESS + 1];
     struct member_address member;
@@ -213,9 +205,8 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
 
     buf_init(&list, LIMIT_INVITATION);
     buf_append_str(&list, invite->common.address);
-    for (size_t i = 0; i < invite->group.status.n_members; i++) {
-        if (member_address_parse(invite->group.status.members[i].address, &member) == OK &&
-            strcmp(member.peer, invite->common.address) != 0) {
+    for (size_t i = 0; i < json_array_size(member_get(invite->status, "members")); i++) {
+        if (member_at(invite, i, &member) && strcmp(member.peer, invite->common.address) != 0) {
             buf_printf(&list, ",%s", member.peer);
         }
     }
@@ -233,15 +224,17 @@ static void add_own_region(const struct invite *invite, struct setup *setup) {
 static enum errc add_for_region(const struct invite *invite, const struct guest *guest,
                                 struct setup *setup, struct err *err) {
     char text[LIMIT_ADDRESS + 1];
+    const json_t *row;
+    size_t i;
 
-    if (invite->isolated == NULL && invite->config->identity_home[0] != '\0') {
+    if (!invite->is_isolated && invite->config->identity_home[0] != '\0') {
         setup_add_text(setup, SETUP_SETTING, "identity home", invite->config->identity_home);
     }
     add_own_region(invite, setup);
-    for (size_t i = 0; i < invite->others.n; i++) {
-        const struct region_row *row = &invite->others.rows[i];
+    json_array_foreach(member_get(invite->regions, "regions"), i, row) {
+        const char *addresses = member_text(row, "addresses");
         if (announce_is_for(row)) {
-            add_peer(setup, row->name, row->addresses, strlen(row->addresses));
+            add_peer(setup, member_text(row, "name"), addresses, strlen(addresses));
         }
     }
     for (const struct guest *other = invite->guests; other < invite->guests + invite->n; other++) {
@@ -250,23 +243,25 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
             add_peer(setup, other->region, text, strlen(text));
         }
     }
-    return invite->isolated != NULL
+    return invite->is_isolated
                ? OK
                : setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
 }
 
-/* An isolated region creates its own key for the root. Other machines get this node's file. If
- * there is none, they are told who administers, because they could not find that out. */
+/* An isolated region creates its own root access key. Other machines get this node's credentials
+ * file. Without that file, they need [api] administrators to know which account administers the
+ * region. */
 static enum errc add_credentials(const struct invite *invite, struct setup *setup,
                                  struct err *err) {
     const struct config *config = invite->config;
     const char *account = credentials_account(invite->credentials);
 
-    if (invite->isolated != NULL) {
+    if (invite->is_isolated) {
         if (account == NULL) {
-            return err_set(err, ERR_INVALID_REQUEST,
-                           "an isolated region gets a key for the root of this region's account, "
-                           "and this region has several: set it up by hand (docs/by-hand.md)");
+            return err_set(
+                err, ERR_INVALID_REQUEST,
+                "an isolated region needs one account for its root key, but this region's "
+                "credentials have several. Set the new region up by hand (docs/by-hand.md)");
         }
         setup_add_text(setup, SETUP_FACT, "account", account);
         return OK;
@@ -298,35 +293,34 @@ static enum errc make_setup(const struct invite *invite, const struct guest *gue
 
 /* --- the invitations --- */
 
-/* The server records the invitation before its file exists, so that none lacks a record. */
-static enum errc leave(const char *data, const struct invitation *invitation,
-                       struct invitation_row *row, const struct buf *sealed, struct err *err) {
-    struct admin_ask ask = {.id = 0};
+/* The server writes the audit record before the file exists, so that no invitation lacks a record.
+ */
+static enum errc store_invitation(struct server *server, const struct invitation *invitation,
+                                  struct invitation_row *row, const struct buf *sealed,
+                                  struct err *err) {
+    AUTO(json_text_release) json_t *request = json_object();
     uint8_t ticket[DIGEST_SIZE];
-    struct buf description;
+    AUTO(buf_fini) struct buf text;
     enum errc code;
 
     invitation_ticket(invitation, ticket);
     row->id = invitation_id(ticket);
-    buf_init(&description, LIMIT_ADMIN_BODY);
-    json_struct_write(&description, &invitation_row_json, row);
-    buf_append_u8(&description, '\0');
-    ask.document = (char *)description.data;
-    code = description.failed ? err_default(err, ERR_NO_MEMORY)
-                              : admin_client_fetch(data, INVITATION_CREATE_PATH, &ask, NULL,
-                                                   &invitation_row_json, row, err);
-    code = code == OK ? act_as_owner(data, err) : code;
-    code = code == OK ? invitations_put(data, ticket, row, sealed, err) : code;
+    buf_init(&text, LIMIT_ADMIN_BODY);
+    json_struct_write(&text, &invitation_row_json, row);
+    member_set(request, "document",
+               text.failed ? NULL : json_stringn((const char *)text.data, text.len));
+    code = server_fetch(server, "CreateInvitation", request, &invitation_row_json, row, err);
+    code = code == OK ? act_as_owner(server->config->data, err) : code;
+    code = code == OK ? invitations_put(server->config->data, ticket, row, sealed, err) : code;
     act_as_self();
-    buf_fini(&description);
     return code;
 }
 
-/* `echo` is a part of the shell: the invitation is on no command line. */
-static enum errc print_line(const struct guest *guest, const struct invitation *invitation,
-                            struct err *err) {
-    struct buf text, line;
-    bool is_printed;
+/* `echo` is built into the shell, so the invitation appears in no process's command line. */
+static enum errc print_line(struct cli *cli, const struct guest *guest,
+                            const struct invitation *invitation, struct err *err) {
+    AUTO(buf_fini) struct buf text;
+    AUTO(buf_fini) struct buf line;
 
     buf_init(&text, INVITATION_LINE);
     buf_init(&line, INVITATION_LINE);
@@ -334,24 +328,32 @@ static enum errc print_line(const struct guest *guest, const struct invitation *
     buf_append_str(&line, "echo ");
     shell_word_write(&line, (const char *)text.data, text.failed ? 0 : text.len - 1);
     buf_append_str(&line, " | sudo redoubt join\n");
+    if (text.failed || line.failed) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    if (cli->is_json) {
+        AUTO(json_text_release)
+        json_t *row = MEMBERS("host", guest->address.host, "region", guest->region, "invitation",
+                              (const char *)text.data);
+        out_list(cli, "invitations");
+        out_row(cli, row);
+        return OK;
+    }
     print(stdout, "# On %s, %s %s (good once, for an hour):\n", guest->address.host,
           guest->is_new_region ? "for the new region" : "for a new node of", guest->region);
-    is_printed = !text.failed && !line.failed && print_bytes(stdout, line.data, line.len);
-    buf_fini(&text);
-    buf_fini(&line);
-    return is_printed ? OK : err_set(err, ERR_IO, "the invitation could not be printed");
+    return print_bytes(stdout, line.data, line.len)
+               ? OK
+               : err_set(err, ERR_IO, "the invitation could not be printed");
 }
 
 static enum errc invite_one(const struct invite *invite, const struct guest *guest,
                             struct err *err) {
     struct invitation invitation = invite->common;
-    struct invitation_row row = {.kind = !guest->is_new_region      ? INVITATION_NODE
-                                         : invite->isolated != NULL ? INVITATION_ISOLATED_REGION
-                                                                    : INVITATION_REGION};
-    const struct announcement news = {.region = guest->region,
-                                      .address = row.address,
-                                      .fingerprint = invitation.fingerprint,
-                                      .is_isolated = invite->isolated != NULL};
+    struct invitation_row row = {.kind = !guest->is_new_region ? INVITATION_NODE
+                                         : invite->is_isolated ? INVITATION_ISOLATED_REGION
+                                                               : INVITATION_REGION};
+    AUTO(json_text_release) json_t *peer = NULL;
+    struct server *server = &invite->cli->server;
     struct setup setup;
     struct buf sealed;
     enum errc code;
@@ -365,43 +367,61 @@ static enum errc invite_one(const struct invite *invite, const struct guest *gue
     code = code == OK ? invitation_seal(&invitation, &setup, &sealed, err) : code;
     setup_fini(&setup);
     if (code == OK && guest->is_new_region) {
-        code = announce_here(invite->config, &news, err);
+        peer = MEMBERS("region", guest->region, "addresses", row.address, "how",
+                       invite->is_isolated ? "isolated" : "trusted");
+        code = server_call(server, "AddRegion", peer, NULL, err);
     }
-    code = code == OK ? leave(invite->config->data, &invitation, &row, &sealed, err) : code;
+    code = code == OK ? store_invitation(server, &invitation, &row, &sealed, err) : code;
     buf_fini(&sealed);
     if (code == OK && guest->is_new_region) {
-        announce_to_others(invite->config, &invite->others, &news);
+        announce_to_peers(invite->config, member_get(invite->regions, "regions"), peer,
+                          invitation.fingerprint);
     }
-    code = code == OK ? print_line(guest, &invitation, err) : code;
+    code = code == OK ? print_line(invite->cli, guest, &invitation, err) : code;
     wipe(&invitation, sizeof(invitation));
     return code;
 }
 
-int invite_cli(const char *name, int argc, char **argv) {
-    static struct invite invite;
-    const char *config_path = NULL;
-    const struct option_slot slots[] = {{"config", &config_path, OPTION_NEEDED},
-                                        {"ca-key", &invite.ca_key, OPTION_FREE},
-                                        {"isolated", &invite.isolated, OPTION_FLAG}};
-    struct err err;
+static enum errc run_invite(struct cli *cli, struct err *err) {
+    struct invite invite = {
+        .cli = cli, .ca_key = arg_text(cli, "ca-key"), .is_isolated = arg_on(cli, "isolated")};
+    char *const *machines = arg_words(cli, "machine", &invite.n);
+    const char *given = arg_text(cli, "config");
+    char path[PATH_MAX];
     enum errc code;
 
-    for (const char *word; (word = take_word(&argc, &argv)) != NULL;) {
-        if (invite.n == GUESTS) {
-            print(stderr, "redoubt: invite at most %d machines at once\n", GUESTS);
-            return CLI_USAGE;
-        }
-        invite.guests[invite.n++].hosts = word;
+    if (invite.n > GUESTS) {
+        return cli_usage(cli, err, "invite at most %d machines at once", GUESTS);
     }
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) || invite.n == 0) {
-        return CLI_USAGE;
+    for (size_t i = 0; i < invite.n; i++) {
+        invite.guests[i].hosts = machines[i];
     }
-    code = look(&invite, config_path, &err);
+    /* With an absolute path, folders in inherited settings are also absolute. */
+    code = server_open_local(&cli->server, realpath(given, path) != NULL ? path : given, err);
+    invite.config = cli->server.config;
+    code = code == OK ? check_request(&invite, err) : code;
     for (size_t i = 0; code == OK && i < invite.n; i++) {
-        code = invite_one(&invite, &invite.guests[i], &err);
+        code = invite_one(&invite, &invite.guests[i], err);
     }
-    region_rows_fini(&invite.others);
+    json_decref(invite.status);
+    json_decref(invite.regions);
     credentials_free(invite.credentials);
-    config_free(invite.config);
-    return cli_end(code, &err);
+    return code;
 }
+
+const struct command invite_commands[] = {
+    {.words = "invite",
+     .summary = "Invite machines as nodes of this region, or as new regions",
+     .description = "Prints a line to paste on each machine. A line works once, within an hour. "
+                    "Further names for a machine's certificate may follow after commas.",
+     .args = ARGS(
+         OPERAND(ARG_TEXT, "machine", "[REGION=]HOST[:PORT]",
+                 "A new node; with REGION=, the first node of a new region", IS_REPEATED),
+         OPT_CONFIG,
+         OPT(ARG_FILE, "ca-key", "FILE", "The CA's key (default: ca.key beside the configuration)"),
+         OPT_SWITCH("isolated",
+                    "The new regions get neither the CA's key nor this region's identities"),
+         OPT_JSON),
+     .example = "node2.example.org node3.example.org\neu-west-1=node4.example.org",
+     .run = run_invite},
+    {0}};

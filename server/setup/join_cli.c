@@ -1,12 +1,7 @@
-/* `redoubt join`: this machine becomes what an invitation says. */
-#include "server/setup/setup_cli.h"
-
-#include "api/admin/invitation_endpoint.h"
+/* `redoubt join`: sets this machine up from an invitation. */
 #include "base/print.h"
 #include "base/text_file.h"
-#include "cluster/raft/join_client.h"
 #include "crypto/key_file.h"
-#include "server/cli/admin_client.h"
 #include "server/node/join.h"
 #include "server/setup/install.h"
 #include "server/setup/invitation.h"
@@ -14,12 +9,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* An invitation is handed out once. Its sealed bytes stay here until the node is set up, so that
- * the same line goes on after a failure. */
+/* An invitation can be fetched only once. The encrypted setup is kept in this file until the node
+ * is installed, so that the same line can be pasted again after a failure. */
 #define KEPT      "invitation"
 #define AUTHORITY "invitation.crt"
 
-enum { CALL_MS = 10 * 1000, REASON = 200 };
+enum { CALL_MS = 10 * 1000 };
 
 static enum errc read_invitation(struct invitation *ret, struct err *err) {
     struct secret line = {NULL, 0};
@@ -54,31 +49,31 @@ static enum errc fetch(const struct site *site, const struct invitation *invitat
                              .region = invitation->region,
                              .ca_path = site_path(site, AUTHORITY, ca),
                              .method = "POST",
-                             .path = INVITATION_PATH,
+                             .path = "/v1/invitation",
                              .body = &(struct buf){.data = ticket, .len = sizeof(ticket)},
                              .timeout_ms = CALL_MS};
     enum errc code;
 
     invitation_ticket(invitation, ticket);
-    (void)unlink(ca); /* of an attempt that was killed */
+    (void)unlink(ca); /* An interrupted attempt may have left the file. */
     code = join_fetch_ca(call.address, call.region, invitation->fingerprint, ca, err);
     code = code == OK ? join_call_run(&call, err) : code;
     (void)unlink(ca);
     if (code == OK && call.status >= 500) {
-        char reason[REASON];
-        admin_client_reason(&call.answer, reason, sizeof(reason));
+        struct err why;
+        (void)join_refusal(&call, &why);
         code = err_set(err, ERR_UNAVAILABLE,
-                       "%s cannot hand out the invitation now: %s Paste the same line again when "
-                       "`redoubt status` shows no problem there",
-                       call.address, reason);
+                       "the inviting node cannot hand out the invitation now: %s Paste the same "
+                       "line again when `redoubt status` on that node shows no problem",
+                       why.message);
     }
     if (code == OK && (call.status != 200 ||
                        !invitation_open(invitation, call.answer.data, call.answer.len, ret))) {
-        code = err_set(
-            err, ERR_ACCESS_DENIED,
-            "%s does not have this invitation: it was used, or it has ended, or it was revoked. An "
-            "upgrade of that node from 0.2.0 ends it too. Run `redoubt invite` there again",
-            call.address);
+        code = err_set(err, ERR_ACCESS_DENIED,
+                       "%s does not have this invitation: it was used, has expired or was revoked. "
+                       "Upgrading that node from 0.2.0 also cancels its invitations. Run `redoubt "
+                       "invite` on that node again",
+                       call.address);
     }
     if (code == OK) {
         code = key_file_replace(site_path(site, KEPT, kept), KEY_FILE_PRIVATE, call.answer.data,
@@ -89,7 +84,7 @@ static enum errc fetch(const struct site *site, const struct invitation *invitat
 }
 
 static enum errc set_up(struct site *site, const struct invitation *invitation, struct setup *setup,
-                        const struct install_options *options, struct err *err) {
+                        const struct cli *cli, struct err *err) {
     char kept[PATH_MAX];
     struct err why;
     enum errc code = OK;
@@ -102,7 +97,7 @@ static enum errc set_up(struct site *site, const struct invitation *invitation, 
     if (code != OK) {
         return code;
     }
-    code = install_node(site, setup, options, &why);
+    code = install_node(site, setup, cli, &why);
     if (code != OK) {
         return err_set(err, code, "%.400s. Correct that, then paste the same line again",
                        why.message);
@@ -111,33 +106,30 @@ static enum errc set_up(struct site *site, const struct invitation *invitation, 
     return OK;
 }
 
-int join_cli(const char *name, int argc, char **argv) {
+/* The error does not quote the argument, which may be the secret invitation. */
+static enum errc check_join(struct cli *cli, struct err *err) {
+    bool has_invitation = arg_given(cli, "invitation");
+
+    for (size_t i = 0; i < ARGS_MAX; i++) {
+        const char *text = cli->values[i].text;
+        has_invitation =
+            has_invitation || (text != NULL && strstr(text, INVITATION_PREFIX) != NULL);
+    }
+    return has_invitation ? cli_usage(cli, err,
+                                      "give the invitation on standard input: every user of the "
+                                      "machine can read a command line")
+                          : install_check(cli, err);
+}
+
+static enum errc run_join(struct cli *cli, struct err *err) {
     static struct site site;
-    struct install_options options = {.dir = NULL};
-    const struct option_slot slots[] = {{"dir", &options.dir, OPTION_FREE},
-                                        {"data", &options.data, OPTION_FREE},
-                                        {"bind", &options.bind, OPTION_FREE},
-                                        {"start", &options.start, OPTION_FREE}};
     struct invitation invitation;
     struct setup setup;
-    struct err err;
-    enum errc code;
+    enum errc code = read_invitation(&invitation, err);
 
-    for (int i = 1; i < argc; i++) {
-        if (strstr(argv[i], INVITATION_PREFIX) != NULL) { /* read_options would repeat it */
-            print(stderr,
-                  "redoubt: give the invitation on standard input: every user of the machine "
-                  "can read a command line\n");
-            return CLI_USAGE;
-        }
-    }
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) || !install_options_read(&options)) {
-        return CLI_USAGE;
-    }
     setup_init(&setup);
-    code = read_invitation(&invitation, &err);
-    code = code == OK ? site_open(&site, options.dir, options.data, &err) : code;
-    code = code == OK ? set_up(&site, &invitation, &setup, &options, &err) : code;
+    code = code == OK ? site_open(&site, arg_text(cli, "dir"), arg_text(cli, "data"), err) : code;
+    code = code == OK ? set_up(&site, &invitation, &setup, cli, err) : code;
     wipe(&invitation, sizeof(invitation));
     site_close(&site, code == OK);
     if (code == OK && setup_find(&setup, SETUP_FACT, "token") == NULL) {
@@ -146,7 +138,18 @@ int join_cli(const char *name, int argc, char **argv) {
               " elsewhere: without it the region's secrets are lost.\n",
               setup_find(&setup, SETUP_FACT, "region"), site.folder);
     }
-    code = code == OK ? install_start(&site, &setup, &options, &err) : code;
+    code = code == OK ? install_start(&site, &setup, cli, err) : code;
     setup_fini(&setup);
-    return cli_end(code, &err);
+    return code;
 }
+
+const struct command join_commands[] = {
+    {.words = "join",
+     .summary = "Set up this machine from an invitation",
+     .description = "Reads the line that `redoubt invite` printed from standard input.",
+     .args = ARGS(INSTALL_OPTIONS, OPERAND(ARG_TEXT, "invitation", "INVITATION", "", IS_OPTIONAL,
+                                           IS_REPEATED, IS_HIDDEN)),
+     .example = "< invitation.txt",
+     .check = check_join,
+     .run = run_join},
+    {0}};

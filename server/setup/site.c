@@ -2,7 +2,7 @@
 
 #include "base/folder.h"
 #include "crypto/key_file.h"
-#include "server/cli/options.h"
+#include "server/command/args.h"
 
 #include <errno.h>
 #include <stdio.h>

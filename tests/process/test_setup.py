@@ -152,7 +152,7 @@ def test_an_invitation_is_good_once_and_tells_nobody_else(machines):
     assert "has a node already" in a.join(invitation, status=1).stderr
 
     b.join(f"\ufeff\r\n  echo {invitation} | sudo redoubt join\r\n")  # the whole line, by way of Windows
-    assert "it was used, or it has ended" in c.join(invitation, status=1).stderr
+    assert "it was used, has expired" in c.join(invitation, status=1).stderr
     assert not c.names() and not list((a.folder / "data" / "invitations").iterdir())
     b.start()
     assert not [path for path, data in files_below(a.folder.parent) if secret.encode() in data]
@@ -168,7 +168,7 @@ def test_an_invitation_ends(machines):
         data = path.read_bytes()
         assert 3000 < int.from_bytes(data[:8], "big") / 1000 - time.time() <= 3600
         path.write_bytes(int(time.time() * 1000 - 1).to_bytes(8, "big") + data[8:])
-    assert "it has ended" in b.join(invitation, status=1).stderr
+    assert "has expired" in b.join(invitation, status=1).stderr
     eventually(lambda: not any(path.exists() for path in files), what="nobody has to ask for it")
     # A region that has never come is invited again.
     assert f"redoubt region remove {WEST}" in a.run("invite", f"{WEST}={b.host}", status=1).stderr
@@ -298,7 +298,7 @@ def test_invite_refuses_before_it_changes_anything(machines):
     assert "no server" in a.run("invite", b.host, status=1).stderr
     a.start()
     a.run("invite", status=2)
-    for guests, why in [([a.host], "is a node already"), ([b.host, b.host], "named twice"), (["Moon=x"], "a region has a name"),
+    for guests, why in [([a.host], "is a node already"), ([b.host, b.host], "named twice"), (["Moon=x"], "the region must have a name"),
                         ([f"{WEST}={b.host}", f"{WEST}={c.host}"], "begins with one machine"), ([f"{WEST}={b.host}", "x;y"], "not a valid host"),
                         ([f"{WEST}={b.host}", f"{c.host},x;y"], "not a valid host")]:
         assert why in a.run("invite", *guests, status=1).stderr
@@ -321,7 +321,7 @@ def test_a_user_with_a_policy(machines):
     assert client(ann).list_secrets()["SecretList"] == []
     with pytest.raises(botocore.exceptions.ClientError, match="AccessDenied"):
         client(ann).create_secret(Name="a")
-    assert "--account is missing" in redoubt("user", "list", status=2, **a.admin()).stderr
+    assert re.search(r"(?m)^ann +/", redoubt("user", "list", **a.admin()).stdout)  # in the signer's account
 
 
 def test_a_certificate_for_the_api_opens_nothing_between_nodes(machines):

@@ -1,5 +1,5 @@
 /* Words of the commands for identities: which of them are names. */
-#include "server/cli/identity_cli.h"
+#include "server/command/command.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,19 +8,24 @@
 
 #include <cmocka.h>
 
-/* EXIT_FAILURE: the words are right, and the file is missing. */
-static int run(cli_fn *command, const char *verb, const char *word) {
-    const char *argv[] = {verb, word, "--config", "/nowhere/redoubt.conf", NULL};
+extern const struct command identity_commands[], apply_commands[];
 
-    return command(verb, 4, (char **)(uintptr_t)argv);
+/* Returns EXIT_FAILURE if the arguments are accepted, because the configuration file is missing. */
+static int run(const struct command *rows, const char *words, const char *operand) {
+    const char *argv[] = {operand, "--config", "/nowhere/redoubt.conf", NULL};
+
+    while (strcmp(rows->words, words) != 0) {
+        rows++;
+    }
+    return command_execute(rows, 3, (char **)(uintptr_t)argv);
 }
 
 static void test_an_option_is_no_name(void **state) {
-    assert_int_equal(run(identity_cli_account, "create", "-h"), CLI_USAGE);
-    assert_int_equal(run(identity_cli_account, "create", "--help"), CLI_USAGE);
-    assert_int_equal(run(identity_cli_account, "create", "123456789012"), EXIT_FAILURE);
-    assert_int_equal(run(identity_cli_apply, "apply", "-f"), CLI_USAGE);
-    assert_int_equal(run(identity_cli_apply, "apply", "-"), EXIT_FAILURE);
+    assert_int_equal(run(identity_commands, "account create", "-h"), EXIT_WRONG_USAGE);
+    assert_int_equal(run(identity_commands, "account create", "--help"), EXIT_WRONG_USAGE);
+    assert_int_equal(run(identity_commands, "account create", "123456789012"), EXIT_FAILURE);
+    assert_int_equal(run(apply_commands, "apply", "-f"), EXIT_WRONG_USAGE);
+    assert_int_equal(run(apply_commands, "apply", "-"), EXIT_FAILURE);
 }
 
 int main(void) {

@@ -22,7 +22,7 @@
 #include "base/node_id.h"
 #include "cluster/raft/bootstrap.h"
 #include "crypto/tls/tls.h"
-#include "server/cli/node_cli.h"
+#include "server/command/command.h"
 #include "server/config/members_file.h"
 #include "server/config/node_identity.h"
 #include "storage/engine/log_store.h"
@@ -72,9 +72,18 @@ static int teardown(void **state) {
 
 /* --- running it --- */
 
+extern const struct command node_commands[], node_store_commands[];
+
+static const struct command *find(const struct command *rows, const char *verb) {
+    while (rows->words != NULL && strcmp(rows->words + strlen("node "), verb) != 0) {
+        rows++;
+    }
+    return rows->words != NULL ? rows : find(node_store_commands, verb);
+}
+
 static int run(const char *verb, ...) {
-    char *argv[16] = {(char *)(uintptr_t)verb};
-    int argc = 1;
+    char *argv[16] = {NULL};
+    int argc = 0;
     int saved = dup(STDOUT_FILENO);
     int fd = open(output_path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     int status;
@@ -90,7 +99,7 @@ static int run(const char *verb, ...) {
     argv[argc++] = config;
     (void)fflush(stdout);
     assert_true(saved >= 0 && fd >= 0 && dup2(fd, STDOUT_FILENO) >= 0);
-    status = node_cli(verb, argc, argv);
+    status = command_execute(find(node_commands, verb), argc, argv);
     (void)fflush(stdout);
     assert_true(dup2(saved, STDOUT_FILENO) >= 0);
     (void)close(saved);
@@ -185,8 +194,8 @@ static void test_bootstrap_of_three(void **state) {
 }
 
 static void test_recover(void **state) {
-    assert_int_equal(run("recover", NULL), CLI_USAGE);
-    assert_int_equal(run("recover", "--force-single", "yes", NULL), CLI_USAGE);
+    assert_int_equal(run("recover", NULL), EXIT_WRONG_USAGE);
+    assert_int_equal(run("recover", "--force-single", "yes", NULL), EXIT_WRONG_USAGE);
     assert_int_equal(run("recover", "--force-single", "yes-i-lose-what-others-have", NULL),
                      EXIT_FAILURE); /* nothing to recover */
     assert_int_equal(run("bootstrap", NULL), EXIT_SUCCESS);
@@ -196,11 +205,11 @@ static void test_recover(void **state) {
 }
 
 static void test_what_is_no_call(void **state) {
-    assert_int_equal(run("promote", NULL), CLI_USAGE);
-    assert_int_equal(run("promote", "12", NULL), CLI_USAGE);
-    assert_int_equal(run("list", "--json", "no", NULL), CLI_USAGE);
-    assert_int_equal(run("list", "--nonsense", "yes", NULL), CLI_USAGE);
-    assert_int_equal(run("join", NULL), CLI_USAGE);
+    assert_int_equal(run("promote", NULL), EXIT_WRONG_USAGE);
+    assert_int_equal(run("promote", "12", NULL), EXIT_WRONG_USAGE);
+    assert_int_equal(run("list", "--json", "maybe", NULL), EXIT_WRONG_USAGE);
+    assert_int_equal(run("list", "--nonsense", "yes", NULL), EXIT_WRONG_USAGE);
+    assert_int_equal(run("join", NULL), EXIT_WRONG_USAGE);
     assert_int_equal(run("list", NULL), EXIT_FAILURE); /* no server */
     assert_int_equal(run("token", "--lifetime", "0", NULL), EXIT_FAILURE);
 }
@@ -311,7 +320,7 @@ static void test_list_and_status(void **state) {
     expect_said(listener.answer);
     assert_int_equal(run("status", NULL), EXIT_SUCCESS);
     assert_string_equal(listener.path, "/v1/status");
-    expect_said("role           leader\n");
+    expect_said("node           00000000000000aa (first.example.org)\nrole           leader\n");
     expect_said("disk free      not known\n");
     (void)snprintf(listener.answer, sizeof(listener.answer), "no JSON");
     assert_int_equal(run("status", NULL), EXIT_FAILURE);
@@ -377,6 +386,9 @@ static void test_token(void **state) {
     (void)snprintf(listener.answer, sizeof(listener.answer),
                    "{\"token\":\"" TOKEN "\",\"ca_sha256\":\"0123\",\"expires_ms\":1}");
     listener.status = 200;
+    assert_int_equal(run("token", "--life", "7d", "--json", "--learner", NULL), EXIT_SUCCESS);
+    assert_string_equal(listener.body, "{\"lifetime\":604800}");
+    expect_said("{\"token\":\"" TOKEN "\",");
     assert_int_equal(run("token", "--lifetime", "90", NULL), EXIT_SUCCESS);
     assert_string_equal(listener.body, "{\"lifetime\":90}");
     expect_said(TOKEN);

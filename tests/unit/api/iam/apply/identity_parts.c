@@ -1,6 +1,11 @@
 /* Documents that are too large for one commit: what the parts have, and in which order. */
 #include "api/iam/apply/identity_parts.h"
 
+#include "base/wipe.h"
+#include "model/json_guard.h"
+#include "tests/unit/storage/scratch.h"
+#include "tests/unit/support/saved_text.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,114 +14,95 @@
 
 #include <cmocka.h>
 
-static struct identity_parts *parts;
 static struct err err;
 
-static int teardown(void **state) {
-    identity_parts_free(parts);
-    parts = NULL;
-    return 0;
+static json_t *parse(const char *text) {
+    json_t *json = json_guard_load(text, strlen(text), JSON_DECODE_ANY, NULL);
+
+    assert_non_null(json);
+    return json;
 }
 
-static enum errc read_text(const char *text) {
-    identity_parts_free(parts);
-    parts = NULL;
-    return identity_parts_read("file", text, strlen(text), &parts, &err);
+/* Takes `json`. */
+static void expect_json(json_t *json, const char *wanted) {
+    char *text = json_guard_dump(json, JSON_COMPACT);
+
+    assert_string_equal(text, wanted);
+    wipe_free(text);
+    json_decref(json);
 }
 
-static void expect_next(const char *wanted) {
-    struct buf part;
+static void expect_mistake(const char *text, const char *message) {
+    char folder[SCRATCH_PATH], path[SCRATCH_PATH + 8];
+    json_t *document = NULL;
 
-    buf_init(&part, 4096);
-    assert_int_equal(identity_parts_next(parts, &part), wanted != NULL);
-    if (wanted != NULL) {
-        buf_append_u8(&part, '\0');
-        assert_string_equal((const char *)part.data, wanted);
-    }
-    buf_fini(&part);
+    scratch_make(folder);
+    (void)snprintf(path, sizeof(path), "%s/file", folder);
+    assert_true(save_text(path, text, SAVED_WITH_MARK, 0600));
+    assert_int_equal(identity_file_read(path, 4096, &document, NULL, &err), ERR_INVALID_PARAMETER);
+    assert_null(document);
+    assert_non_null(strstr(err.message, message));
+    scratch_remove(folder);
 }
 
 static void test_mistakes_have_their_own_words(void **state) {
-    assert_int_equal(read_text("{\"a\":\n 1,}"), ERR_INVALID_PARAMETER);
-    assert_non_null(strstr(err.message, "file:2:4: this is not JSON: "));
-    assert_int_equal(read_text("{\"a\": 1, \"a\": 2}"), ERR_INVALID_PARAMETER);
-    assert_non_null(strstr(err.message, "file:1:12: a member is given twice: "));
+    expect_mistake("{\"a\":\n 1,}", "file:2:4: this is not JSON: ");
+    expect_mistake("{\"a\": 1, \"a\": 2}", "file:1:12: a member is given twice: ");
 }
 
-/* What a role trusts and has attached comes with it, in circles too. */
+/* A role brings along its policies and the roles that it trusts, even if they form a cycle. */
 static void test_a_part_has_what_it_refers_to(void **state) {
-    struct buf whole;
+    AUTO(json_text_release)
+    json_t *wanted = parse("{\"name\":\"n\",\"roles\":{\"a\":{\"attached\":[\"p\"],\"trust\":"
+                           "{\"AWS\":[\"arn:aws:iam::1:role/x/b\"]}},\"b\":{\"trust\":{\"AWS\":"
+                           "\"arn:aws:iam::1:role/a\"}},\"c\":null},\"policies\":{\"p\":{}}}");
 
-    assert_int_equal(
-        read_text(
-            "{\"accounts\":{\"1\":{\"name\":\"n\",\"roles\":{\"a\":{\"attached\":[\"p\"],\"trust\":"
-            "{\"AWS\":[\"arn:aws:iam::1:role/x/b\"]}},\"b\":{\"trust\":{\"AWS\":"
-            "\"arn:aws:iam::1:role/a\"}},\"c\":null},\"policies\":{\"p\":{}}}}}"),
-        OK);
-    buf_init(&whole, 4096);
-    assert_true(identity_parts_whole(parts, &whole));
-    buf_fini(&whole);
-    buf_init(&whole, 64);
-    assert_false(identity_parts_whole(parts, &whole));
-    buf_fini(&whole);
-    assert_string_equal(identity_parts_account(parts, 0), "1");
-    assert_null(identity_parts_account(parts, 1));
-    assert_int_equal(identity_parts_divide(parts, "1", true), OK);
-    expect_next("{\"accounts\":{\"1\":{\"name\":\"n\",\"policies\":{\"p\":{}},\"roles\":{\"a\":{"
+    expect_json(identity_parts_divide("1", wanted, true),
+                "[{\"accounts\":{\"1\":{\"name\":\"n\",\"policies\":{\"p\":{}},\"roles\":{\"a\":{"
                 "\"attached\":[\"p\"],\"trust\":{\"AWS\":[\"arn:aws:iam::1:role/x/b\"]}},\"b\":{"
-                "\"trust\":{\"AWS\":\"arn:aws:iam::1:role/a\"}}}}}}");
-    expect_next(NULL);
+                "\"trust\":{\"AWS\":\"arn:aws:iam::1:role/a\"}}}}}}]");
+    expect_json(identity_parts_divide("1", json_null(), true), "[{\"accounts\":{\"1\":null}}]");
 }
 
 static enum errc check_text(const char *text) {
-    assert_int_equal(read_text(text), OK);
-    return identity_parts_check(parts, &err);
+    AUTO(json_text_release) json_t *document = parse(text);
+
+    return identity_parts_check(document, &err);
 }
 
-/* What is in no part would be left out without a word. */
+/* A member beside "accounts" would be in no part, and would be ignored silently. */
 static void test_accounts_are_all_there_is(void **state) {
     assert_int_equal(check_text("{\"accounts\":{}}"), OK);
     assert_int_equal(check_text("{\"acounts\":{\"1\":{}}}"), ERR_INVALID_PARAMETER);
-    assert_string_equal(err.message, "There is no member \"acounts\" here, only: accounts.");
+    assert_string_equal(err.message,
+                        "Unknown member \"acounts\". The allowed members are: accounts.");
     assert_int_equal(check_text("{\"accounts\":{},\"users\":{}}"), ERR_INVALID_PARAMETER);
     assert_int_equal(check_text("{\"accounts\":[]}"), ERR_INVALID_PARAMETER);
     assert_int_equal(check_text("[{\"accounts\":{}}]"), ERR_INVALID_PARAMETER);
 }
 
-static void add_page(struct identity_book *book, const char *text) {
-    struct buf page;
-    char next[16];
-
-    buf_init(&page, 4096);
-    buf_append_str(&page, text);
-    assert_int_equal(identity_book_add(book, &page, next, sizeof(next)), OK);
-    buf_fini(&page);
-}
-
 static void test_what_goes(void **state) {
-    struct identity_book *book = identity_book_new();
+    AUTO(json_text_release)
+    json_t *existing = parse("{\"users\":{\"a\":{},\"b\":{},\"c\":{}},\"policies\":{\"p\":{}}}");
+    AUTO(json_text_release) json_t *wanted = parse("{\"users\":{\"a\":{},\"b\":null}}");
+    json_t *changes = json_array();
 
-    assert_non_null(book);
-    add_page(book, "{\"document\":{\"accounts\":{\"1\":{\"users\":{\"a\":{},\"b\":{},\"c\":{}},"
-                   "\"policies\":{\"p\":{}}},\"2\":{\"users\":{\"d\":{}}}}}}");
-    assert_int_equal(read_text("{\"accounts\":{\"1\":{\"users\":{\"a\":{},\"b\":null}}}}"), OK);
-    assert_int_equal(identity_parts_remove(parts, "1", book, false), OK);
-    expect_next("{\"accounts\":{\"1\":{\"users\":{\"b\":null}}}}");
-    expect_next(NULL);
-    assert_int_equal(identity_parts_remove(parts, "1", book, true), OK);
-    expect_next(
-        "{\"accounts\":{\"1\":{\"users\":{\"b\":null,\"c\":null},\"policies\":{\"p\":null}}}}");
-    expect_next(NULL);
-    identity_book_free(book);
+    expect_json(identity_parts_remove("1", wanted, existing, false, changes),
+                "[{\"accounts\":{\"1\":{\"users\":{\"b\":null}}}}]");
+    expect_json(changes, "[{\"change\":\"-\",\"account\":\"1\",\"kind\":\"user\",\"name\":\"b\"}]");
+    expect_json(
+        identity_parts_remove("1", wanted, existing, true, NULL),
+        "[{\"accounts\":{\"1\":{\"users\":{\"b\":null,\"c\":null},\"policies\":{\"p\":null}}}}]");
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_mistakes_have_their_own_words, teardown),
-        cmocka_unit_test_teardown(test_a_part_has_what_it_refers_to, teardown),
-        cmocka_unit_test_teardown(test_accounts_are_all_there_is, teardown),
-        cmocka_unit_test_teardown(test_what_goes, teardown),
+        cmocka_unit_test(test_mistakes_have_their_own_words),
+        cmocka_unit_test(test_a_part_has_what_it_refers_to),
+        cmocka_unit_test(test_accounts_are_all_there_is),
+        cmocka_unit_test(test_what_goes),
     };
 
+    json_guard_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,74 @@
+#include "server/cli/identity_client.h"
+
+#include "base/print.h"
+
+#include <string.h>
+
+/* Leaves room for escaping, because the document travels as a JSON string. */
+enum { DOCUMENT_MAX = LIMIT_IDENTITY_DOCUMENT * 7 / 8 };
+
+/* An account can span several pages, but each user, group, role or policy is on one page. */
+static enum errc merge_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    return json_object_update_recursive(pager->arg, member_get(page, "document.accounts")) == 0
+               ? OK
+               : err_set(err, ERR_MALFORMED, "the server's response contains no accounts");
+}
+
+enum errc identities_export(struct cli *cli, const char *account, const char *entry,
+                            json_t *accounts, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("account", account, "secret", entry);
+    struct pager pager = {.operation = "ExportIdentities",
+                          .request = request,
+                          .is_silent = true,
+                          .on_page = merge_page,
+                          .arg = accounts};
+
+    return pager_run(cli, &pager, err);
+}
+
+enum errc identities_send(struct cli *cli, const char *operation, const char *how,
+                          const char *account, const json_t *document, json_t **ret,
+                          struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("how", how, "account", account);
+    AUTO(buf_fini) struct buf text;
+    enum errc code;
+
+    buf_init(&text, DOCUMENT_MAX);
+    if (!json_text_write(&text, document, JSON_COMPACT | JSON_ENCODE_ANY)) {
+        return text.failed
+                   ? err_set(err, ERR_LIMIT_EXCEEDED, "the document is too large for one request")
+                   : err_set(err, ERR_INVALID_PARAMETER, "an argument is not valid UTF-8");
+    }
+    member_set(request, "document", json_stringn((const char *)text.data, text.len));
+    code = server_call(&cli->server, operation, request, ret, err);
+    if (strcmp(cli->server.refusal, "too_many") == 0) {
+        return ERR_LIMIT_EXCEEDED;
+    }
+    return strcmp(cli->server.refusal, "not_found") == 0 ? ERR_RESOURCE_NOT_FOUND : code;
+}
+
+void identities_print_changes(struct cli *cli, const json_t *response) {
+    const json_t *changes = member_get(response, "changes"), *change, *member;
+    const char *account = "";
+    size_t i, j;
+
+    if (cli->is_json) {
+        out_json(cli, response);
+        return;
+    }
+    json_array_foreach(changes, i, change) {
+        if (!member_is(change, "account", account)) {
+            account = member_text(change, "account");
+            print(stdout, "%s\n", account);
+        }
+        print(stdout, "  %s %s %s", member_text(change, "change"), member_text(change, "kind"),
+              member_text(change, "name"));
+        json_array_foreach(member_get(change, "members"), j, member) {
+            print(stdout, "%s %s", j == 0 ? ":" : ",", json_string_value(member));
+        }
+        print(stdout, "\n");
+    }
+    if (json_array_size(changes) == 0) {
+        print(stdout, "nothing changes\n");
+    }
+}
