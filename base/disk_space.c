@@ -9,7 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* Shortens `path` to its parent. False: it has none. */
+/* Shortens `path` to its parent. Returns false if it has no parent. */
 static bool go_up(char path[PATH_MAX]) {
     char *slash = strrchr(path, '/');
 
@@ -75,7 +75,7 @@ bool disk_has_room(const char *folder, uint64_t bytes) {
     int error;
 
     if (fd < 0) {
-        /* NFS, for example, has no unnamed files. */
+        /* Some file systems, such as NFS, do not support O_TMPFILE. */
         return errno == EOPNOTSUPP ? disk_free_bytes(folder) >= bytes : !disk_errno_is_full(errno);
     }
     error = posix_fallocate(fd, 0, (off_t)bytes);

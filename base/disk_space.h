@@ -8,12 +8,12 @@
 #include <limits.h>
 #include <stdint.h>
 
-/* The bytes that a process without privileges can still use. UINT64_MAX: unknown. */
+/* Returns the bytes available to an unprivileged process, or UINT64_MAX if that is unknown. */
 uint64_t disk_free_bytes(const char *path);
-/* The mount point of the file system, which is how messages name a disk. Returns `out`. */
+/* Writes the file system's mount point, by which messages name a disk. Returns `out`. */
 const char *disk_mount_point(const char *path, char out[PATH_MAX]);
 
-/* Whether an errno means that the disk, or the user's quota on it, is full. */
+/* Returns true if the errno means that the disk or the user's quota is full. */
 bool disk_errno_is_full(int error);
 /* Returns ERR_DISK_FULL, with a message that begins with `doing` and names the disk. */
 enum errc disk_full_error(const char *doing, const char *path, struct err *err);

@@ -43,7 +43,7 @@ static int sync_parent(const char *path) {
     const char *slash;
     size_t len = strlen(path);
 
-    while (len > 1 && path[len - 1] == '/') { /* as a folder may be written */
+    while (len > 1 && path[len - 1] == '/') { /* ignore trailing slashes */
         len--;
     }
     slash = memrchr(path, '/', len);
@@ -83,7 +83,7 @@ enum errc folder_make(const char *path, struct err *err) {
                                : err_set(err, ERR_IO, "cannot make %s: %s", path, strerror(errno));
     }
     reason = sync_parent(path);
-    /* Where we may write to the parent and not read it, it cannot be synced. */
+    /* A parent folder that is writable but not readable cannot be synced. That is not an error. */
     return say_synced(path, reason == EACCES ? 0 : reason, err);
 }
 
@@ -103,7 +103,8 @@ bool file_write_all(int fd, const void *data, size_t len) {
     return true;
 }
 
-/* Until this piece is on disk, and a little longer than that took for others. */
+/* Flushes one piece, then sleeps about as long as the flush took, so that other writers get a
+ * turn. */
 static void give_way(int fd, size_t at, size_t len) {
     const uint64_t began_ms = world_mono_ms(world_system());
     uint64_t rest_ms;
@@ -150,7 +151,7 @@ enum errc folder_remove(const char *path, struct err *err) {
 static struct timespec started;
 
 void folder_note_start(void) {
-    CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &started) == 0); /* the clock of files */
+    CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &started) == 0); /* the clock of file timestamps */
 }
 
 static bool is_roots_and_new(const struct stat *status) {
@@ -161,7 +162,7 @@ static bool is_roots_and_new(const struct stat *status) {
             (written->tv_sec == started.tv_sec && written->tv_nsec >= started.tv_nsec));
 }
 
-/* By descriptors alone: the folder's owner may exchange any name meanwhile. Takes `fd`. */
+/* Takes `fd`. Uses only descriptors, because the folder's owner could swap any path meanwhile. */
 static bool hand_over(int fd, const struct stat *owner, unsigned depth) {
     struct stat status;
     bool is_done = fstat(fd, &status) == 0;

@@ -8,29 +8,28 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* `out` = folder/a, or folder/a/b when b is not NULL. ERR_IO: too long. */
+/* Writes folder/a, or folder/a/b if `b` is not NULL. ERR_IO: the path is too long. */
 MUSTCHECK enum errc folder_path(char out[PATH_MAX], const char *folder, const char *a,
                                 const char *b, struct err *err);
-/* Writes the names in a folder to disk: a new file, a rename or a deletion there outlives a loss of
- * power. ERR_IO. */
+/* Syncs a folder, so that a creation, rename or deletion in it survives a power loss. ERR_IO. */
 MUSTCHECK enum errc folder_sync(const char *path, struct err *err);
-/* The same of the folder that `path` is in. */
+/* Syncs the folder that contains `path`. */
 MUSTCHECK enum errc folder_sync_of(const char *path, struct err *err);
-/* All of it, where the descriptor stands. False, with errno: some may be there. */
+/* Writes all bytes at the current offset. Returns false and sets errno if it wrote fewer. */
 MUSTCHECK bool file_write_all(int fd, const void *data, size_t len);
-/* All of a new file, and on disk. What is large takes its time: whoever syncs a file on the same
- * disk would wait for all of it. */
+/* Writes a new file's whole content and syncs it. Large files are written in pieces with pauses,
+ * because other syncs on the same disk would otherwise wait for the whole file. */
 MUSTCHECK bool file_write_synced(int fd, const void *data, size_t len);
-/* With mode 0700, and its name on disk; one that is there already is left as it is. ERR_IO. */
+/* Creates a folder with mode 0700 and syncs its parent. An existing folder is unchanged. ERR_IO. */
 MUSTCHECK enum errc folder_make(const char *path, struct err *err);
-/* With all that is in it; a path that is not there is fine. Follows no links. */
+/* Removes `path` recursively, without following links. A missing path is not an error. */
 MUSTCHECK enum errc folder_remove(const char *path, struct err *err);
 
-/* Once, at the program's start. */
+/* Records the program's start time for folder_hand_over. Call it once. */
 void folder_note_start(void);
-/* Root gives what it has made since then in a folder of another user to that user, who could not
- * use it otherwise. Follows no links, and passes over files with several names. Others change
- * nothing. ERR_IO. */
+/* If root runs the program in another user's folder, this gives that user the files that root has
+ * written since the start. Symbolic links and files with several hard links are skipped. Does
+ * nothing for other users. ERR_IO. */
 MUSTCHECK enum errc folder_hand_over(const char *path, struct err *err);
 
 #endif

@@ -12,8 +12,8 @@ _Static_assert(sizeof(long) == sizeof(long long) && sizeof(long) == sizeof(size_
 
 struct output {
     char *text;
-    size_t room; /* without the NUL */
-    size_t len;  /* of the whole text, which may be more */
+    size_t room; /* capacity of `text` without the NUL */
+    size_t len;  /* length of the untruncated text */
 };
 
 static void put(struct output *out, const char *text, size_t len) {
@@ -42,7 +42,7 @@ static bool put_string(struct output *out, const char *text, int most) {
     return text != NULL;
 }
 
-/* %d, %u and %x of any length; the last two may be filled with zeros. */
+/* Handles %d, %u and %x of any size. %u and %x may be padded with zeros. */
 static bool put_integer(struct output *out, const char **fmt, va_list *args) {
     const bool has_zeros = **fmt == '0';
     bool is_long = false;
@@ -72,7 +72,7 @@ static bool put_integer(struct output *out, const char **fmt, va_list *args) {
     return true;
 }
 
-/* Behind the %. False: the library has to do it. */
+/* *fmt points after the %. Returns false for a conversion that needs vsnprintf. */
 static bool put_conversion(struct output *out, const char **fmt, va_list *args) {
     if (**fmt == 's') {
         ++*fmt;

@@ -1,7 +1,7 @@
-/* snprintf for the path of a request: the same text at a fifth of the cost.
+/* A replacement for snprintf on the request path, at about a fifth of the cost.
  *
- * The C library sets up a stream for each call. These functions write texts, characters and whole
- * numbers themselves, and leave every other format to the library. Any thread. */
+ * The C library sets up a stream for each call. These functions format strings, characters and
+ * integers themselves, and pass every other format to the library. Any thread. */
 #ifndef BASE_FORMAT_H
 #define BASE_FORMAT_H
 
@@ -10,7 +10,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 
-/* Write at most `size` bytes, the NUL included. Return the length of the whole text. */
+/* Both write at most `size` bytes including the NUL, and return the untruncated length. */
 size_t format_text(char *out, size_t size, const char *fmt, ...) PRINTF_LIKE(3, 4);
 size_t format_args(char *out, size_t size, const char *fmt, va_list args) PRINTF_LIKE(3, 0);
 

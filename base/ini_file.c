@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FILE_MOST = 8 * 1024 * 1024 }; /* of thousands of functions, or of regions */
+enum { FILE_MOST = 8 * 1024 * 1024 }; /* enough for thousands of functions or regions */
 
 static const char blanks[] = " \t";
 
@@ -29,7 +29,8 @@ static bool is_comment(const char *at) {
 
 /* --- values --- */
 
-/* What word processors make of a quote counts as one. NULL: nothing is quoted. */
+/* Returns the closing quote that matches the start of `value`, or NULL if the value is not quoted.
+ * Typographic quotes count too, because word processors insert them. */
 static const char *closing_quote(const char *value, size_t *ret_len) {
     static const char *const pairs[][2] = {{"\"", "\""},
                                            {"'", "'"},
@@ -75,7 +76,7 @@ char *ini_file_unquote(char *value) {
                : value;
 }
 
-/* `room` holds the value without its comment. */
+/* Reads an unquoted value. If a comment follows, the value without it is copied to `room`. */
 static void read_plain(const char *value, char *room, struct ini_setting *ret) {
     const char *at = value + strcspn(value, blanks);
 
@@ -98,7 +99,7 @@ static void read_plain(const char *value, char *room, struct ini_setting *ret) {
 
 struct reading {
     const char *section;
-    char *room; /* as large as the file */
+    char *room; /* scratch buffer, as large as the file */
     ini_file_fn *take;
     void *arg;
 };
@@ -110,7 +111,7 @@ static enum errc read_section(struct reading *reading, char *line, struct err *e
     if (end == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER, "the section's name does not end with ]");
     }
-    if (!is_comment(rest) && strpbrk(rest, "=:") != NULL) { /* other words do no harm */
+    if (!is_comment(rest) && strpbrk(rest, "=:") != NULL) { /* other trailing text is ignored */
         return err_set(err, ERR_INVALID_PARAMETER,
                        "behind [section] there is more: a setting has a line of its own");
     }
@@ -156,7 +157,7 @@ static enum errc read_line(struct reading *reading, char *line, struct err *err)
 
 /* --- files --- */
 
-/* `line` > 0: the first one that was refused. */
+/* Prefixes the message with the path, and with the line number if `line` is positive. */
 static enum errc say_where(const char *path, int line, enum errc code, struct err *err) {
     char text[sizeof(err->message)];
 

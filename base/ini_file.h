@@ -1,7 +1,6 @@
-/* Files of settings, as an administrator writes them: [section], key = value, or key = "value", and
- * behind ; or # a comment.
- *
- * However they were saved (base/text_file.h), indented or not. */
+/* Reads configuration files with [section] headers, lines of the form key = value or key = "value",
+ * and comments after ; or #. Lines may be indented, and every encoding of base/text_file.h
+ * works. */
 #ifndef BASE_INI_FILE_H
 #define BASE_INI_FILE_H
 
@@ -10,38 +9,39 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Borrowed while it is handed over. */
+/* The strings are valid only during the callback. */
 struct ini_setting {
     const char *section;
     const char *key;
-    const char *value; /* up to where a comment begins, or seems to */
-    const char *whole; /* with what follows; NULL: nothing does */
-    bool is_comment;   /* it surely is one: a blank follows the ; */
+    const char *value; /* the value without what looks like a trailing comment */
+    const char *whole; /* the value including that comment; NULL if there is no comment */
+    bool is_comment;   /* the comment is unambiguous, because a space follows the ; or # */
 };
-/* Refuses a setting with anything but OK, and says why. */
+/* Returns an error and fills `err` to refuse the setting. */
 typedef enum errc ini_file_fn(void *arg, const struct ini_setting *setting, struct err *err);
 
 #define INI_FILE_UNCLEAR                                                                           \
     "does a comment begin at the ; or #? Put a blank behind it. Else put the value in quotes"
 
-/* Hands over one setting after another, up to the first that is refused: `err` then begins with the
- * file and the line. ERR_IO: it cannot be read. */
+/* Calls `take` for each setting, and stops at the first error. The message then begins with the
+ * file and the line. ERR_IO: the file cannot be read. */
 MUSTCHECK enum errc ini_file_read(const char *path, ini_file_fn *take, void *arg, struct err *err);
-/* The same, but a line that is refused is reported and the next one is read. A broken [section]
- * line still ends the reading, since the settings behind it cannot be placed. */
+/* ini_file_read_all reports each refused line to this callback and continues. A malformed [section]
+ * line still stops it, because the section of the following settings would be unknown. */
 typedef void ini_file_refused_fn(void *arg, const struct err *err);
 MUSTCHECK enum errc ini_file_read_all(const char *path, ini_file_fn *take,
                                       ini_file_refused_fn *refused, void *arg, struct err *err);
-/* The same for what is found out later, without a line. Returns `code`. */
+/* Prefixes the message in `err` with the path, for an error found after reading. Returns `code`. */
 enum errc ini_file_blame(const char *path, enum errc code, struct err *err);
-/* The value of a setting that is a path, `from` this character on: it may have " ;" in it, so what
- * is there counts. NULL: it cannot be told, say INI_FILE_UNCLEAR. */
+/* Returns the value of a setting whose text from offset `from` on is a path. A path may contain "
+ * ;", so the reading that names an existing file wins. Returns NULL if the value is ambiguous;
+ * report INI_FILE_UNCLEAR in that case. */
 const char *ini_file_path(const char *file, const struct ini_setting *setting, size_t from);
-/* For readers of other formats: if the whole value is quoted, maybe before a comment, cuts it at
- * the closing quote and returns what is inside. Otherwise returns `value` unchanged. */
+/* If the whole value is quoted, optionally followed by a comment, cuts it at the closing quote and
+ * returns the inside. Otherwise returns `value` unchanged. Readers of other formats use this. */
 char *ini_file_unquote(char *value);
-/* A path as the file means it: relative to the file's folder. False: it is empty or does not fit.
- */
+/* Resolves `path` relative to the folder of `file`. Returns false if it is empty or does not
+ * fit. */
 MUSTCHECK bool ini_file_beside(const char *file, const char *path, char *out, size_t room);
 
 #endif

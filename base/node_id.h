@@ -1,4 +1,4 @@
-/* A node's id as text: 16 hexadecimal digits, in logs, messages, metrics and files alike. Pure. */
+/* Formats and parses node ids as 16 hexadecimal digits, for logs, messages, metrics and files. */
 #ifndef BASE_NODE_ID_H
 #define BASE_NODE_ID_H
 
@@ -13,13 +13,13 @@
 
 enum { NODE_ID_TEXT = 16 };
 
-/* "none" for 0. Returns `out`. */
+/* Writes "none" for the id 0. Returns `out`. */
 static inline const char *node_id_text(uint64_t id, char out[NODE_ID_TEXT + 1]) {
     (void)snprintf(out, NODE_ID_TEXT + 1, id != 0 ? "%016" PRIx64 : "none", id);
     return out;
 }
 
-/* Back again. False: it is none; 0 is none. */
+/* Returns false if `text` is not a node id. The id 0 is invalid. */
 MUSTCHECK static inline bool node_id_read(const char *text, uint64_t *ret) {
     uint8_t bytes[NODE_ID_TEXT / 2];
     const bool is_id = hex_decode(text, strlen(text), bytes, sizeof(bytes)) && get_be64(bytes) != 0;
@@ -28,7 +28,7 @@ MUSTCHECK static inline bool node_id_read(const char *text, uint64_t *ret) {
     return is_id;
 }
 
-/* A field of a log line; the text lives as long as the block. */
+/* A log field with a node id. The text is valid until the end of the enclosing block. */
 #define F_NODE(k, v) F_STR((k), node_id_text((v), (char[NODE_ID_TEXT + 1]){0}))
 
 #endif

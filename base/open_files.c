@@ -6,7 +6,7 @@
 
 enum {
     FILES_MAX = 1024 * 1024,
-    /* A quarter of a small limit each, and never more than is of use. */
+    /* The store and the node each get a quarter of the limit, within these bounds. */
     SHARE = 4,
     SHARE_MIN = 128,
     STORE_MAX = 512,

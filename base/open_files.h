@@ -1,5 +1,5 @@
-/* How the process shares out the files that it may have open: the store and the node itself come
- * first, clients get the rest. Any thread. */
+/* Divides the process's limit of open files. The store and the node get fixed shares, and client
+ * connections get the rest. Any thread. */
 #ifndef BASE_OPEN_FILES_H
 #define BASE_OPEN_FILES_H
 
@@ -8,14 +8,13 @@
 
 #include <stddef.h>
 
-/* Raises the limit as far as the system lets us. Once, before the shares are asked for; ERR_IO. */
+/* Raises the soft limit as far as allowed. Call it once, before asking for shares. ERR_IO. */
 MUSTCHECK enum errc open_files_raise(struct err *err);
-/* The limit as it is now. */
 size_t open_files_limit(void);
-/* Files that the store keeps open. */
+/* Returns how many files the store may keep open. */
 size_t open_files_of_store(void);
-/* For everything that is neither the store's nor a connection counted elsewhere: logs, files that
- * are being written, other members, children, name servers. */
+/* Returns the share for everything except the store and client connections: logs, files being
+ * written, connections to other members, child processes and name lookups. */
 size_t open_files_of_node(void);
 
 #endif

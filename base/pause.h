@@ -1,12 +1,11 @@
-/* A wait between two attempts. Any thread. */
+/* A cancellable sleep. Any thread. */
 #ifndef BASE_PAUSE_H
 #define BASE_PAUSE_H
 
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* Ends early, within LIMIT_CANCEL_LOOK_MS, when it is cancelled; `is_cancelled` NULL: it never is.
- */
+/* Returns within LIMIT_CANCEL_LOOK_MS after `is_cancelled` is set. `is_cancelled` may be NULL. */
 void pause_for(uint64_t ms, const atomic_bool *is_cancelled);
 
 #endif

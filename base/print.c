@@ -44,7 +44,7 @@ bool print_is_hidden(uint32_t c) {
     return false;
 }
 
-/* What stands in `lines` is left alone. */
+/* Escapes hidden characters, except for the ASCII characters listed in `lines`. */
 static void escape(struct buf *out, const char *text, size_t len, const char *lines) {
     const uint8_t *bytes = (const uint8_t *)text;
 
@@ -76,7 +76,7 @@ size_t print_width(const char *text) {
     return n;
 }
 
-/* Up to PIECE bytes that end with a character. */
+/* Returns the length of the next piece: at most PIECE bytes, ending at a character boundary. */
 static size_t piece_of(const char *text, size_t len) {
     size_t n = len < PIECE ? len : PIECE;
 
@@ -128,7 +128,7 @@ static int read_int(const char **fmt, va_list *args) {
     return value;
 }
 
-/* Behind the %. */
+/* *fmt points after the %. */
 static struct spec read_spec(const char **fmt, va_list *args) {
     struct spec spec = {.precision = -1};
 
@@ -241,7 +241,7 @@ static void put_all(FILE *out, const char *fmt, va_list *args) {
     }
 }
 
-/* In one piece, so that what several processes say on one terminal does not mix. */
+/* The text is written in one call, so that the output of several processes does not interleave. */
 void print(FILE *out, const char *fmt, ...) {
     char *text = NULL;
     size_t len = 0;

@@ -1,9 +1,8 @@
-/* How urgent a thread is to the machine. Any thread, for itself. */
+/* Scheduling priority for background threads. */
 #ifndef BASE_PRIORITY_H
 #define BASE_PRIORITY_H
 
-/* From now on this thread gives way to all others, for the processor and the disk. A machine that
- * does not let it is fine. */
+/* Lowers the calling thread's CPU and disk priority. A failure is ignored. */
 void priority_lower(void);
 
 #endif

@@ -11,16 +11,17 @@
 
 enum { PIECE = 16 * 1024, CTRL_Z = 0x1a };
 
-/* --- spellings --- */
+/* --- encodings --- */
 
-/* Of UTF-16. */
+/* Returns the UTF-16 code unit at byte offset `at`. */
 static uint32_t unit_at(const struct secret *text, size_t at, bool is_big) {
     const uint16_t unit = get_le16(text->data + at);
 
     return is_big ? __builtin_bswap16(unit) : unit;
 }
 
-/* Behind its byte order mark. False: half a character is missing, or memory. */
+/* Converts UTF-16 with a byte order mark to UTF-8. Returns false for bad input or without
+ * memory. */
 static bool from_utf16(struct secret *text, bool is_big) {
     struct buf out;
     uint8_t *data;
@@ -112,7 +113,7 @@ void text_plain(struct secret *text) {
     static const struct {
         const char *bytes;
         size_t len;
-        bool is_blank; /* else it has no width */
+        bool is_blank; /* false: a zero-width character, which is dropped */
     } odd[] = {{"\xc2\xa0", 2, true},
                {"\xe2\x80\xaf", 3, true},
                {"\xe3\x80\x80", 3, true},
@@ -142,7 +143,7 @@ void text_plain(struct secret *text) {
 
 /* --- files --- */
 
-/* Of UTF-16 nobody types one. */
+/* Returns true once a non-blank line is complete. UTF-16 input is always read to its end. */
 static bool has_line(const struct buf *text) {
     size_t at = 0;
 

@@ -1,8 +1,7 @@
-/* Text files as people keep them: typed here, saved by an editor, a spreadsheet or Windows.
+/* Reads text files that were saved by any editor, spreadsheet or operating system.
  *
- * Every program's way to write text becomes one: UTF-8 without a byte order mark, a "\n" between
- * lines. Readers of files see nothing else. The memory is wiped when it is given back, because any
- * of these files may hold a secret. Any thread. */
+ * The text is normalized to UTF-8 without a byte order mark, with "\n" between lines. The memory is
+ * wiped when it is freed, because any of these files may hold a secret. Any thread. */
 #ifndef BASE_TEXT_FILE_H
 #define BASE_TEXT_FILE_H
 
@@ -11,27 +10,27 @@
 
 #include <stddef.h>
 
-/* UTF-16 becomes UTF-8, "\r\n" and "\r" become "\n"; a byte order mark goes, and the Ctrl-Z that
- * some programs of Windows write behind the end. A zero follows the text and does not count. What
- * is no text stays the caller's: ERR_MALFORMED, and *err says why. */
+/* Converts UTF-16 to UTF-8, and "\r\n" and "\r" to "\n". Removes a byte order mark, and the
+ * trailing Ctrl-Z that some Windows programs write. Appends a NUL that `len` does not count.
+ * Returns ERR_MALFORMED if the input is not text; the caller still owns it. */
 MUSTCHECK enum errc text_decode(struct secret *text, struct err *err);
 /* The two steps of text_decode, for formats in which a line end may be part of a value. */
 MUSTCHECK enum errc text_decode_characters(struct secret *text, struct err *err);
 void text_unify_lines(struct secret *text);
-/* For settings, keys and words, where a blank is a blank: the no-break spaces of web pages and word
- * processors become blanks, and what has no width goes. Of a decoded text. */
+/* Replaces no-break spaces with ordinary spaces and removes zero-width characters, in decoded text.
+ * Both appear when settings or keys are pasted from web pages or word processors. */
 void text_plain(struct secret *text);
-/* All that can be read there, files without an end of their own included; "-": standard input.
- * *ret is owned by the caller. ERR_IO; ERR_INVALID_PARAMETER: longer than `max`, or no text. *err
- * names the path. */
+/* Reads and decodes a whole file or pipe; "-" means standard input. The caller owns *ret. Errors
+ * name the path: ERR_IO, or ERR_INVALID_PARAMETER if the input is longer than `max` or is not
+ * text. */
 MUSTCHECK enum errc text_file_read(const char *path, size_t max, struct secret *ret,
                                    struct err *err);
-/* Like text_file_read, but the bytes are not decoded. */
+/* Works like text_file_read, but does not decode the bytes. */
 MUSTCHECK enum errc text_file_read_bytes(const char *path, size_t max, struct secret *ret,
                                          struct err *err);
-/* Like text_file_read for one line, as a token: the first that is not blank, as text_plain leaves
- * it, without blanks at its ends; "" where there is none. Behind it nothing is waited for, so that
- * it can be typed. */
+/* Reads the first non-blank line, such as a token, applies text_plain and trims the line. The
+ * result is "" if there is no such line. It does not wait for the end of the input, so the line can
+ * be typed. */
 MUSTCHECK enum errc text_line_read(const char *path, size_t max, struct secret *ret,
                                    struct err *err);
 

@@ -1,6 +1,5 @@
-/* A thread that does the same thing again and again, and rests in between.
- *
- * All functions but the first: any thread, and they take one that is all 0. */
+/* A thread that calls a function repeatedly and sleeps in between. Any thread may wake, stop or
+ * join a ticker, including a zeroed ticker that was never started. */
 #ifndef BASE_TICKER_H
 #define BASE_TICKER_H
 
@@ -9,14 +8,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* One turn, on the thread. Returns how many milliseconds to rest. */
+/* Runs one turn on the ticker's thread. Returns the milliseconds to sleep before the next turn. */
 typedef uint64_t ticker_fn(void *arg);
 
-/* Public only so that it can be embedded. */
+/* The struct is public only so that it can be embedded. */
 struct ticker {
-    atomic_bool is_stopping; /* a turn that takes long looks at it */
+    atomic_bool is_stopping; /* a long turn should check this */
     bool is_there;
-    bool is_woken; /* under the lock */
+    bool is_woken; /* guarded by `lock` */
     ticker_fn *turn;
     void *arg;
     uint64_t rest_ms;
@@ -25,14 +24,14 @@ struct ticker {
     pthread_cond_t changed;
 };
 
-/* `ticker` is all 0, and stays where it is. The first turn comes after `rest_ms`. */
+/* `ticker` must be zeroed and must not move. The first turn runs after `rest_ms`. */
 void ticker_start(struct ticker *ticker, const char *name, uint64_t rest_ms, ticker_fn *turn,
                   void *arg);
-/* The next turn begins at once. */
+/* Starts the next turn immediately. */
 void ticker_wake(struct ticker *ticker);
-/* There is no further turn. Does not wait for the one that runs. */
+/* Prevents further turns, without waiting for a running turn. */
 void ticker_stop(struct ticker *ticker);
-/* Stops, and waits. */
+/* Stops the ticker and waits for its thread. */
 void ticker_join(struct ticker *ticker);
 
 #endif

@@ -9,7 +9,7 @@
 void cluster_libraries(library_cb *each, void *arg) {
     char text[48];
 
-    /* Of the headers: the library does not export raft_version_number. */
+    /* This is the version of the headers, because libraft does not export raft_version_number. */
     (void)snprintf(text, sizeof(text), "%d.%d.%d", RAFT_VERSION_MAJOR, RAFT_VERSION_MINOR,
                    RAFT_VERSION_RELEASE);
     each(arg, "libraft", text);

@@ -1,4 +1,4 @@
-/* The versions of the libraries that cluster/ uses, as they are loaded. Any thread. */
+/* Reports the versions of the loaded libraries that cluster/ uses. Any thread. */
 #ifndef CLUSTER_LIBRARIES_H
 #define CLUSTER_LIBRARIES_H
 

@@ -7,9 +7,9 @@
 #include <strings.h>
 
 static const struct partition {
-    const char *region; /* what the names of its regions begin with */
+    const char *region; /* prefix of the partition's region names */
     const char *name;
-    const char *domain; /* of its services' hosts */
+    const char *domain; /* DNS suffix of the partition's endpoints */
 } partitions[] = {
     {"cn-", "aws-cn", "amazonaws.com.cn"},       {"us-gov-", "aws-us-gov", "amazonaws.com"},
     {"us-iso-", "aws-iso", "c2s.ic.gov"},        {"us-isob-", "aws-iso-b", "sc2s.sgov.gov"},
@@ -29,7 +29,7 @@ static const struct partition *of_region(const char *region) {
     size_t i = 0;
 
     while (!begins_with(region, partitions[i].region)) {
-        i++; /* the last one fits all */
+        i++; /* the last row matches every region */
     }
     return &partitions[i];
 }
@@ -60,7 +60,7 @@ bool partition_fits_region(const char *partition, const char *region) {
            strcmp(partition, partition_of_region(region)) == 0;
 }
 
-/* NULL: `arn` begins with none of them. */
+/* Returns NULL if `arn` does not begin with a known partition. */
 static const struct partition *partition_of(const char *arn) {
     const char *name = begins_with(arn, "arn:") ? arn + strlen("arn:") : "";
     size_t len = strcspn(name, ":");
@@ -93,7 +93,7 @@ bool arn_is_same(const char *a, const char *b) {
     return strcmp(rest_a, rest_b) == 0;
 }
 
-/* "SERVICE::..." */
+/* Returns true if `rest` has the form "SERVICE::...". */
 static bool has_no_region(const char *rest) {
     return begins_with(rest + strcspn(rest, ":"), "::");
 }

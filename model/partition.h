@@ -1,11 +1,10 @@
-/* Partitions, the second word of an ARN: AWS has one for most regions, and others for those of
- * China, of the US government and of sovereign clouds.
+/* AWS partitions, the second field of an ARN. Most regions are in "aws". China, the US government
+ * and sovereign clouds have their own partitions.
  *
- * In an ARN with a region the partition follows from that. Users, roles and managed policies have
- * no region: a deployment has one directory of them for all its regions, so there the partition is
- * only a way to write it. Regions of every partition once had ARNs that began with "arn:aws:", and
- * those are still in policies, in configurations and in clients' hands: they mean what they meant.
- * Pure, any thread. */
+ * In an ARN with a region, the region determines the partition. Users, roles and managed policies
+ * have no region and are shared by all regions of a deployment, so the partition in their ARNs is
+ * ignored. Earlier releases used "arn:aws:" in every region, and such ARNs remain valid. Pure, any
+ * thread. */
 #ifndef MODEL_PARTITION_H
 #define MODEL_PARTITION_H
 
@@ -14,20 +13,20 @@
 
 #define PARTITION_OF_MOST "aws"
 
-/* "aws" for a region of no other partition; static. */
+/* Returns a static string, which is "aws" for a region that belongs to no other partition. */
 const char *partition_of_region(const char *region);
-/* Where AWS has that service in the region: "sts.us-east-1.amazonaws.com". */
+/* Writes AWS's host name for a service and region, such as "sts.us-east-1.amazonaws.com". */
 void aws_host_write(const char *service, const char *region, char *out, size_t size);
-/* The host is AWS's, of whatever service. */
+/* Returns true if the host is in one of AWS's domains. */
 bool aws_host_is(const char *host);
-/* An ARN of this region may begin with that partition. */
+/* Returns true if an ARN of `region` may name `partition`. */
 bool partition_fits_region(const char *partition, const char *region);
-/* What follows "arn:PARTITION:", within `arn`. NULL: it does not begin with a known partition. */
+/* Returns the part of `arn` after "arn:PARTITION:", or NULL if the partition is unknown. */
 const char *arn_behind_partition(const char *arn);
-/* Two names, or two ARNs without regard to their partitions. */
+/* Compares two ARNs while ignoring their partitions. Other strings are compared exactly. */
 bool arn_is_same(const char *a, const char *b);
-/* `pattern` names a partition in which `arn` may be written too: "aws", or any where `arn` has no
- * region. Then both are moved behind it, and what is left of them is to be compared. */
+/* Returns true if the pattern's partition is acceptable for `arn`: the partitions are equal, the
+ * pattern has "aws", or `arn` has no region. Both pointers then advance past the partition. */
 bool arn_share_partition(const char **pattern, const char **arn);
 
 #endif

@@ -9,7 +9,8 @@
 
 enum { SERVICE_ROOM = 64 };
 
-/* How many of the requests a pattern or an element of a statement matches. */
+/* How many of the requests that a blanket request stands for are matched by a pattern or
+ * element. */
 enum share { SHARE_NONE, SHARE_SOME, SHARE_ALL };
 
 /* The action of a blanket request. */
@@ -69,7 +70,7 @@ static enum share share_of_element(const struct policy_texts *patterns, bool is_
     return most == SHARE_ALL ? SHARE_NONE : SHARE_ALL;
 }
 
-/* Whether `text` begins with a condition key that depends on the resource or the parameters. */
+/* Returns true if `text` begins with a condition key that depends on the resource or parameters. */
 static bool key_varies(const char *text, const struct blanket *blanket) {
     static const char *const prefixes[] = {"aws:Resource", "aws:RequestTag/", "aws:TagKeys"};
     const size_t len = strlen(blanket->service);

@@ -8,7 +8,7 @@
 
 #include "model/policy_request.h"
 
-/* Looks at the statement's actions, resources and conditions, but not at its principals. */
+/* Evaluates the statement's actions, resources and conditions, but not its principals. */
 bool policy_blanket_applies(const struct policy *policy, const struct policy_statement *statement,
                             const struct policy_request *request);
 

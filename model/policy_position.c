@@ -6,7 +6,7 @@ static const char *behind_space(const char *at) {
     return at + strspn(at, " \t\r\n");
 }
 
-/* `at` is its first quote. */
+/* `at` points to the opening quote. */
 static const char *behind_string(const char *at) {
     for (at++; *at != '\0' && *at != '"'; at++) {
         at += *at == '\\' && at[1] != '\0' ? 1 : 0;
@@ -35,7 +35,7 @@ static const char *behind_value(const char *at) {
     return at;
 }
 
-/* Of the member Statement; NULL: there is none. */
+/* Returns the start of the value of the member "Statement", or NULL. */
 static const char *find_statements(const char *document) {
     static const char name[] = "\"Statement\"";
     const char *at = behind_space(document);
@@ -62,14 +62,15 @@ static struct policy_position position_of(const char *document, const char *at) 
         if (*document == '\n') {
             position.line++;
             position.column = 1;
-        } else if (((unsigned char)*document & 0xC0) != 0x80) { /* a character begins */
+        } else if (((unsigned char)*document & 0xC0) != 0x80) { /* not a UTF-8 continuation byte */
             position.column++;
         }
     }
     return position;
 }
 
-/* The element `index` of the list that begins at `list`, and the bracket or comma before it. */
+/* Finds element `index` of the JSON array at `list`, and the bracket or comma before that
+ * element. */
 static bool find_element(const char *list, size_t index, const char **ret_before,
                          const char **ret_value) {
     const char *before = list;

@@ -1,5 +1,4 @@
-/* Where a statement stands in its document, as the service's simulator tells it. Pure, any thread.
- */
+/* Locates a statement in a policy document, as AWS's policy simulator reports it. Pure. */
 #ifndef MODEL_POLICY_POSITION_H
 #define MODEL_POLICY_POSITION_H
 
@@ -14,9 +13,10 @@ struct policy_position {
     size_t column;
 };
 
-/* Of the statement `index`, from 0, of a document that has one. It begins behind the bracket or the
- * comma before it, or behind its own brace where it stands alone; it ends behind its last brace.
- * False: the document has no such statement, or writes the word "Statement" with escapes. */
+/* Finds statement `index`, counted from 0. The start is just after the preceding bracket or comma,
+ * or after the opening brace if the statement is not in an array. The end is just after the closing
+ * brace. Returns false if there is no such statement, or if the name "Statement" contains
+ * escapes. */
 MUSTCHECK bool policy_statement_position(const char *document, size_t index,
                                          struct policy_position *ret_start,
                                          struct policy_position *ret_end);

@@ -31,7 +31,7 @@ static bool selects_original(const char *pattern, const char *from) {
     return policy_pattern_matches(pattern, from, false);
 }
 
-/* `narrows` says whether the policy allows less once these patterns select the copy. */
+/* `narrows` is true if the policy allows less once these patterns select the copy. */
 static void retarget_patterns(struct retargeting *retargeting, json_t *patterns, bool narrows) {
     for (size_t i = 0; i < count_of(patterns); i++) {
         json_t *item = item_of(patterns, i);

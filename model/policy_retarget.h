@@ -6,17 +6,17 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* The texts are borrowed. */
+/* The strings are borrowed. */
 struct retargeting {
     /* The ARN of the original. If its region and account are not known, this is only the name with
      * its suffix, as in "app/db-AbCdEf". A pattern may then have meant a replica in another region,
      * so it is changed only where the change takes rights away. */
     const char *from;
     const char *to; /* the ARN of the copy */
-    /* The results. */
+    /* policy_retarget sets the remaining members. */
     bool has_changed;
     bool has_skipped; /* a pattern that seems to select the original was left as it is */
-    bool has_failed;  /* no memory */
+    bool has_failed;  /* out of memory */
 };
 
 /* Replaces each Resource and NotResource pattern that selects the original but not the copy. */

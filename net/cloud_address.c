@@ -12,9 +12,10 @@
 enum {
     INTERVAL_USUAL_S = 60,
     INTERVAL_MOST_S = 24 * 3600,
-    LAG_OF_AWS_S = 5 * 60, /* as its documentation of ListSecrets says */
+    LAG_OF_AWS_S = 5 * 60, /* the delay that AWS documents for ListSecrets */
     LAG_MOST_S = 3600,
-    /* Ten cents of AWS's money a day, of which looking once a minute takes less than one. */
+    /* AWS charges about ten cents for this many calls. Polling once a minute uses less than a
+     * tenth. */
     CALLS_USUAL = 20000,
     CALLS_LEAST = 100,
 };
@@ -37,7 +38,7 @@ static enum errc read_number(const char *word, const char *value, int64_t least,
                          (long long)least, (long long)most);
 }
 
-/* Of AWS itself, at whichever address. */
+/* Returns true if the endpoint is NULL or its host belongs to AWS. */
 static bool is_aws(const char *endpoint) {
     const char *host = endpoint != NULL ? strstr(endpoint, "//") + 2 : NULL;
     char name[LIMIT_PEER_ADDRESSES + 1];
@@ -49,7 +50,7 @@ static bool is_aws(const char *endpoint) {
     return aws_host_is(name);
 }
 
-/* NULL: no such word. */
+/* Returns the member for a string parameter, or NULL if `word` is not such a parameter. */
 static const char **text_of(struct cloud_address *address, const char *word) {
     const struct {
         const char *word;

@@ -1,9 +1,8 @@
-/* The address of a peer region that is AWS Secrets Manager itself, or what speaks its API:
+/* Parses the address of a peer region that is AWS Secrets Manager or a compatible service. The form
+ * is aws:[URL][?WORD=VALUE&WORD=VALUE...], where other regions have "host:port,...".
  *
- *   aws:[URL][?WORD=VALUE&WORD=VALUE...]
- *
- * It stands where other regions have "host:port,...". Values are taken as they are written; no
- * secret is in them, since credentials stay in the files that they name. Pure. */
+ * Values are not percent-decoded. An address holds no credentials, only the name of a profile or a
+ * file. Pure. */
 #ifndef NET_CLOUD_ADDRESS_H
 #define NET_CLOUD_ADDRESS_H
 
@@ -19,33 +18,32 @@ enum { CLOUD_NAMES = 64 };
 enum { LEVEL_OF_POLICY_CHOICE = 8 };
 
 struct cloud_address {
-    char text[LIMIT_PEER_ADDRESSES + 1]; /* what the others point into */
-    const char *endpoint;                /* NULL: the service's own */
-    /* WORD of each; NULL where it is not there. */
-    const char *region;             /* region: as the service calls it; the peer's name else */
-    const char *account;            /* account: that has its secrets here; the same number else */
-    const char *profile;            /* profile: of AWS's files */
-    const char *credentials;        /* credentials: such a file */
-    const char *role;               /* role: ARN, to be assumed */
-    const char *role_endpoint;      /* role_endpoint: of STS; the URL else, or AWS's */
-    const char *ca;                 /* ca: file of the authorities that are believed */
-    const char *names[CLOUD_NAMES]; /* name, once or more often: patterns of the secrets that come
-                                       here; none: no secret does */
+    char text[LIMIT_PEER_ADDRESSES + 1]; /* the other members point into this buffer */
+    const char *endpoint;                /* NULL: AWS's endpoint for the region */
+    /* Each member holds the parameter of the same name, or NULL if that parameter is absent. */
+    const char *region;             /* the service's region name; default: the peer's name */
+    const char *account;            /* local account that holds the secrets; default: the same id */
+    const char *profile;            /* profile in AWS's files */
+    const char *credentials;        /* path of a credentials file */
+    const char *role;               /* ARN of a role to assume */
+    const char *role_endpoint;      /* STS endpoint; default: `endpoint`, or AWS's STS */
+    const char *ca;                 /* file of trusted CA certificates */
+    const char *names[CLOUD_NAMES]; /* name=: patterns of the secrets to replicate from AWS */
     size_t n_names;
-    unsigned interval_s;    /* interval: between two looks at what has changed */
-    unsigned lag_s;         /* lag: that its lists may be behind what was written there */
-    uint64_t calls_per_day; /* calls: that may be made */
-    /* policies=no: replicas here get no resource policy. */
+    unsigned interval_s;    /* interval=: time between two polls for changes */
+    unsigned lag_s;         /* lag=: how long the service's lists may lag behind writes */
+    uint64_t calls_per_day; /* calls=: daily budget of API calls */
+    /* policies=no: the local replicas get no resource policy. */
     bool is_without_policies;
 };
 
 bool cloud_address_is(const char *address);
-/* ERR_INVALID_PARAMETER says which word is wrong. Do not copy *ret. */
+/* ERR_INVALID_PARAMETER names the invalid parameter. Do not copy *ret, which points into itself. */
 MUSTCHECK enum errc cloud_address_read(const char *address, struct cloud_address *ret,
                                        struct err *err);
-/* Secret values and credentials travel to the address's endpoints, so each must use https:// or be
- * on loopback. ERR_INVALID_PARAMETER. This is no part of reading, because the state may hold an
- * address that an earlier release accepted. */
+/* Secret values and credentials are sent to the address's endpoints, so each must use https:// or
+ * be on loopback; otherwise the result is ERR_INVALID_PARAMETER. The check is separate from
+ * parsing, because the state may hold an address that an earlier release accepted. */
 MUSTCHECK enum errc cloud_address_check_tls(const struct cloud_address *address, struct err *err);
 
 #endif

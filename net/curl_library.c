@@ -63,7 +63,7 @@ enum errc curl_library_set_file(CURL *easy, CURLoption option, const char *path,
     return code;
 }
 
-/* --- authorities --- */
+/* --- trusted CAs --- */
 
 static bool distrust_system(CURL *easy) {
     return curl_easy_setopt(easy, CURLOPT_CAINFO, NULL) == CURLE_OK &&
@@ -81,16 +81,16 @@ enum errc curl_library_trust_only_file(CURL *easy, const char *path, struct err 
     return curl_library_set_file(easy, CURLOPT_CAINFO_BLOB, path, err);
 }
 
-/* --- names --- */
+/* --- name resolution --- */
 
-/* An address needs no look-up. */
+/* Returns false for a numeric address, which needs no lookup. */
 static bool is_name(const char *host) {
     struct in_addr v4;
 
     return host[0] != '[' && inet_pton(AF_INET, host, &v4) != 1;
 }
 
-/* "host:port:address,[address]" */
+/* Writes a CURLOPT_RESOLVE entry: "host:port:address,[address]". */
 static bool write_addresses(const char *host, unsigned port, const struct resolved *addresses,
                             char *out, size_t size) {
     int len = snprintf(out, size, "%s:%u:", host, port);
@@ -127,7 +127,7 @@ bool curl_library_set_addresses(CURL *easy, const char *host, unsigned port,
     return curl_easy_setopt(easy, CURLOPT_RESOLVE, *list) == CURLE_OK;
 }
 
-/* --- calls that wait --- */
+/* --- blocking calls --- */
 
 bool curl_library_split_place(const char *place, char host[LIMIT_ADDRESS + 1], unsigned *ret_port) {
     CURLU *parts = curl_url();
@@ -158,7 +158,7 @@ static CURLcode find_name(CURL *easy, const struct curl_wait *wait, struct curl_
     struct err err;
     unsigned port;
 
-    /* A proxy looks the server's name up itself. */
+    /* With a proxy, only the proxy's name is resolved. The proxy resolves the server's name. */
     if (!curl_library_split_place(wait->proxy != NULL ? wait->proxy->name : wait->place, host,
                                   &port) ||
         !is_name(host)) {
@@ -178,7 +178,7 @@ static CURLcode find_name(CURL *easy, const struct curl_wait *wait, struct curl_
     return CURLE_COULDNT_RESOLVE_HOST;
 }
 
-/* The handle is the only one in there. */
+/* Drives the only transfer in `connections` until it ends or is cancelled. */
 static CURLcode run(CURLM *connections, const struct curl_wait *wait) {
     int n_running = 1, n_left;
     const CURLMsg *message;
@@ -195,7 +195,7 @@ static CURLcode run(CURLM *connections, const struct curl_wait *wait) {
     return message != NULL ? message->data.result : CURLE_OUT_OF_MEMORY;
 }
 
-/* curl_easy_perform looks up from its wait once a second only. */
+/* Uses the multi interface, because curl_easy_perform notices a cancellation only once a second. */
 static CURLcode call(CURL *easy, const struct curl_wait *wait) {
     CURLM *connections = wait->connections != NULL ? wait->connections : curl_multi_init();
     CURLcode code = CURLE_OUT_OF_MEMORY;

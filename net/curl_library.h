@@ -1,4 +1,5 @@
-/* libcurl, set up once for the process, before its first handle. Any thread. */
+/* Initializes libcurl, and provides the settings and the blocking call that its users share. Any
+ * thread. */
 #ifndef NET_CURL_LIBRARY_H
 #define NET_CURL_LIBRARY_H
 
@@ -11,50 +12,50 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* What passes through curl's buffers is wiped when it is freed: tokens do, and secrets. CURLE_OK,
- * or why it cannot be used. */
+/* Call this before creating a handle. It makes libcurl wipe the memory that it frees, because
+ * tokens and secrets pass through its buffers. Only the first call does any work. */
 MUSTCHECK CURLcode curl_library_setup(void);
-/* What holds for all calls to servers that are not ours: http and https alone, TLS 1.2 or more by
- * the machine's authorities, no redirections, and no proxy but that of struct curl_wait. False: the
- * URL cannot be called. */
+/* Applies the settings for every call to an outside server: only http and https, TLS 1.2 or later
+ * with the system's CAs, no redirects, and no proxy except the proxy in struct curl_wait. Returns
+ * false if libcurl refuses the URL or an option. */
 MUSTCHECK bool curl_library_set_up_call(CURL *easy, const char *url);
 
-/* One of the options CURLOPT_..._BLOB. Borrows. */
+/* Sets a CURLOPT_..._BLOB option to a copy of `bytes`. */
 MUSTCHECK bool curl_library_set_blob(CURL *easy, CURLoption option, const struct buf *bytes);
-/* A file of certificates or a key, however it was saved (tls_file_read), as such an option;
- * libcurl by itself would miss the first certificate behind a byte order mark.
- * `path` NULL: none. ERR_IO, ERR_CORRUPT. */
+/* Reads a certificate or key file with tls_file_read and sets it as a blob option. libcurl's own
+ * reader would miss a certificate after a byte order mark. Does nothing if `path` is NULL. Errors:
+ * ERR_IO, ERR_CORRUPT. */
 MUSTCHECK enum errc curl_library_set_file(CURL *easy, CURLoption option, const char *path,
                                           struct err *err);
 
-/* The handle trusts the certificates in `pem` and no others. Setting a CA file or blob alone is not
- * enough, because libcurl would still search its built-in folder of the system's authorities. An
- * empty `pem` trusts nobody. No other code may set these options (tests/lint/house.py). Borrows. */
+/* Makes the handle trust only the certificates in `pem`, which may be empty. Setting a CA file or
+ * blob alone is not enough, because libcurl would still search the system's CA folder. No other
+ * code may set these options (tests/lint/house.py). */
 MUSTCHECK bool curl_library_trust_only(CURL *easy, const struct buf *pem);
-/* Reads the certificates from a file, as curl_library_set_file does. With `path` NULL the handle
- * keeps the system's authorities. ERR_IO, ERR_CORRUPT. */
+/* Works like curl_library_trust_only with the certificates of a file. If `path` is NULL, the handle
+ * keeps the system's CAs. Errors: ERR_IO, ERR_CORRUPT. */
 MUSTCHECK enum errc curl_library_trust_only_file(CURL *easy, const char *path, struct err *err);
 
-/* Splits a URL or "host:port". False: libcurl cannot read it either, and says so in the call. */
+/* Splits a URL or "host:port". Returns false if libcurl cannot parse it. */
 MUSTCHECK bool curl_library_split_place(const char *place, char host[LIMIT_ADDRESS + 1],
                                         unsigned *ret_port);
-/* Makes connections to `host` and `port` go to these addresses, so that libcurl looks nothing up:
- * its look-up has a thread that libcurl joins when the call ends, answered or not. `list` is owned
- * by the caller: this frees the former one, and the caller frees the last one after the handle. */
+/* Sets the addresses for `host` and `port`, so that libcurl does no lookup. libcurl's own lookup
+ * cannot be cancelled, because it joins its resolver thread at the end of a call. This function
+ * frees and replaces *list. The caller frees the last list after the handle. */
 MUSTCHECK bool curl_library_set_addresses(CURL *easy, const char *host, unsigned port,
                                           const struct resolved *addresses,
                                           struct curl_slist **list);
-/* curl_easy_perform, for threads that may wait, with an end at any time. The resolver looks the
- * name up first; the look-up's time is part of the call's. CURLE_ABORTED_BY_CALLBACK: cancelled.
- * CURLE_PROXY: the proxy is invalid, cannot be reached, or has refused; `error` says which. */
+/* The arguments of curl_library_perform, a cancellable replacement for curl_easy_perform. The name
+ * lookup counts toward the timeout. CURLE_ABORTED_BY_CALLBACK means that the call was cancelled.
+ * CURLE_PROXY means that the proxy is invalid, unreachable or has refused; `error` says which. */
 struct curl_wait {
-    const char *place; /* that the call connects to: a URL or "host:port" */
+    const char *place; /* the server, as a URL or "host:port" */
     unsigned timeout_ms;
-    unsigned connect_ms;             /* for the look-up, and again for the connection */
-    const atomic_bool *is_cancelled; /* looked at every LIMIT_CANCEL_LOOK_MS; may be NULL */
+    unsigned connect_ms;             /* applies to the lookup, and again to connecting */
+    const atomic_bool *is_cancelled; /* checked every LIMIT_CANCEL_LOOK_MS; may be NULL */
     char *error;                     /* the handle's CURLOPT_ERRORBUFFER; may be NULL */
-    CURLM *connections;        /* that the next call may use again; NULL: none is kept. Borrowed */
-    const struct proxy *proxy; /* usually proxy_for(place); NULL: the call is direct. Borrowed */
+    CURLM *connections;              /* borrowed connection cache; NULL: no connection is kept */
+    const struct proxy *proxy;       /* borrowed, usually proxy_for(place); NULL: no proxy */
 };
 MUSTCHECK CURLcode curl_library_perform(CURL *easy, const struct curl_wait *wait);
 

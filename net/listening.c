@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* ERR_IO with errno. */
+/* Returns ERR_IO and sets errno on failure. */
 static enum errc open_one(const union resolved_address *address, int backlog,
                           struct listening *listening) {
     const int family = address->any.sa_family;
@@ -30,7 +30,7 @@ static enum errc open_one(const union resolved_address *address, int backlog,
     return OK;
 }
 
-/* The machine has no such address; another one of the name will do. */
+/* Returns true if the error means that this machine lacks the address, which is then skipped. */
 static bool is_elsewhere(int error) {
     return error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
 }

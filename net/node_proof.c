@@ -1,4 +1,3 @@
-/* Writes and verifies the proof that node_proof.h describes. */
 #include "net/node_proof.h"
 
 #include "base/bytes.h"
@@ -9,7 +8,7 @@ struct proof {
     uint8_t mac[DIGEST_SIZE];
 };
 
-/* Uses the root key with this id, or the one in force if `root_id` is NULL. Returns false if the
+/* Uses the root key with this id, or the active root key if `root_id` is NULL. Returns false if the
  * keyring does not have that key. */
 static bool compute(struct keyring *keyring, const uint8_t *root_id, const struct proven_call *call,
                     struct proof *ret) {

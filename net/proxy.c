@@ -12,7 +12,7 @@
 enum { EXCEPTIONS_MAX = 32 * 1024 }; /* some companies list hundreds of hosts in NO_PROXY */
 #define FROM_ENVIRONMENT "environment"
 
-/* A proxy without a name is not set. */
+/* The process's proxies. A proxy with an empty name is not set. */
 static struct {
     struct proxy https, http;
     char exceptions[EXCEPTIONS_MAX];
@@ -26,7 +26,7 @@ static bool read_parts(CURLU *parts, const char *text, struct proxy *ret) {
     const bool is_valid =
         curl_url_set(parts, CURLUPART_URL, text, 0) == CURLUE_OK &&
         curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-        /* libcurl's own default for a proxy would be port 1080. */
+        /* Make the port explicit, because libcurl's default for a proxy is 1080. */
         curl_url_get(parts, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK &&
         curl_url_set(parts, CURLUPART_PORT, port, 0) == CURLUE_OK &&
         curl_url_get(parts, CURLUPART_URL, &url, 0) == CURLUE_OK &&
@@ -128,7 +128,7 @@ void proxy_fall_back_to_settings(const char *setting, const char *no_proxy) {
 
 /* --- exceptions --- */
 
-/* Whether `host` is the domain, or lies below it. */
+/* Returns true if `host` is the domain or one of its subdomains. */
 static bool is_in_domain(const char *host, const char *domain, size_t len) {
     const size_t host_len = strlen(host);
 

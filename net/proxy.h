@@ -1,9 +1,9 @@
 /* Chooses the HTTP proxy for a call to an outside service.
  *
- * A process has no proxy until one of the functions below sets one. They must run before other
- * threads make calls; the rest may be used by any thread. Loopback addresses are always called
- * directly, because a proxy would connect to its own machine. Calls between nodes and regions never
- * ask this module. */
+ * A process has no proxy until it calls proxy_follow_* or proxy_fall_back_to_settings, which must
+ * happen before other threads make calls. Any thread may use the other functions. Loopback
+ * addresses are always called directly, because a proxy would connect to its own machine. Calls
+ * between nodes and regions never use a proxy. */
 #ifndef NET_PROXY_H
 #define NET_PROXY_H
 
@@ -15,10 +15,10 @@
 enum { PROXY_URL = 1024 };
 
 struct proxy {
-    /* With its port, and maybe with a password: never print it. "": the value is invalid, and calls
-     * through this proxy fail. */
+    /* The URL may contain a password, so never print it. It is "" if the configured value is
+     * invalid; calls through this proxy then fail. */
     char url[PROXY_URL];
-    /* For messages: "host:port", or the name of the variable whose value is invalid. */
+    /* The name for messages: "host:port", or the name of the variable whose value is invalid. */
     char name[LIMIT_ADDRESS + 16];
 };
 
@@ -28,22 +28,23 @@ void proxy_read(const char *text, const char *origin, struct proxy *ret);
 /* Follows https_proxy, http_proxy and no_proxy as AWS's CLI does: a variable in lower case
  * overrides the one in upper case, even if it is empty. */
 void proxy_follow_environment(void);
-/* Returns NULL for a valid value of [outbound] proxy, or else what is wrong with it. Static. */
+/* Returns NULL for a valid value of [outbound] proxy, or else a static error message. */
 const char *proxy_check_setting(const char *setting);
 /* Follows [outbound] proxy and no_proxy, and nothing else. An empty `setting` means no proxy.
  * Copies both. */
 void proxy_follow_settings(const char *setting, const char *no_proxy);
-/* The arguments of the last proxy_follow_settings, for a child process of the server. Static. */
+/* The arguments of the last proxy_follow_settings, which the server passes to its child
+ * processes. */
 struct proxy_settings {
     char proxy[PROXY_URL];
-    char no_proxy[PROXY_URL]; /* as large as a setting */
+    char no_proxy[PROXY_URL];
 };
 const struct proxy_settings *proxy_settings(void);
-/* Follows the settings unless the process has a proxy already. It is for commands that call a
- * node's bucket. */
+/* Follows the settings unless the process already has a proxy. Commands that access a node's backup
+ * bucket use this. */
 void proxy_fall_back_to_settings(const char *setting, const char *no_proxy);
 
-/* Returns the proxy for `url`, or NULL for a direct call. Static. */
+/* Returns the proxy for `url`, in static memory, or NULL for a direct call. */
 const struct proxy *proxy_for(const char *url);
 
 #endif

@@ -15,19 +15,19 @@
 _Static_assert(LIMIT_RESOLVER_LOOKUPS < LIMIT_RESOLVER_NAMES, "there is a place for a new name");
 
 struct name {
-    char host[LIMIT_ADDRESS + 1]; /* "": the place is free */
-    bool is_running;              /* a thread looks it up */
-    uint64_t begun_ms;            /* when that began */
+    char host[LIMIT_ADDRESS + 1]; /* "": the slot is free */
+    bool is_running;              /* a thread is resolving the name */
+    uint64_t begun_ms;            /* start of the last lookup */
     uint64_t used_ms;
-    uint64_t found_ms;  /* when its addresses were right */
-    uint64_t failed_ms; /* when a look-up failed, since then; 0: none has */
-    bool is_denied;     /* it failed because a name server knows no such name */
-    int error;          /* getaddrinfo's */
+    uint64_t found_ms;  /* time of the last successful lookup */
+    uint64_t failed_ms; /* time of the last lookup if it failed, otherwise 0 */
+    bool is_denied;     /* a name server answered that the name does not exist */
+    int error;          /* result of getaddrinfo */
     struct resolved addresses;
 };
 
 static struct {
-    pthread_mutex_t lock; /* of all */
+    pthread_mutex_t lock; /* guards all other members */
     pthread_cond_t changed;
     struct name names[LIMIT_RESOLVER_NAMES];
     unsigned n_running;
@@ -38,7 +38,7 @@ static struct {
 static const char silence[] = "no name server answers";
 
 static uint64_t now_ms(void) {
-    return world_mono_ms(world_system()) + 1; /* 0 stands for never */
+    return world_mono_ms(world_system()) + 1; /* 0 is reserved for "never" */
 }
 
 /* --- addresses --- */
@@ -65,8 +65,8 @@ static int look_up(const char *host, int flags, struct resolved *ret) {
     return ret->n > 0 ? 0 : EAI_NONAME;
 }
 
-/* RFC 6761: names that end in "localhost" are this machine, those in "invalid" do not exist, and no
- * name server is asked for either. */
+/* Returns true if the last label of `host` is `last`. RFC 6761 reserves "localhost" for loopback
+ * and "invalid" for names that do not exist, so neither is sent to a name server. */
 static bool ends_in(const char *host, const char *last) {
     const size_t len = strlen(host), last_len = strlen(last);
 
@@ -74,7 +74,7 @@ static bool ends_in(const char *host, const char *last) {
            (len == last_len || host[len - last_len - 1] == '.');
 }
 
-/* What needs nobody to ask. */
+/* Resolves localhost and numeric addresses, which need no name server. */
 static bool is_known_by_itself(const char *host, struct resolved *ret) {
     if (ends_in(host, "localhost")) {
         *ret = (struct resolved){.n = 2};
@@ -98,9 +98,9 @@ socklen_t resolved_with_port(const union resolved_address *address, unsigned por
     return sizeof(ret->v6);
 }
 
-/* --- look-ups --- */
+/* --- lookups --- */
 
-/* Lock held. */
+/* The caller holds the lock. */
 static void tell_watchers(void) {
     CHECK(pthread_cond_broadcast(&resolver.changed) == 0);
     for (struct resolver_watcher *at = resolver.watchers; at != NULL; at = at->next) {
@@ -108,7 +108,7 @@ static void tell_watchers(void) {
     }
 }
 
-/* The name's place is not given away while this runs. */
+/* The lookup thread. The name's slot is not reused while is_running is set. */
 static void *run(void *arg) {
     struct name *name = arg;
     struct resolved found = {.n = 0};
@@ -129,8 +129,8 @@ static void *run(void *arg) {
     return NULL;
 }
 
-/* Lock held. Where no thread is free, the name's turn comes when another look-up has ended and
- * somebody asks again. */
+/* Starts a lookup; the caller holds the lock. If the thread limit is reached, nothing happens, and
+ * a later query starts the lookup. */
 static void begin(struct name *name, uint64_t now) {
     pthread_attr_t attributes;
     sigset_t all, before;
@@ -153,9 +153,9 @@ static void begin(struct name *name, uint64_t now) {
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
 }
 
-/* --- answers --- */
+/* --- queries --- */
 
-/* Lock held. A new name gets the place that was not used for longest. */
+/* The caller holds the lock. A new name takes the least recently used slot. */
 static struct name *find(const char *host) {
     struct name *oldest = NULL;
 
@@ -174,14 +174,14 @@ static struct name *find(const char *host) {
     return oldest;
 }
 
-/* A name that no longer exists keeps its addresses for a short time only: names of services come
- * and go with their health. */
+/* A name that no longer exists keeps its addresses only briefly, because service discovery removes
+ * and restores names as health checks fail and pass. */
 static bool has_addresses(const struct name *name, uint64_t age_ms) {
     return name->addresses.n > 0 &&
            age_ms < (name->is_denied ? LIMIT_RESOLVER_RECENT_MS : LIMIT_RESOLVER_KEPT_MS);
 }
 
-/* Lock held. */
+/* The caller holds the lock. */
 static enum errc ask(const char *host, unsigned patience_ms, struct resolved *ret,
                      struct err *err) {
     struct name *name = find(host);
@@ -207,7 +207,7 @@ static enum errc ask(const char *host, unsigned patience_ms, struct resolved *re
     return err_set(err, ERR_UNAVAILABLE, "%s", has_failed ? gai_strerror(name->error) : silence);
 }
 
-/* Without brackets. False: no name is so long. */
+/* Copies `host` without IPv6 brackets. Returns false if it is empty or too long. */
 static bool read_host(const char *host, char out[LIMIT_ADDRESS + 1]) {
     const size_t len = strlen(host);
     const bool has_brackets = len > 2 && host[0] == '[' && host[len - 1] == ']';
@@ -251,7 +251,7 @@ void resolver_doubt(const char *host) {
     CHECK(pthread_mutex_unlock(&resolver.lock) == 0);
 }
 
-/* Lock held. Until a look-up has ended, or it is time to look whether the caller has given up. */
+/* Waits until a lookup ends or it is time to check for cancellation. The caller holds the lock. */
 static void wait_for_news(uint64_t left_ms) {
     const uint64_t wait_ms = left_ms < LIMIT_CANCEL_LOOK_MS ? left_ms : LIMIT_CANCEL_LOOK_MS;
     const struct timespec until = world_deadline(wait_ms);
@@ -301,7 +301,7 @@ static bool is_repeated(const struct resolved *found, size_t i) {
     return false;
 }
 
-/* A hosts file may name an address twice; the second socket would find it taken. */
+/* A hosts file may list an address twice, and binding a second socket to it would fail. */
 static void drop_repeated(struct resolved *found) {
     size_t n = 0;
 

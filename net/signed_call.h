@@ -1,26 +1,25 @@
-/* A request to another server in AWS's JSON protocol, or as a form (Query), signed. Blocks; any
- * thread. */
+/* Sends a SigV4-signed request in AWS's JSON or Query protocol. The call blocks. Any thread. */
 #ifndef NET_SIGNED_CALL_H
 #define NET_SIGNED_CALL_H
 
 #include "crypto/sigv4/sigv4_client.h"
 #include "net/http_call.h"
 
-/* All borrowed. */
+/* All members are borrowed. */
 struct signed_call {
     const char *endpoint;
-    const char *target; /* "secretsmanager.GetSecretValue"; NULL: the body is a form */
+    const char *target; /* such as "secretsmanager.GetSecretValue"; NULL: the body is a form */
     const char *service, *region;
     const void *body;
     size_t len;
-    const char *ca; /* file of the authorities that are believed; NULL: the system's */
+    const char *ca; /* file of trusted CA certificates; NULL: the system's CAs */
     unsigned timeout_ms;
     const atomic_bool *is_cancelled;      /* may be NULL */
     struct http_connections *connections; /* may be NULL */
     bool is_direct;                       /* no proxy is used */
 };
 
-/* As http_call. */
+/* The results and errors are those of http_call. */
 MUSTCHECK enum errc signed_call(const struct signed_call *call, const struct sigv4_signer *signer,
                                 struct http_answer *ret, struct err *err);
 

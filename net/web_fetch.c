@@ -18,12 +18,12 @@ static size_t take(char *data, size_t size, size_t n, void *arg) {
 
 struct fetching {
     const struct web_place *place;
-    const struct proxy *proxy; /* NULL: none */
-    bool only_looks;           /* at the certificates, whoever vouches for them */
-    bool is_refused;           /* an address was */
+    const struct proxy *proxy; /* NULL: no proxy */
+    bool only_looks;           /* only fetch the certificate chain, without verifying it */
+    bool is_refused;           /* an address was refused because it is not public */
 };
 
-/* curl goes on to the next address where there is one. */
+/* Refuses addresses that are not public. libcurl then tries the host's next address. */
 static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *address) {
     struct fetching *fetching = arg;
 
@@ -55,8 +55,8 @@ static bool set_up(CURL *easy, struct fetching *fetching, char *error) {
              curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L) == CURLE_OK));
 }
 
-/* A caller of the API chose the name, so the proxy must not look it up: its answer could be a
- * private address. The proxy is asked for the address that was checked here. *ret is owned. */
+/* An API caller chose the host, so the proxy must not resolve it: the result could be a private
+ * address. The proxy is given the address that this function has checked. The caller frees *ret. */
 static enum errc pin_public_address(CURL *easy, const char *url, const atomic_bool *is_cancelled,
                                     struct curl_slist **ret, struct err *err) {
     char host[LIMIT_ADDRESS + 1], address[OUTBOUND_TEXT], line[OUTBOUND_TEXT + 8];
@@ -115,7 +115,8 @@ static enum errc perform(CURL *easy, const struct web_place *place, bool only_lo
                                        : curl_easy_strerror(code));
 }
 
-/* ERR_CRYPTO: nobody vouches for the server. `anchor` NULL: authorities may. */
+/* Trusts only `anchor` if it is set, or else the CAs of `place`. Returns ERR_CRYPTO if the server's
+ * certificate is not trusted. */
 static enum errc get(const struct web_place *place, const struct buf *anchor,
                      const atomic_bool *is_cancelled, struct buf *out, struct err *err) {
     CURL *easy = curl_easy_init();
@@ -146,7 +147,7 @@ static enum errc get(const struct web_place *place, const struct buf *anchor,
                : err_set(err, ERR_UNAVAILABLE, "%s: HTTP status %ld", place->url, status);
 }
 
-/* --- servers for which no authority vouches --- */
+/* --- trust by thumbprint --- */
 
 static const char certificate_field[] = "Cert:";
 
@@ -179,8 +180,8 @@ static bool find_listed(const struct web_place *place, const struct curl_certinf
     return false;
 }
 
-/* Only looks at the certificates that the server shows, and asks it for nothing: what it is asked
- * for later, it answers under one that is listed. */
+/* Connects without verification and sends no request, to find a certificate with a listed
+ * thumbprint in the server's chain. The real request is then verified against that certificate. */
 static enum errc find_anchor(const struct web_place *place, const atomic_bool *is_cancelled,
                              struct buf *ret, struct err *err) {
     CURL *easy = curl_easy_init();

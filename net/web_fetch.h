@@ -1,5 +1,4 @@
-/* Small documents from an https server whose certificate somebody vouches for. Waits; for
- * threads that may. */
+/* Downloads a small document over https. The call blocks. Any thread. */
 #ifndef NET_WEB_FETCH_H
 #define NET_WEB_FETCH_H
 
@@ -10,23 +9,23 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Borrowed. */
+/* All members are borrowed. */
 struct web_place {
     const char *url;
-    const char *ca_path; /* certificates of the authorities that are believed; NULL: the system's */
-    /* SHA-1 of certificates in hexadecimal digits. Where no authority vouches for the server, one
-     * of these in the chain that it shows does. */
+    const char *ca_path; /* file of trusted CA certificates; NULL: the system's CAs */
+    /* SHA-1 hashes of certificates, in hexadecimal. If no trusted CA has signed the server's
+     * certificate, a certificate in its chain with one of these hashes is trusted instead. */
     char *const *thumbprints;
     size_t n_thumbprints;
-    /* Sent as "Authorization: Bearer"; NULL: none. Never together with thumbprints, which users of
-     * the API choose. */
+    /* Sent as "Authorization: Bearer" unless NULL. It must not be combined with thumbprints,
+     * because API users choose those. */
     const char *bearer_token;
-    bool is_public; /* only addresses that everybody can reach are called (outbound.h) */
+    bool is_public; /* refuse addresses that are not public (outbound.h) */
 };
 
-/* Appends what lies there, as much as `out` may hold. No redirects; the proxy of proxy.h; for
- * LIMIT_WEB_FETCH_MS at most, or twice that with thumbprints, or until `is_cancelled` (may be NULL)
- * is set. ERR_UNAVAILABLE with the reason. */
+/* Appends the document to `out`, whose cap limits its size. Follows no redirects and uses the proxy
+ * of proxy.h. Each connection may take LIMIT_WEB_FETCH_MS, and trust by thumbprint needs two more
+ * connections. `is_cancelled` may be NULL. ERR_UNAVAILABLE gives the reason for a failure. */
 MUSTCHECK enum errc web_fetch(const struct web_place *place, const atomic_bool *is_cancelled,
                               struct buf *out, struct err *err);
 

@@ -1,5 +1,6 @@
-/* One state machine for all regions: a range is gathered, asked about, judged, and what differs is
- * proposed; then the region whose turn it is gets the next one. */
+/* One state machine serves all peer regions. It computes the digest of a range of links, sends it
+ * to the peer, evaluates the response, and proposes repairs. Then it continues with the region that
+ * is due next. A round is one pass over all links to a region. */
 #include "replication/anti_entropy.h"
 
 #include "base/limits.h"
@@ -16,37 +17,37 @@
 #include <string.h>
 
 enum {
-    TURN_MS = 5,            /* between two turns of gathering one question */
-    WAIT_MS = 50,           /* between two looks whether the command was applied */
-    AGAIN_MS = 10 * 1000,   /* after a region was busy, or gave no answer: then doubled each time */
-    REGIONS_MS = 10 * 1000, /* between two looks at who the other regions are */
-    CONTACTS_MS = 250,      /* between two looks whether one of them, or this one, has gone back */
-    TOLD = 100,             /* differences of a round that the log names one by one */
-    REQUEST_MS = 1000,      /* between two rounds that `redoubt status` requests, at least */
-    REQUEST_REST = 10,      /* times the duration of a round, before a request can repeat it */
+    TURN_MS = 5,            /* pause between two slices of reading a range */
+    WAIT_MS = 50,           /* poll interval while a command is pending */
+    AGAIN_MS = 10 * 1000,   /* first retry delay if a region is busy or silent */
+    REGIONS_MS = 10 * 1000, /* interval for refreshing the list of peer regions */
+    CONTACTS_MS = 250,      /* interval for checking whether a region was restored */
+    TOLD = 100,             /* most differences per round that are logged individually */
+    REQUEST_MS = 1000,      /* minimum time between rounds that `redoubt status` requests */
+    REQUEST_REST = 10,      /* that minimum grows by this multiple of a round's duration */
 };
 
 enum state {
     RESTING,
-    GATHERING, /* the range needs more turns */
-    ASKED,     /* the peer client has `call` */
-    ANSWERED,  /* `call` is back */
-    PROPOSED,  /* the node has `proposal` */
-    CONCLUDED, /* the same, with what the comparison means for the links */
+    GATHERING, /* the range is being read, in several slices */
+    ASKED,     /* the peer client owns `call` */
+    ANSWERED,  /* `call` has completed */
+    PROPOSED,  /* the node owns `proposal`, a LINKS_RENEW */
+    CONCLUDED, /* the node owns `proposal`, a REGION_COMPARED */
 };
 
-/* The present one with one region, or the next one. */
+/* The current or next round with one region. All times are monotonic. */
 struct round {
     char region[LIMIT_REGION_NAME + 1];
-    struct name_place after; /* "": at the beginning */
+    struct name_place after; /* cursor; "": start of the round */
     uint64_t began_ms;
-    uint64_t due_ms;   /* monotonic, as all times here: the next question */
-    uint64_t again_ms; /* waited after the last failure; 0: there was none since */
+    uint64_t due_ms;   /* when the next range is compared */
+    uint64_t again_ms; /* current retry delay; 0 after a success */
     unsigned n_found;
-    unsigned n_open;  /* of these: need a person */
-    uint64_t compare; /* Contact.compare: no link to the region is InSync before its end; 0: none */
-    bool has_result;  /* a round has ended since this node became leader */
-    bool has_open;    /* that round found differences that need a decision */
+    unsigned n_open;          /* differences that need an operator's decision */
+    uint64_t compare;         /* Contact.compare if a restore requires this round, otherwise 0 */
+    bool has_result;          /* a round has ended since this node became leader */
+    bool has_open;            /* the last round found differences that need a decision */
     bool is_requested;        /* `redoubt status` wants a new result */
     bool is_repeat;           /* this round only checks whether those differences remain */
     uint64_t request_from_ms; /* no request starts a round before this time */
@@ -61,14 +62,14 @@ struct anti_entropy {
     uint64_t rest_until_ms;
     struct round rounds[LIMIT_PEERS];
     size_t n_rounds;
-    /* Of the question under way. */
+    /* The remaining members belong to the range that is being compared. */
     struct round *round;
     struct compare_range range;
     struct differences found;
     struct peer_call *call;    /* owned except in ASKED */
     struct proposal *proposal; /* owned except in PROPOSED and CONCLUDED */
     unsigned n_renewed;
-    struct mailbox *recorded; /* the proposal that is back */
+    struct mailbox *recorded; /* receives the completed proposal */
 };
 
 static uint64_t now_ms(const struct anti_entropy *anti_entropy) {
@@ -79,7 +80,7 @@ static unsigned place_of(const struct round *round) {
     return metrics_place(METRIC_BY_REGION, round->region);
 }
 
-/* ---- Whose turn it is ---- */
+/* ---- Scheduling ---- */
 
 static struct round *find_round(struct anti_entropy *anti_entropy, const char *region) {
     for (size_t i = 0; i < anti_entropy->n_rounds; i++) {
@@ -97,7 +98,7 @@ static void add_round(void *arg, const struct peer_region *region) {
                            ? anti_entropy->options.interval_ms
                            : LIMIT_COMPARE_FIRST_MS;
 
-    /* What AWS's service has is looked at in another way (transfer/region/). */
+    /* A region that is AWS Secrets Manager is compared by transfer/region/. */
     if (!peer_region_is_peer(region) || peer_region_is_cloud(region) ||
         anti_entropy->n_rounds == LIMIT_PEERS || find_round(anti_entropy, region->name) != NULL) {
         return;
@@ -109,7 +110,7 @@ static void add_round(void *arg, const struct peer_region *region) {
     anti_entropy->n_rounds++;
 }
 
-/* A region that is new is left alone at first; rounds of one that is no peer any more end. */
+/* Schedules a delayed first round for new peers, and drops the rounds of removed peers. */
 static void look_at_regions(struct anti_entropy *anti_entropy) {
     const struct anti_entropy_options *options = &anti_entropy->options;
 
@@ -127,8 +128,8 @@ static void look_at_regions(struct anti_entropy *anti_entropy) {
     }
 }
 
-/* One of the two regions has gone back in time: all links to the other one are compared, at once
- * and from the beginning. */
+/* If this region or the peer was restored from an older copy, restarts the round immediately. No
+ * link to the peer is InSync until that round ends. */
 static void look_at_contact(struct anti_entropy *anti_entropy, const struct view *view,
                             struct round *round) {
     Redoubt__Contact *contact = NULL;
@@ -201,7 +202,7 @@ static struct round *next_round(struct anti_entropy *anti_entropy) {
     return next;
 }
 
-/* ---- The end of a question ---- */
+/* ---- Finishing a range ---- */
 
 static bool is_proposed(const struct anti_entropy *anti_entropy) {
     return anti_entropy->state == PROPOSED || anti_entropy->state == CONCLUDED;
@@ -222,7 +223,7 @@ static void question_fini(struct anti_entropy *anti_entropy) {
     anti_entropy->state = RESTING;
 }
 
-/* The same range comes again: later each time, up to the interval of the rounds. */
+/* Retries the range with exponential backoff, up to the interval between rounds. */
 static void question_fail(struct anti_entropy *anti_entropy, const char *reason) {
     struct round *round = anti_entropy->round;
     const uint64_t interval_ms = anti_entropy->options.interval_ms;
@@ -284,7 +285,7 @@ static void count(struct anti_entropy *anti_entropy) {
     }
 }
 
-/* The next range, or the next round. */
+/* Advances the cursor, and ends the round after the last range. */
 static void question_end(struct anti_entropy *anti_entropy) {
     struct round *round = anti_entropy->round;
 
@@ -302,7 +303,7 @@ static void question_end(struct anti_entropy *anti_entropy) {
 
 /* ---- The steps ---- */
 
-/* Client's thread. */
+/* Runs on the peer client's thread. */
 static void call_done(struct peer_call *call) {
     struct anti_entropy *anti_entropy = call->arg;
 
@@ -379,20 +380,21 @@ static void begin(struct anti_entropy *anti_entropy, struct round *round) {
     gather(anti_entropy);
 }
 
-/* Raft thread. */
+/* Runs on the Raft thread. */
 static void proposal_done(struct proposal *proposal) {
     struct anti_entropy *anti_entropy = proposal->arg;
 
     mailbox_push_reply(anti_entropy->recorded, &proposal->message);
 }
 
-/* The state becomes `state`, unless the node does not take it. */
+/* Submits the proposal and enters `state`. If the node refuses it, the state stays ANSWERED. */
 static enum errc hand_over(struct anti_entropy *anti_entropy, struct node *node, enum state state) {
     enum errc code;
 
     anti_entropy->proposal->done_cb = proposal_done;
     anti_entropy->proposal->arg = anti_entropy;
-    anti_entropy->state = state; /* before the call: its answer may be quicker than our return */
+    /* first, because the proposal may complete before the call returns */
+    anti_entropy->state = state;
     code = node_propose(node, anti_entropy->proposal);
     if (code != OK) {
         anti_entropy->state = ANSWERED;
@@ -400,7 +402,7 @@ static enum errc hand_over(struct anti_entropy *anti_entropy, struct node *node,
     return code;
 }
 
-/* What differs is sent again. Nothing to be proposed: the state stays. */
+/* Proposes to resend the replicas that differ. If there are none, the state does not change. */
 static enum errc propose(struct anti_entropy *anti_entropy, struct node *node) {
     struct renewal *renewal;
 
@@ -427,8 +429,8 @@ static enum errc propose(struct anti_entropy *anti_entropy, struct node *node) {
     return hand_over(anti_entropy, node, PROPOSED);
 }
 
-/* What has changes that this region lost fails; after the last range the others are believed again.
- */
+/* Proposes REGION_COMPARED, which fails the links whose replicas have changes that this region
+ * lost. After the last range, it also lets the other links become InSync again. */
 static enum errc propose_conclusion(struct anti_entropy *anti_entropy, struct node *node) {
     struct renewal *renewal = malloc(sizeof(*renewal));
     Redoubt__RegionCompared command = REDOUBT__REGION_COMPARED__INIT;
@@ -458,7 +460,7 @@ static enum errc propose_conclusion(struct anti_entropy *anti_entropy, struct no
                                           : hand_over(anti_entropy, node, CONCLUDED);
 }
 
-/* Links that wait for the comparison learn what it has found. */
+/* Finishes the range. A round that follows a restore first records its findings in the state. */
 static void conclude(struct anti_entropy *anti_entropy, struct node *node) {
     enum errc code = OK;
 
@@ -502,7 +504,7 @@ static void take_answer(struct anti_entropy *anti_entropy, struct node *node) {
     if (call->status != 200) {
         peer_call_refusal(call, reason, sizeof(reason));
         if (call->status >= 400 && call->status < 500) {
-            /* An older release: until its nodes are newer there is nothing to be learned. */
+            /* Probably an older release, so wait a whole interval before retrying. */
             anti_entropy->round->again_ms = anti_entropy->options.interval_ms;
         }
         question_fail(anti_entropy, reason);
@@ -541,7 +543,7 @@ static void take_recorded(struct anti_entropy *anti_entropy, struct node *node) 
         metric_add_at(METRIC_COMPARE_RENEWED, place_of(anti_entropy->round),
                       anti_entropy->n_renewed);
     }
-    if (node == NULL) { /* the shipper may be going */
+    if (node == NULL) { /* no longer the leader, and the shipper may be shutting down */
         question_fini(anti_entropy);
     } else if (is_concluded) {
         question_end(anti_entropy);
@@ -554,7 +556,7 @@ static void take_recorded(struct anti_entropy *anti_entropy, struct node *node) 
 
 /* ---- The tick ---- */
 
-/* What was found out is the next leader's to find out. */
+/* Drops all progress, because this node is not the leader. The next leader starts over. */
 static void follow(struct anti_entropy *anti_entropy) {
     if (anti_entropy->state == GATHERING || anti_entropy->state == ANSWERED) {
         question_fini(anti_entropy);
@@ -630,7 +632,7 @@ struct anti_entropy *anti_entropy_new(const struct anti_entropy_options *options
     }
     anti_entropy->options = *options;
     ship_board_set_compares(options->board, options->interval_ms != 0);
-    anti_entropy->recorded = mailbox_new(1); /* replies only: no bound of its own */
+    anti_entropy->recorded = mailbox_new(1); /* replies do not count against the capacity */
     if (anti_entropy->recorded == NULL) {
         free(anti_entropy);
         return NULL;

@@ -1,10 +1,10 @@
-/* One state machine: look at the state, then ask a region or propose a command, then rest.
+/* A state machine on the leader that copies the identity directory from its home region. Each step
+ * reads the state, then queries a region or proposes a command, and then sleeps.
  *
- * Who the home is follows from the settings, with two exceptions for regions whose settings
- * disagree. A region takes over only from a home that says it is none any more, whose changes it
- * copies first, or does not answer. And a home that comes back after another one has taken over, in
- * a later epoch, gives way: what it had changed alone is lost, and it does not take over again by
- * the same settings. */
+ * The setting [identity] home names the home. Two rules apply if regions disagree. First, a region
+ * takes over only if the former home is unreachable, or has stepped down and its changes have been
+ * copied. Second, a home that finds another home with a later epoch steps down: it loses the
+ * changes that only it has, and does not take over again under the same settings. */
 #include "replication/directory_follower.h"
 
 #include "base/limits.h"
@@ -18,41 +18,41 @@
 #include <string.h>
 
 enum {
-    WAIT_MS = 50, /* between two looks whether the command was applied */
+    WAIT_MS = 50, /* poll interval while a command is pending */
     IDLE_MS = 10 * 1000,
     ASK_MAX = 1024,
 };
 
 enum state {
     RESTING,
-    ASKED,    /* the peer client has `call` */
-    ANSWERED, /* `call` is back */
-    PROPOSED, /* the node has `proposal` */
+    ASKED,    /* the peer client owns `call` */
+    ANSWERED, /* `call` has completed */
+    PROPOSED, /* the node owns `proposal` */
 };
 
 struct directory_follower {
     struct directory_follower_options options;
     enum state state;
-    uint64_t due_ms; /* monotonic, as all times here */
-    unsigned level;  /* of this region */
+    uint64_t due_ms; /* time of the next step; all times are monotonic */
+    unsigned level;  /* this region's level */
     bool is_leading;
-    char asked[LIMIT_REGION_NAME + 1]; /* the region, while ASKED and ANSWERED */
+    char asked[LIMIT_REGION_NAME + 1]; /* the queried region, in ASKED and ANSWERED */
     struct peer_call *call;            /* owned except in ASKED */
     struct proposal *proposal;         /* owned except in PROPOSED */
-    struct mailbox *recorded;          /* the proposal that is back */
-    uint64_t away_since_ms;            /* the home gives no answer; 0: it did */
-    uint64_t current_ms;               /* the copy had all that the home had; 0: not yet */
-    uint64_t followed_ms; /* to a successor; two that name each other are asked in turn no faster */
-    char watched[LIMIT_REGION_NAME + 1]; /* that a home has asked last; "": none in this round */
-    bool has_watched;                    /* a whole round */
-    char told[256];                      /* the last complaint: each is logged once */
+    struct mailbox *recorded;          /* receives the completed proposal */
+    uint64_t away_since_ms;            /* since when the home is unreachable; 0: it is reachable */
+    uint64_t current_ms;               /* when the copy was last up to date; 0: never */
+    uint64_t followed_ms; /* last redirect to another home; rate-limits redirect loops */
+    char watched[LIMIT_REGION_NAME + 1]; /* the peer last checked for a rival home, or "" */
+    bool has_watched;                    /* all peers have been checked at least once */
+    char told[256];                      /* the last warning, so that it is not logged again */
 };
 
 static uint64_t now_ms(const struct directory_follower *follower) {
     return world_mono_ms(follower->options.world);
 }
 
-/* By the settings. */
+/* Returns the home that the configuration names. */
 static const char *wanted_home(const struct directory_follower *follower) {
     return follower->options.home != NULL ? follower->options.home : follower->options.region;
 }
@@ -82,14 +82,14 @@ static void complain(struct directory_follower *follower, const char *reason) {
 
 /* ---- Commands ---- */
 
-/* Raft thread. */
+/* Runs on the Raft thread. */
 static void proposal_done(struct proposal *proposal) {
     struct directory_follower *follower = proposal->arg;
 
     mailbox_push_reply(follower->recorded, &proposal->message);
 }
 
-/* Takes the proposal, which may be NULL for want of memory. */
+/* Takes the proposal, which is NULL if its allocation failed. */
 static void propose(struct directory_follower *follower, struct node *node,
                     struct proposal *proposal) {
     follower->proposal = proposal;
@@ -99,7 +99,8 @@ static void propose(struct directory_follower *follower, struct node *node,
     }
     proposal->done_cb = proposal_done;
     proposal->arg = follower;
-    follower->state = PROPOSED; /* before the call: its answer may be quicker than our return */
+    /* first, because the proposal may complete before the call returns */
+    follower->state = PROPOSED;
     if (node_propose(node, proposal) != OK) {
         follower->state = RESTING;
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
@@ -124,7 +125,7 @@ static void propose_home(struct directory_follower *follower, struct node *node,
     command.has_former_epoch = true;
     command.former_epoch = head->epoch;
     command.has_epoch = true;
-    /* A region by itself shares its directory with nobody who would have to tell it from others. */
+    /* A region without [identity] home does not share its directory, so it needs no new epoch. */
     command.epoch =
         head->epoch + (is_own(follower, home) && follower->options.home != NULL ? 1 : 0);
     command.has_overruled = is_overruled;
@@ -144,18 +145,18 @@ static void take_recorded(struct directory_follower *follower) {
     if (proposal->code != OK) {
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
     } else if (proposal->result->code == ERR_OUTDATED) {
-        rest(follower, LIMIT_DIRECTORY_ASK_MS); /* until this node has a new root key too */
+        rest(follower, LIMIT_DIRECTORY_ASK_MS); /* retry until this node has the new root key */
     } else if (proposal->result->code != OK) {
         complain(follower, errc_sentence((enum errc)proposal->result->code));
         rest(follower, IDLE_MS);
     } else {
-        rest(follower, 0); /* there may be more */
+        rest(follower, 0); /* more pages may be waiting */
     }
 }
 
-/* ---- Questions ---- */
+/* ---- Queries ---- */
 
-/* Client's thread. */
+/* Runs on the peer client's thread. */
 static void call_done(struct peer_call *call) {
     struct directory_follower *follower = call->arg;
 
@@ -192,8 +193,8 @@ static void ask(struct directory_follower *follower, const char *region,
     }
 }
 
-/* Has another region taken over while this one was away? All others are asked, then there is rest.
- */
+/* The home queries its peers one by one, to detect whether another region has taken over while this
+ * region was down. It sleeps after the last peer. */
 static void watch(struct directory_follower *follower) {
     char next[LIMIT_REGION_NAME + 1] = "";
 
@@ -216,16 +217,16 @@ static void watch(struct directory_follower *follower) {
 enum rivalry {
     NO_RIVAL,
     RIVAL_WINS,
-    RIVAL_STANDS, /* beside this region, until somebody decides */
+    RIVAL_STANDS, /* both regions remain homes until an operator decides */
 };
 
-/* The later epoch wins. Two regions that took over from the same home are in the same one: there
- * the name that comes first does. Two of the first epoch have nothing in common, and neither is
- * worth less. */
+/* Decides between two homes. The later epoch wins. Within one epoch, the region whose name sorts
+ * first wins. Two homes in epoch 1 have unrelated directories, so neither wins. */
 static enum rivalry rivalry_with(const Redoubt__Directory *head,
                                  const Redoubt__DirectoryPage *page) {
     if (page->epoch != head->epoch) {
-        return page->epoch > head->epoch ? RIVAL_WINS : NO_RIVAL; /* which finds out itself */
+        /* an older rival steps down itself */
+        return page->epoch > head->epoch ? RIVAL_WINS : NO_RIVAL;
     }
     if (head->epoch == 1) {
         return RIVAL_STANDS;
@@ -239,7 +240,7 @@ static void take_watched(struct directory_follower *follower, struct node *node,
     const enum rivalry rivalry = is_home ? rivalry_with(head, page) : NO_RIVAL;
 
     peer_regions_note_level(follower->options.regions, follower->asked, directory_page_level(page));
-    /* That one has handed over to this one, which was away when it became the home. */
+    /* The peer handed over to this region in a later epoch, so copy from the peer first. */
     if (is_own(follower, page->home) && page->to != NULL && page->epoch > head->epoch) {
         propose_home(follower, node, head, follower->asked, false);
         return;
@@ -250,21 +251,23 @@ static void take_watched(struct directory_follower *follower, struct node *node,
         propose_home(follower, node, head, page->home, true);
         return;
     }
-    if (rivalry == RIVAL_STANDS && follower->has_watched) { /* a new region is one for a moment */
+    /* a new region is briefly its own home */
+    if (rivalry == RIVAL_STANDS && follower->has_watched) {
         complain(follower, "that region is a home too, by its settings: each has users of its own "
                            "until [identity] home is the same in both");
     }
     rest(follower, 0);
 }
 
-/* ---- A copy ---- */
+/* ---- Copying ---- */
 
 static bool may_take_over(const struct directory_follower *follower) {
     return is_own(follower, wanted_home(follower));
 }
 
-/* Revisions of a home only rise, also where it went back in time. One with fewer than were copied
- * has a new store, or went back at a level without lives: what it lacks must not go here too. */
+/* A home's revision only rises, even across a restore. A home whose revision is below this region's
+ * cursor has a new store, or was restored below LEVEL_OF_LIVES. Copying from that home would delete
+ * the entries that it has lost. */
 static bool has_lost_changes(const Redoubt__Directory *head, const Redoubt__DirectoryPage *page) {
     return head->place != NULL && page->epoch == head->place->epoch &&
            page->revision < head->place->revision;
@@ -281,8 +284,9 @@ static enum errc take(const struct directory_follower *follower, const struct di
     return directory_answer_take(eyes, head, answer, ret);
 }
 
-/* The region that was asked is not the home (any more). Whoever takes over from it has first what
- * is there and not here; whoever had to give way to it goes on to its successor. */
+/* The queried region says that it is not the home. If this region is configured as the home, it
+ * copies the remaining changes and then takes over. If this region had stepped down in favour of
+ * the queried region, it follows the home that the response names. */
 static void take_refusal(struct directory_follower *follower, struct node *node,
                          const struct directory_eyes *eyes, const Redoubt__Directory *head,
                          struct directory_answer *answer) {
@@ -359,7 +363,7 @@ static void take_failure(struct directory_follower *follower, struct node *node,
     const uint64_t now = now_ms(follower);
 
     if (is_own(follower, head->home)) {
-        rest(follower, 0); /* it was only watched */
+        rest(follower, 0); /* this region is the home and only checked for a rival */
         return;
     }
     follower->away_since_ms = follower->away_since_ms == 0 ? now : follower->away_since_ms;
@@ -391,7 +395,7 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
     } else if (is_own(follower, head->home)) {
         take_watched(follower, node, head, answer.page);
     } else if (strcmp(head->home, follower->asked) != 0) {
-        rest(follower, 0); /* the home is another one since */
+        rest(follower, 0); /* the home has changed since the query was sent */
     } else {
         follower->away_since_ms = 0;
         if (strcmp(answer.page->home, follower->asked) != 0) {
@@ -403,7 +407,7 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
     directory_answer_fini(&answer);
 }
 
-/* ---- What is due ---- */
+/* ---- The tick ---- */
 
 static void begin_in_view(struct directory_follower *follower, struct node *node,
                           const Redoubt__Directory *head) {
@@ -411,7 +415,7 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
     const bool is_home = is_own(follower, head->home);
 
     metric_set(METRIC_DIRECTORY_HOME, is_home ? 1 : 0);
-    if (is_home) { /* it has taken over, and is no copy that could grow old */
+    if (is_home) { /* the age applies only to a copy */
         follower->current_ms = 0;
         metric_unset(METRIC_DIRECTORY_AGE);
     }
@@ -431,8 +435,8 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
     }
 }
 
-/* The state is looked at anew for each step: what was asked for may have been answered to another
- * leader before. */
+/* Each step reads the state again, because another leader may have changed it since the last
+ * step. */
 static void look(struct directory_follower *follower, struct node *node) {
     struct view *view = view_new(follower->options.engine);
     const struct directory_eyes eyes = {
@@ -462,7 +466,7 @@ static void tell_age(const struct directory_follower *follower) {
     }
 }
 
-/* What was found out is the next leader's to find out. */
+/* Drops all progress, because this node is not the leader. The next leader starts over. */
 static void follow(struct directory_follower *follower) {
     if (follower->state == ANSWERED) {
         rest(follower, 0);
@@ -509,7 +513,7 @@ directory_follower_new(const struct directory_follower_options *options) {
         return NULL;
     }
     follower->options = *options;
-    follower->recorded = mailbox_new(1); /* replies only: no bound of its own */
+    follower->recorded = mailbox_new(1); /* replies do not count against the capacity */
     if (follower->recorded == NULL) {
         free(follower);
         return NULL;

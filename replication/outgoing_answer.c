@@ -1,4 +1,4 @@
-/* What becomes of a batch: the peer's verdicts, and the command that records them. */
+/* Parses the peer's verdicts on a batch, and builds the command that records them. */
 #include "replication/outgoing.h"
 
 #include "base/check.h"
@@ -55,7 +55,7 @@ static bool has_parts(const struct outgoing_list *list) {
     return false;
 }
 
-/* Returns false without memory. */
+/* Copies the KMS keys that the replicas report. Returns false without memory. */
 static bool take_keys(struct outgoing_list *list, const Redoubt__WireVerdicts *answer) {
     for (size_t i = 0; i < list->n; i++) {
         const Redoubt__ReplicaKey *key = answer->verdicts[i]->replica_key;

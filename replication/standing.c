@@ -7,7 +7,7 @@
 #include <string.h>
 
 enum errc standing_write(const struct view *view, const char *to, struct buf *out) {
-    Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT; /* joined with what stands before it */
+    Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT; /* protobuf merges concatenated messages */
     enum errc code = standing_load(view, to, &part.standing);
     uint8_t *at;
 
@@ -36,7 +36,7 @@ Redoubt__Standing *standing_copy(const Redoubt__Standing *standing) {
     return copy;
 }
 
-/* Either region may have to learn something of the other one. */
+/* Returns true if recording `standing` could change what this region knows about the peer. */
 static bool is_news(const Redoubt__Lives *own, const Redoubt__Contact *contact,
                     const Redoubt__Standing *standing) {
     size_t n_own = own == NULL ? 0 : own->n_items;

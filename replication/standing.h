@@ -1,7 +1,5 @@
-/* What two regions say of their lives, in batches and answers: PROTOCOL.md, "When a region goes
- * back in time".
- *
- * Any thread. */
+/* The incarnation header ("standing") that regions exchange in every batch and response. See
+ * PROTOCOL.md, "When a region goes back in time". Any thread. */
 #ifndef REPLICATION_STANDING_H
 #define REPLICATION_STANDING_H
 
@@ -13,15 +11,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Appends to a batch for `to` that is being written (look at out->failed). `view`: what the batch
- * is made of. */
+/* Appends this region's header to an encoded batch for the region `to`. `view` must be the snapshot
+ * from which the batch was built. The caller checks out->failed. */
 MUSTCHECK enum errc standing_write(const struct view *view, const char *to, struct buf *out);
 
-/* An empty one for NULL: the region says nothing. Returns owned; NULL without memory. */
+/* Returns an owned copy, or NULL without memory. A NULL `standing` yields an empty header. */
 Redoubt__Standing *standing_copy(const Redoubt__Standing *standing);
 
-/* The command that records what `from` has said in its answer (an encoded WireVerdicts). Returns
- * owned; NULL: nothing in it is news, or there is no memory: the next answer says it again. */
+/* Returns an owned command that records the header in a response (an encoded WireVerdicts) from the
+ * region `from`. Returns NULL if the header has nothing new, or without memory; the next response
+ * repeats the header. */
 struct proposal *standing_heard(const struct view *view, const char *from, const uint8_t *answer,
                                 size_t len, int64_t now_ms);
 

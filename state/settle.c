@@ -9,7 +9,7 @@ struct settle {
     struct txn *txn;
     uint64_t applied;
     int64_t now_ms;
-    unsigned pending; /* changes that are not written yet */
+    unsigned pending; /* changes that have not been committed yet */
     struct settled *ret;
 };
 
@@ -35,7 +35,7 @@ static void drop_tokens(struct settle *settle) {
     }
 }
 
-/* A date of deletion is the region's own: no replica knows it, and no revision changes with it. */
+/* The deletion date is not replicated, so changing it needs no new revision. */
 static bool keep_secret(void *arg, const struct due *due) {
     struct settle *settle = arg;
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
@@ -73,7 +73,7 @@ static bool keep_key(void *arg, const char *account, const Redoubt__Key *key) {
 
 enum errc state_settle(struct engine *engine, int64_t now_ms, struct settled *ret,
                        struct err *err) {
-    struct view *view = view_new(engine); /* as it was, whatever is written meanwhile */
+    struct view *view = view_new(engine); /* a snapshot, unaffected by the writes below */
     struct settle settle = {.txn = txn_new(engine), .now_ms = now_ms, .ret = ret};
     enum errc code = view == NULL ? ERR_NO_MEMORY : view_applied(view, &settle.applied);
 

@@ -1,8 +1,7 @@
-/* What must not come out of a backup as it went in: put right in a restored state before a server
- * runs on it.
+/* Adjusts a state that was restored from a backup, before a server runs on it.
  *
- * The state stays that of its applied index. No log has these changes, and none is needed: the
- * node's log begins behind them, and other nodes get the state as it is then. */
+ * The changes bypass the log and leave the applied index unchanged. That is safe because the node's
+ * log starts after that index, and other nodes receive the state as a snapshot. */
 #ifndef STATE_SETTLE_H
 #define STATE_SETTLE_H
 
@@ -12,15 +11,16 @@
 #include <stdint.h>
 
 struct settled {
-    uint64_t join_tokens; /* that are no more: who has one could join with it again */
-    /* What would be removed for good at the first start, because its time was over while the region
-       was gone. It stays for SETTLE_WINDOW_DAYS from now on. */
+    uint64_t join_tokens; /* number of deleted tokens; a used token would have been valid again */
+    /* The numbers of secrets and KMS keys whose recovery window has ended since the backup. The
+     * first start would purge them, so their deletion is postponed to SETTLE_WINDOW_DAYS from
+     * now. */
     uint64_t secrets, keys;
 };
 
 enum { SETTLE_WINDOW_DAYS = 7 };
 
-/* `now_ms`: the wall clock. */
+/* `now_ms` is wall-clock time. */
 MUSTCHECK enum errc state_settle(struct engine *engine, int64_t now_ms, struct settled *ret,
                                  struct err *err);
 

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <semaphore.h>
 
-/* Raft thread. */
+/* Runs on the Raft thread. */
 static void on_answered(struct ticket *ticket) {
     CHECK(sem_post(ticket->arg) == 0);
 }

@@ -1,13 +1,13 @@
-/* Does this node lead, now? For threads that may wait. */
+/* A blocking check that this node is still the leader. */
 #ifndef CLUSTER_RAFT_CONFIRM_LEADING_H
 #define CLUSTER_RAFT_CONFIRM_LEADING_H
 
 #include "base/world.h"
 #include "cluster/raft/node.h"
 
-/* OK: a majority says that this node leads, now. A node that was stopped for a while takes itself
- * for the leader until it hears of another one: whoever is about to do what only one may do asks
- * here first. ERR_NOT_LEADER, ERR_UNAVAILABLE. Any thread but the node's. */
+/* Returns OK if a majority confirms that this node is the leader. A node that was paused considers
+ * itself the leader until it hears of a newer term, so call this before work that only the leader
+ * may do. Errors: ERR_NOT_LEADER, ERR_UNAVAILABLE. Any thread except the Raft thread. */
 MUSTCHECK enum errc node_confirm_leading(struct node *node, const struct world *world);
 
 #endif

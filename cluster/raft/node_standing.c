@@ -1,10 +1,10 @@
-/* How members stand, besides what Raft tells: whether a member's store still holds what the member
- * has promised, whether another process runs with its identity, whether it has its root key.
+/* Tracks member health that Raft does not cover: whether a member's store still holds what the
+ * member has acknowledged, whether a second process uses its identity, and whether it is sealed.
  *
- * Members report to each other several times an election timeout. A node that learns that its store
- * is older than its promises, or that it has a twin, writes that down and takes no part in Raft any
- * more: neither its votes nor its acknowledgements may count. Its server rebuilds it
- * (server/node/node_rebuild.c), as a learner that the group sends its data. */
+ * Members report to each other several times per election timeout. A node becomes outdated when it
+ * learns that its store is older than its promises, or that its identity is duplicated. It records
+ * that on disk and leaves Raft, because neither its votes nor its acknowledgements may count. The
+ * server then rebuilds the node as a learner (server/node/node_rebuild.c). */
 #include "cluster/raft/node_internal.h"
 
 #include "base/log.h"
@@ -15,9 +15,9 @@
 enum {
     REPORT_MS = 100,
     REPORT_LOST_MS = 1000,
-    CALM_MS = 3000, /* without a word of a twin, before this node asks for its place again */
-    SYNC_MS = 1000, /* after the last entry was applied */
-    PATIENCE_ELECTIONS = 20, /* timeouts without a leader, for the sake of one who knows more */
+    CALM_MS = 3000, /* a rebuild waits this long after the last report of a duplicate identity */
+    SYNC_MS = 1000, /* the state is synced this long after the last applied entry */
+    PATIENCE_ELECTIONS = 20, /* election timeouts to wait for a node that has newer entries */
 };
 
 void node_standing_init(struct node *node, const struct log_image *image, bool is_outdated) {
@@ -36,7 +36,7 @@ bool node_is_outdated(const struct node *node) {
     return atomic_load(&node->standing.is_outdated);
 }
 
-/* Written down, so that a restart before the others are reached changes nothing. */
+/* The mark is written to disk, so that the node is still outdated after a restart. */
 static void stand_aside(struct node *node) {
     log_batch_origin(log_writer_open(node->writer), LOG_ORIGIN_OUTDATED);
     log_writer_submit(node->writer, 0, false);
@@ -104,10 +104,10 @@ void node_standing_hear(struct node *node, uint64_t from, struct core_bytes mess
     }
 }
 
-/* ---- the group's past ---- */
+/* ---- committed entries after a full restart ---- */
 
-/* What is applied here was committed, which this node tells the others after a restart. The state's
- * writes last with the next sync of the log; after the last one there is none. */
+/* After a restart, this node reports its applied index as committed, so the index must be durable.
+ * Normally the next sync of the log persists it. When writes stop, an extra sync is needed. */
 static void sync_applied(struct node *node) {
     struct node_standing *standing = &node->standing;
     const uint64_t applied = core_applied_index(node->core);
@@ -147,8 +147,9 @@ static bool majority_is_heard(struct node *node) {
     return heard > voters / 2;
 }
 
-/* Whoever told of entries that this node lacks is to lead, or to bring them to one who does. When
- * he does not, the region goes on with what is left. */
+/* Another node has reported committed entries that this node lacks. That node should become the
+ * leader or pass the entries on. If no leader appears in time, the region continues without
+ * them. */
 static void look_at_past(struct node *node) {
     struct node_standing *standing = &node->standing;
     const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * node->election_ms;
@@ -176,7 +177,7 @@ void node_standing_parted(struct node *node, uint64_t leader) {
 
 /* ---- reports ---- */
 
-/* A member whose log began empty was taken in anew: what it had promised before is void. */
+/* A member that started with an empty log has joined anew, so its earlier promises are void. */
 static void forget_former_runs(struct node_peer *peer) {
     const struct promises promises = peer->promises;
 
@@ -212,7 +213,8 @@ void node_standing_report(struct node *node, uint64_t from, const struct frame_r
     }
 }
 
-/* The leader is told most, and what it knows has to survive it. */
+/* Only the leader knows each member's match index. It shares them, so that the knowledge survives
+ * the loss of the leader. */
 static void write_promises(struct node *node, struct frame_report *report) {
     for (unsigned i = 0; i < core_members_count(node->core); i++) {
         const struct node_peer *peer;
@@ -244,7 +246,7 @@ void node_standing_tick(struct node *node) {
         look_at_past(node);
     }
     if (node_is_outdated(node)) {
-        report.leader = 0; /* what it believes counts for nothing */
+        report.leader = 0; /* an outdated node's view of the leader is unreliable */
         report.flags |= FRAME_IS_OUTDATED;
     } else if (core_role(node->core) == CORE_LEADER) {
         write_promises(node, &report);

@@ -2,7 +2,7 @@
 
 enum {
     MS_US = 1000,
-    /* The clock counts milliseconds, and a commit may take less: only an average tells its time. */
+    /* The clock counts milliseconds and a commit may take less, so commit times are averaged. */
     AVERAGE_OF = 16,
 };
 
@@ -13,14 +13,14 @@ static uint64_t gap_us(const struct pace *pace) {
     return us < max_us ? us : max_us;
 }
 
-/* One commit that hung counts as the longest gap: the work is soon at its former pace again. */
+/* A sample is capped at gap_max_ms, so that the pace recovers quickly after one stalled commit. */
 void pace_note_commit(struct pace *pace, uint64_t took_ms) {
     const uint64_t us = (took_ms < pace->gap_max_ms ? took_ms : pace->gap_max_ms) * MS_US;
 
     pace->commit_us = (pace->commit_us * (AVERAGE_OF - 1) + us) / AVERAGE_OF;
 }
 
-/* The part of a millisecond that is cut off here stays in `until_us`, and so counts later. */
+/* The fraction of a millisecond that is rounded off stays in `until_us` and counts later. */
 unsigned pace_wait_ms(const struct pace *pace, const struct paced *work, uint64_t now_ms) {
     const uint64_t allowed_us = now_ms * MS_US + pace->burst * gap_us(pace);
 

@@ -1,29 +1,29 @@
-/* How fast work goes that no client waits for: in small pieces, which begin a number of the group's
- * commits apart.
+/* A rate limiter for background work. The work is split into small pieces, and the gap between two
+ * pieces is a multiple of the group's average commit time.
  *
  * A commit takes longer when clients queue for the log, when the disk is slow, and when the
- * processors are busy. The work then slows down by itself, but never below one piece in
- * `gap_max_ms`, so it always ends. Times are monotonic. One thread at a time. */
+ * processors are busy. The work then slows down, but never below one piece per `gap_max_ms`, so it
+ * always finishes. Times are monotonic. One thread at a time. */
 #ifndef CLUSTER_RAFT_PACE_H
 #define CLUSTER_RAFT_PACE_H
 
 #include <stdint.h>
 
 struct pace {
-    unsigned commits;    /* between the beginnings of two pieces; 0: none waits */
-    unsigned gap_max_ms; /* however long these take */
-    unsigned burst;      /* so many more may begin at once after a rest */
-    uint64_t commit_us;  /* the average of the last ones; 0 at first */
+    unsigned commits;    /* the gap between two pieces, in commit times; 0: no limit */
+    unsigned gap_max_ms; /* upper bound of the gap */
+    unsigned burst;      /* extra pieces that may start at once after an idle period */
+    uint64_t commit_us;  /* moving average of the commit time; initially 0 */
 };
 
-/* One row of pieces. Several may go at the same pace. All zero: rested. */
+/* One sequence of pieces. Several sequences may share a pace. A zeroed struct is idle. */
 struct paced {
-    uint64_t until_us; /* the pieces that have begun have had their time then */
+    uint64_t until_us; /* the time at which the gaps of all started pieces have elapsed */
 };
 
-/* A command took so long from its proposal to its result. */
+/* Records how long a command took from its proposal to its result. */
 void pace_note_commit(struct pace *pace, uint64_t took_ms);
-/* Until the next piece may begin; 0: it may. */
+/* Returns the time until the next piece may begin, or 0 if it may begin now. */
 unsigned pace_wait_ms(const struct pace *pace, const struct paced *work, uint64_t now_ms);
 void pace_begin(const struct pace *pace, struct paced *work, uint64_t now_ms);
 

@@ -15,7 +15,7 @@
 
 enum {
     ASKS = 16,
-    TURN_MS = 1000, /* between two looks at what the state says */
+    TURN_MS = 1000, /* interval at which the state's root key id is checked */
     ID_TEXT = 2 * KEYRING_ROOT_ID + 1,
 };
 
@@ -30,7 +30,7 @@ struct root_key_manager {
     atomic_bool stopping;
     pthread_t thread;
     bool has_thread;
-    /* The thread's. */
+    /* Only the manager's thread uses the remaining members. */
     struct root_duties duties;
     char why[ROOT_WHY];
     uint64_t try_at_ms;
@@ -46,12 +46,12 @@ void root_key_cache_free(struct root_key_cache *cache) {
     locked_free(cache, sizeof(*cache));
 }
 
-/* --- which root key is the region's --- */
+/* --- identifying the region's root key --- */
 
 struct sample {
     const struct root_key_manager_options *options;
     const struct root_keys *keys;
-    size_t opens; /* the place of the one that opens the first KMS key; n: none does */
+    size_t opens; /* index of the root key that decrypts the first KMS key; keys->n if none does */
 };
 
 static bool try_key(void *arg, const char *account, const Redoubt__Key *key) {
@@ -79,7 +79,7 @@ static bool try_key(void *arg, const char *account, const Redoubt__Key *key) {
     return false;
 }
 
-/* A region whose state does not say it yet: whatever opens its KMS keys. */
+/* The state names no root key yet, so this finds the root key that decrypts a stored KMS key. */
 static enum errc find_by_use(const struct root_key_manager *manager, const struct view *view,
                              const struct root_keys *keys, size_t *ret, struct err *err) {
     struct sample sample = {.options = &manager->options, .keys = keys};
@@ -100,7 +100,7 @@ static enum errc find_by_id(const Redoubt__Root *root, const struct root_keys *k
     uint8_t id[KEYRING_ROOT_ID];
     char wanted[ID_TEXT], given[ID_TEXT];
 
-    CHECK(root->id.len == KEYRING_ROOT_ID); /* as its command has checked */
+    CHECK(root->id.len == KEYRING_ROOT_ID); /* validated by the command that stored it */
     for (size_t i = 0; i < keys->n; i++) {
         keyring_root_id(keys->keys[i], id);
         if (memcmp(id, root->id.data, sizeof(id)) == 0) {
@@ -114,7 +114,7 @@ static enum errc find_by_id(const Redoubt__Root *root, const struct root_keys *k
                    given, wanted);
 }
 
-/* Unseals the keyring with the one of these that is the region's, or leaves it as it is. */
+/* Unseals the keyring if `keys` includes the region's root key. Otherwise nothing changes. */
 static enum errc unseal_with(const struct root_key_manager *manager, const struct root_keys *keys,
                              struct err *err) {
     struct view *view = view_new(manager->options.engine);
@@ -142,7 +142,7 @@ static enum errc unseal_with(const struct root_key_manager *manager, const struc
     return code;
 }
 
-/* The keyring is unsealed, and with the root key that the state names. */
+/* Returns true if the keyring is unsealed with the root key that the state names. */
 static bool is_in_order(const struct root_key_manager *manager) {
     struct view *view = view_new(manager->options.engine);
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];
@@ -158,7 +158,7 @@ static bool is_in_order(const struct root_key_manager *manager) {
     return is;
 }
 
-/* --- getting one --- */
+/* --- fetching root keys --- */
 
 static void note_why(struct root_key_manager *manager, const char *why) {
     if (why[0] != '\0' && strcmp(why, manager->why) != 0) {
@@ -185,8 +185,7 @@ static bool has_all(const struct root_keys *keys, const struct root_keys *wanted
     return true;
 }
 
-/* What this node holds, beside those that are there, while there is room; the one in force before
- * the others. */
+/* Appends the cached root keys to `to` while it has room. The active root key goes first. */
 static void add_held(const struct root_key_manager *manager, struct root_keys *to) {
     const struct root_keys *held = &manager->options.cache->keys;
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID], id[KEYRING_ROOT_ID];
@@ -205,7 +204,7 @@ static void add_held(const struct root_key_manager *manager, struct root_keys *t
     }
 }
 
-/* How much lies under a root key that this node holds and that is not in force any more. */
+/* Counts the keys that are still wrapped by a previous root key that this node holds. */
 static uint64_t count_behind(const struct root_key_manager *manager) {
     struct root_key_status status = {.keys = 0};
 
@@ -215,8 +214,8 @@ static uint64_t count_behind(const struct root_key_manager *manager) {
     return status.behind;
 }
 
-/* A root key that the source has no longer is kept as long as something lies under it; where there
- * is no room for it, a new one waits. */
+/* Keeps a root key that was removed from the source as long as it still wraps keys. If the keyring
+ * has no room for both that key and a new root key, the new key is ignored for now. */
 static void keep_needed(const struct root_key_manager *manager, struct root_keys *keys) {
     const struct root_keys *held = &manager->options.cache->keys;
     uint64_t behind = has_all(keys, held) ? 0 : count_behind(manager);
@@ -232,7 +231,7 @@ static void keep_needed(const struct root_key_manager *manager, struct root_keys
              F_STR("detail", "a root key was taken away under which keys still lie"));
 }
 
-/* Takes what the source has, where the region's root key is among it. */
+/* Fetches the source's root keys, and caches them if they include the region's root key. */
 static enum errc ask_source(struct root_key_manager *manager) {
     struct root_keys *keys = locked_new(sizeof(*keys));
     struct err err = {.message = ""};
@@ -281,7 +280,7 @@ static void note_change(struct root_key_manager *manager) {
     manager->was_sealed = is_sealed;
 }
 
-/* With what is there. False: that is not enough. */
+/* Unseals with the cached root keys. Returns false if the region's root key is not among them. */
 static bool use_held(const struct root_key_manager *manager) {
     const struct root_keys *held = &manager->options.cache->keys;
     struct err err;
@@ -289,8 +288,8 @@ static bool use_held(const struct root_key_manager *manager) {
     return is_in_order(manager) || (held->n > 0 && unseal_with(manager, held, &err) == OK);
 }
 
-/* With what is there, else with what the source has now; with neither it does not go on under a
- * root key that is no longer the region's. */
+/* Unseals with the cached root keys, or else with the source's. If both fail, the node seals
+ * itself, so that it never continues with a root key that the region has replaced. */
 static void put_in_order(struct root_key_manager *manager) {
     if (use_held(manager)) {
         note_change(manager);
@@ -303,9 +302,9 @@ static void put_in_order(struct root_key_manager *manager) {
     note_change(manager);
 }
 
-/* --- what is asked --- */
+/* --- requests --- */
 
-/* What is there stays: for a change of root keys two may have to be typed. */
+/* The cached root keys are kept, because during a root key change the operator enters two keys. */
 static enum errc unseal(struct root_key_manager *manager, const char *typed, struct err *err) {
     struct root_key_cache *cache = manager->options.cache;
     const struct secret text = {.data = (uint8_t *)(uintptr_t)typed, .len = strlen(typed)};
@@ -313,7 +312,7 @@ static enum errc unseal(struct root_key_manager *manager, const char *typed, str
     enum errc code = keys == NULL ? err_default(err, ERR_NO_MEMORY)
                                   : root_source_take(manager->options.source, &text, keys, err);
 
-    (void)use_held(manager); /* another one may have come into force */
+    (void)use_held(manager); /* the region may have switched to another root key */
     if (code == OK) {
         add_held(manager, keys);
         code = !has_all(keys, &cache->keys) && count_behind(manager) > 0
@@ -352,7 +351,7 @@ static void fill_ids(const struct root_key_cache *cache, struct root_key_status 
     }
 }
 
-/* So that no other thread sees a root key. */
+/* Encryption happens on the manager's thread, so that no other thread sees a root key. */
 static enum errc seal_for_recovery(const struct root_key_manager *manager, struct root_ask *ask) {
     const struct root_key_cache *cache = manager->options.cache;
     enum errc code = OK;
@@ -404,7 +403,7 @@ static void answer(struct root_key_manager *manager, struct root_ask *ask) {
     } else if (ask->kind == ROOT_SEAL) {
         seal(manager);
     } else {
-        (void)use_held(manager); /* first: a source may take seconds, and new KMS keys wait */
+        (void)use_held(manager); /* the source may take seconds, and new KMS keys would wait */
         look_again(manager);
     }
     put_in_order(manager);

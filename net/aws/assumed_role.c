@@ -15,10 +15,7 @@ enum {
     TIMEOUT_MS = 20 * 1000,
 };
 
-/* --- answers --- */
-
-/* Returns a copy of the text of the first element of that name, owned (wipe_free); NULL if there is
- * none. */
+/* Returns the text of the first element called `name`, owned (wipe_free), or NULL. */
 static char *copy_element(const struct buf *xml, const char *name) {
     char open[64];
     const uint8_t *at, *end;
@@ -49,7 +46,7 @@ static enum errc take_key(const struct buf *xml, struct aws_key *ret, struct err
     return code;
 }
 
-/* A message that quotes `web_token` is left out. */
+/* Turns an STS error response into `err`. STS's message is omitted if it quotes `web_token`. */
 static enum errc explain_refusal(const struct http_answer *answer, const char *web_token,
                                  struct err *err) {
     char *name = copy_element(&answer->body, "Code");
@@ -68,8 +65,6 @@ static enum errc explain_refusal(const struct http_answer *answer, const char *w
     wipe_free(message);
     return code;
 }
-
-/* --- requests --- */
 
 /* Appends `prefix` and then `text`, with everything but letters and digits escaped. Appends nothing
  * if `text` is NULL. */
@@ -105,7 +100,7 @@ static void begin_form(struct buf *form, const char *action, const struct aws_ro
     }
 }
 
-/* With `own` NULL the request is not signed. */
+/* If `own` is NULL, the request is not signed. */
 static enum errc post(const struct sts_place *sts, const char *endpoint, const struct aws_key *own,
                       const struct buf *form, struct http_answer *answer, struct err *err) {
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded", NULL};
@@ -136,7 +131,7 @@ static enum errc post(const struct sts_place *sts, const char *endpoint, const s
     return http_call(&call, answer, err);
 }
 
-/* Takes `form`. One of `own` and `web_token` is NULL. */
+/* Takes `form`. Exactly one of `own` and `web_token` is set. */
 static enum errc exchange(const struct sts_place *sts, const struct aws_role *role,
                           const struct aws_key *own, const char *web_token, struct buf *form,
                           struct aws_key *ret, struct err *err) {

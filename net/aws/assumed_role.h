@@ -1,4 +1,4 @@
-/* Gets a role's credentials from STS. Any thread; it waits. */
+/* Gets a role's credentials from STS. The calls block. Any thread. */
 #ifndef NET_AWS_ASSUMED_ROLE_H
 #define NET_AWS_ASSUMED_ROLE_H
 
@@ -6,16 +6,16 @@
 
 #include <stdatomic.h>
 
-/* All borrowed, and named as in a profile. All but `arn` may be NULL. */
+/* The members are borrowed and match a profile's settings. Only `arn` is required. */
 struct aws_role {
     const char *arn, *session_name, *external_id, *duration_seconds, *mfa_serial;
 };
 
-/* All borrowed. */
+/* All members are borrowed. */
 struct sts_place {
-    const char *endpoint; /* NULL: AWS's own in that region */
+    const char *endpoint; /* NULL: AWS's endpoint for `region` */
     const char *region;
-    const char *ca;                  /* NULL: the machine's authorities */
+    const char *ca;                  /* CA file; NULL: the system's CAs */
     const atomic_bool *is_cancelled; /* may be NULL */
 };
 

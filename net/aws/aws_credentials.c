@@ -7,15 +7,15 @@
 #include <stdlib.h>
 
 enum {
-    RENEW_BEFORE_MS = 15 * 60 * 1000, /* as in botocore */
-    RENEW_PAUSE_MS = 1000,            /* for a source that gives keys which are about to expire */
-    RETRY_MS = 10 * 1000,             /* after a renewal that failed */
+    RENEW_BEFORE_MS = 15 * 60 * 1000, /* the value that botocore uses */
+    RENEW_PAUSE_MS = 1000,            /* minimum interval, in case new keys are about to expire */
+    RETRY_MS = 10 * 1000,             /* delay after a failed renewal */
     UNDATED_MS = 5 * 60 * 1000,
     OPTIONS_MEMORY_MAX = 64 * 1024,
 };
 
 struct aws_credentials {
-    struct arena arena; /* holds the texts of `options` */
+    struct arena arena; /* holds the strings of `options` */
     struct credential_options options;
     bool follows_changes;
     pthread_mutex_t fetch_lock; /* lets one thread fetch at a time; taken before `lock` */
@@ -23,8 +23,8 @@ struct aws_credentials {
     struct aws_key key;
     /* Wall-clock times, since a key also ages while the machine sleeps. Both are 0 without a key.
      */
-    int64_t renew_ms;  /* from then on, a new key is fetched */
-    int64_t usable_ms; /* until then, the key is used if no new one can be had */
+    int64_t renew_ms;  /* a new key is fetched from this time on */
+    int64_t usable_ms; /* if renewal fails, the key is used until this time */
 };
 
 struct aws_credentials *aws_credentials_new(const struct credential_options *options,
@@ -67,7 +67,7 @@ void aws_credentials_free(struct aws_credentials *credentials) {
     }
 }
 
-/* `lock` is held. */
+/* The caller holds `lock`. */
 static void schedule(struct aws_credentials *credentials, bool is_stored) {
     const int64_t now_ms = world_wall_ms(world_system());
     const int64_t expires_ms = credentials->key.expires_ms, half_ms = (expires_ms - now_ms) / 2;
@@ -86,7 +86,7 @@ static void schedule(struct aws_credentials *credentials, bool is_stored) {
     }
 }
 
-/* `fetch_lock` is held. */
+/* The caller holds `fetch_lock`. */
 static enum errc fetch(struct aws_credentials *credentials, const atomic_bool *is_cancelled,
                        struct err *err) {
     struct aws_key key;
@@ -122,7 +122,7 @@ static enum freshness freshness_of(struct aws_credentials *credentials) {
     return freshness;
 }
 
-/* While one thread renews a key that is still valid, the others go on using it. */
+/* While one thread renews a key that is still valid, the other threads keep using that key. */
 static enum errc renew_if_due(struct aws_credentials *credentials, const atomic_bool *is_cancelled,
                               struct err *err) {
     const enum freshness freshness = freshness_of(credentials);

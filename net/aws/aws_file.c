@@ -17,12 +17,12 @@ static const char blanks[] = " \t\n\v\f";
 struct aws_entry {
     struct aws_entry *previous;
     const char *section;
-    const char *parent; /* key of the nested section; NULL: none */
+    const char *parent; /* name of the nested section, or NULL */
     const char *key;    /* NULL: the entry is the section's header */
     char *value;
 };
 
-/* --- words --- */
+/* --- splitting words --- */
 
 /* Copies one word and advances both positions. */
 static bool split_word(const char **from, char **to) {
@@ -67,10 +67,10 @@ bool aws_split_words(const char *text, char *room, const char **words, size_t ma
 struct parser {
     struct arena *arena;
     struct aws_file *file;
-    const char *section;       /* NULL before the first one */
-    struct aws_entry *setting; /* that a line with a deeper indent would continue; may be NULL */
-    size_t indent;             /* of that setting */
-    char *value_end;           /* of that setting */
+    const char *section;       /* NULL before the first section */
+    struct aws_entry *setting; /* the setting that an indented line would continue, or NULL */
+    size_t indent;             /* indentation of `setting` */
+    char *value_end;           /* end of the value of `setting` */
 };
 
 static char *trim(char *text) {
@@ -123,8 +123,8 @@ static bool is_command(const struct aws_entry *entry) {
     return strcmp(entry->key, "credential_process") == 0;
 }
 
-/* Only a command can usefully span lines. Below any other value, an indented line that looks like a
- * setting is one. */
+/* Only credential_process may span lines freely. Below any other value, an indented line that looks
+ * like a setting is treated as a new setting. */
 static bool continues_value(const struct parser *parser, const char *line) {
     const size_t key_len = strcspn(line, "=: \t");
     const char *const after_key = line + key_len + strspn(line + key_len, blanks);
@@ -132,7 +132,7 @@ static bool continues_value(const struct parser *parser, const char *line) {
     return is_command(parser->setting) || (*line != '[' && *after_key != '=' && *after_key != ':');
 }
 
-/* The line lies after the value in the same text, so moving it there overwrites nothing. */
+/* The line follows the value in the same buffer, so moving the line overwrites nothing else. */
 static void continue_value(struct parser *parser, const char *line) {
     const size_t len = strlen(line);
 
@@ -142,7 +142,7 @@ static void continue_value(struct parser *parser, const char *line) {
 }
 
 static bool is_nested(const struct parser *parser, const char *line, size_t indent) {
-    /* Earlier releases did not need the indent in a section of services. */
+    /* Earlier releases accepted an unindented endpoint_url in a [services NAME] section. */
     return parser->setting != NULL && parser->setting->value[0] == '\0' && *line != '[' &&
            (indent > parser->indent || (strncmp(parser->section, "services ", 9) == 0 &&
                                         strncmp(line, "endpoint_url", 12) == 0));
@@ -177,7 +177,8 @@ static bool read_line(struct parser *parser, char *whole) {
     return true;
 }
 
-/* The quotes of a command belong to its words. */
+/* Removes the quotes around values, except for credential_process, which is split into words
+ * later. */
 static void unquote_values(struct aws_file *file) {
     for (struct aws_entry *entry = file->last; entry != NULL; entry = entry->previous) {
         if (entry->key != NULL && !is_command(entry)) {
@@ -237,7 +238,7 @@ static bool is_section(const char *section, const char *kind, const char *name) 
     if (aws_split_words(section, room, words, ARRAY_LEN(words), &n)) {
         return n == 2 && strcmp(words[1], name) == 0;
     }
-    /* Earlier releases took a name with blanks without its quotes. */
+    /* Earlier releases accepted an unquoted name that contains spaces. */
     section += strlen(kind);
     return *section == ' ' && strcmp(section + strspn(section, blanks), name) == 0;
 }

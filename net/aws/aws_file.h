@@ -15,15 +15,15 @@
 
 struct aws_entry;
 
-/* A struct of zeros is an empty file. */
+/* A zeroed struct is an empty file. */
 struct aws_file {
-    struct aws_entry *last; /* in the arena; a list from the last line to the first */
+    struct aws_entry *last; /* linked from the last line to the first; allocated in the arena */
 };
 
-/* `is_own_file`: the file belongs to Redoubt's configuration. It must then exist and be private
- * (crypto/key_file.h), and lines that are no settings are skipped. Otherwise a file that is missing
- * or unreadable is empty. The text lives in `arena`. ERR_INVALID_PARAMETER names the line and does
- * not quote it. ERR_IO, ERR_CORRUPT. */
+/* If `is_own_file` is set, the file belongs to Redoubt's configuration: it must exist and be
+ * private (crypto/key_file.h), and malformed lines are skipped. Otherwise a missing or unreadable
+ * file counts as empty. The text is allocated in `arena`. Errors: ERR_IO, ERR_CORRUPT, and
+ * ERR_INVALID_PARAMETER, whose message gives the line's number but not its content. */
 MUSTCHECK enum errc aws_file_read(const char *path, bool is_own_file, struct arena *arena,
                                   struct aws_file *ret, struct err *err);
 
@@ -36,9 +36,9 @@ const char *aws_file_section(const struct aws_file *file, const char *kind, cons
 const char *aws_file_get(const struct aws_file *file, const char *section, const char *parent,
                          const char *key);
 
-/* Splits `text` into words as Python's shlex.split does: quotes and backslashes count, and nothing
- * is expanded. `room` must be as large as `text`, and `words` point into it. False: a quote is not
- * closed, or there are more than `max` words. */
+/* Splits `text` into words like Python's shlex.split: quotes and backslashes are interpreted, and
+ * nothing is expanded. `words` point into `room`, which must be as large as `text`. Returns false
+ * if a quote is not closed or there are more than `max` words. */
 MUSTCHECK bool aws_split_words(const char *text, char *room, const char **words, size_t max,
                                size_t *ret_n);
 

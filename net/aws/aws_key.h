@@ -12,7 +12,7 @@ struct aws_key {
     char id[SIGV4_KEY_ID_MAX + 1];
     struct secret secret; /* owned */
     struct secret token;  /* owned; empty for a long-term key */
-    int64_t expires_ms;   /* since 1970; 0: not known */
+    int64_t expires_ms;   /* Unix time; 0: unknown */
 };
 
 /* Copies the parts into *ret, which must be empty. `token` and `expiration` (ISO 8601) may be NULL.

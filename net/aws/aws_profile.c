@@ -14,8 +14,8 @@ const char *aws_variable(const char *name) {
 
 /* --- the files --- */
 
-/* Returns the value of the $NAME, ${NAME} or leading ~ at `at`, and its length in the path. NULL:
- * the text stands for itself. */
+/* Expands the $NAME, ${NAME} or leading ~ at `at`, and sets *ret_len to its length in the path.
+ * Returns NULL if there is nothing to expand. */
 static const char *expand_one(const char *path, const char *at, size_t *ret_len) {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
     const bool has_braces = at[0] == '$' && at[1] == '{';
@@ -35,7 +35,8 @@ static const char *expand_one(const char *path, const char *at, size_t *ret_len)
     return getenv(name);
 }
 
-/* Services and containers set these variables without a shell, so botocore expands them itself. */
+/* Services and containers set `variable` without a shell, so its value is expanded here, as
+ * botocore does. */
 static enum errc read_usual_file(const char *variable, const char *usual, struct arena *arena,
                                  struct aws_file *ret, struct err *err) {
     const char *const path = aws_variable(variable) != NULL ? aws_variable(variable) : usual;
@@ -120,7 +121,7 @@ const char *aws_sections_get(const struct aws_sections *sections, const char *ke
     return value != NULL ? value : aws_section_get(&sections->config, key);
 }
 
-/* --- region, endpoints and authorities --- */
+/* --- region, endpoints and CA bundle --- */
 
 static const char *setting_of(const struct aws_sections *sections, const char *key) {
     const char *value = aws_sections_get(sections, key);
@@ -138,7 +139,7 @@ static const char *endpoint_of(const struct aws_files *files, const struct aws_s
                : NULL;
 }
 
-/* Keeps the first text that is not NULL, up to the first of the characters `ends`. */
+/* Copies the first non-NULL text to `out`, cut at the first character that is in `ends`. */
 static bool keep_first(const char *const *texts, size_t n, const char *ends, char *out,
                        size_t size) {
     for (size_t i = 0; i < n; i++) {
@@ -168,7 +169,7 @@ enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
         aws_variable("AWS_ENDPOINT_URL_STS"), aws_variable("AWS_ENDPOINT_URL"),
         endpoint_of(files, &sections, "sts"), setting_of(&sections, "endpoint_url")};
 
-    /* A URL has no blanks, so what follows one is a comment. */
+    /* A URL contains no spaces, so anything after a space is a comment. */
     return keep_first(regions, ARRAY_LEN(regions), "", ret->region, sizeof(ret->region)) &&
                    keep_first(bundles, ARRAY_LEN(bundles), "", ret->ca, sizeof(ret->ca)) &&
                    keep_first(endpoints, ARRAY_LEN(endpoints), " \t", ret->endpoint,

@@ -1,5 +1,5 @@
-/* Finds a profile in AWS's files, and with it the region, the endpoints and the authorities that
- * AWS's tools would use. credential_chain.h finds its credentials. Any thread, as long as nobody
+/* Finds a profile in AWS's files, and with it the region, endpoints and CA bundle that AWS's tools
+ * would use. credential_chain.h finds the profile's credentials. Any thread, as long as nobody
  * changes the environment. */
 #ifndef NET_AWS_AWS_PROFILE_H
 #define NET_AWS_AWS_PROFILE_H
@@ -11,18 +11,18 @@
 
 enum { AWS_PROFILE_URL = 1024 };
 
-/* A profile or a file that somebody names overrides the credentials of the environment. Both are
- * borrowed, and may be NULL. */
+/* Choosing a profile or a file overrides the credentials in the environment. Both strings are
+ * borrowed and may be NULL. */
 struct aws_profile_choice {
-    const char *name;        /* instead of AWS_PROFILE */
-    const char *credentials; /* instead of ~/.aws/credentials */
+    const char *name;        /* overrides AWS_PROFILE */
+    const char *credentials; /* overrides ~/.aws/credentials */
     bool is_own_file;        /* `credentials` is the only file that is read; see aws_file_read */
 };
 
 struct aws_files {
-    struct arena arena; /* holds all texts that come from the files */
+    struct arena arena; /* holds all strings that come from the files */
     struct aws_file config, credentials;
-    const char *name; /* of the chosen profile */
+    const char *name; /* name of the chosen profile */
 };
 
 /* ERR_INVALID_PARAMETER: a file is malformed, or a profile that was named does not exist. Call
@@ -40,23 +40,24 @@ struct aws_section {
 /* The sections of one profile. They borrow from the files. */
 struct aws_sections {
     struct aws_section credentials, config;
-    /* [NAME] in the config file, or [profile NAME] in the credentials file. AWS's tools ignore it,
-     * but earlier releases did not, so it supplies what the profile lacks otherwise. */
+    /* A section with the wrong heading: [NAME] in the config file, or [profile NAME] in the
+     * credentials file. AWS's tools ignore it, but earlier releases did not, so it is the fallback
+     * for settings that the profile lacks. */
     struct aws_section misnamed;
 };
 
-/* False: there is no such profile. */
+/* Returns false if the profile does not exist. */
 bool aws_sections_find(const struct aws_files *files, const char *name, struct aws_sections *ret);
-/* These return NULL for what is missing or empty. */
+/* The next three functions return NULL for a missing or empty value. */
 const char *aws_section_get(const struct aws_section *section, const char *key);
 /* The credentials file overrides the config file. The misnamed section does not count. */
 const char *aws_sections_get(const struct aws_sections *sections, const char *key);
 const char *aws_variable(const char *name);
 
-/* Variables override the profile. "" means that nothing is set. */
+/* Environment variables override the profile. An unset value is "". */
 struct aws_profile {
     char region[LIMIT_REGION_NAME + 1];
-    char endpoint[AWS_PROFILE_URL]; /* of Redoubt's administration, or of Secrets Manager */
+    char endpoint[AWS_PROFILE_URL]; /* for administrative requests and Secrets Manager */
     char sts_endpoint[AWS_PROFILE_URL];
     char ca[PATH_MAX];
 };

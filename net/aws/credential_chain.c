@@ -32,7 +32,8 @@ static enum errc take_environment(struct credential_chain *chain, struct err *er
         "the environment", err);
 }
 
-/* Does nothing if the section has no key. A key's parts are taken from one file if it has both. */
+/* Does nothing if `section` has no key id. The secret key is taken from the same section if
+ * possible. */
 static enum errc take_key(struct credential_chain *chain, const char *name,
                           const struct aws_sections *sections, const struct aws_section *section,
                           struct err *err) {
@@ -76,9 +77,10 @@ static enum errc take_web_identity(struct credential_chain *chain,
                          chain->token_file);
 }
 
-/* botocore prefers single sign-on to keys, and Redoubt cannot sign on. Some tools write the
- * session's own key or a credential_process into such a profile, which are safe to use. A long-term
- * key would be another identity than the one that AWS's CLI uses. */
+/* botocore prefers single sign-on (SSO) to keys, but Redoubt does not support SSO. Some tools write
+ * the SSO session's key or a credential_process into such a profile, and both are safe to use. A
+ * long-term key is refused, because it would be a different identity from the one that AWS's CLI
+ * uses. */
 static enum errc check_sign_on(const struct credential_chain *chain, const char *name,
                                const struct aws_sections *sections, struct err *err) {
     static const char *const keys[] = {"sso_account_id", "sso_role_name", "sso_session",
@@ -98,7 +100,7 @@ static enum errc check_sign_on(const struct credential_chain *chain, const char 
     return OK;
 }
 
-/* Tries steps 3 to 6. It is no error if they find nothing. */
+/* Tries sources 3 to 6 of the list in credential_chain.h. Finding nothing is not an error. */
 static enum errc take_source(struct credential_chain *chain, const char *name,
                              const struct aws_sections *sections, bool uses_environment,
                              struct err *err) {
@@ -129,8 +131,8 @@ static bool has_keys(const struct aws_sections *sections) {
            aws_sections_get(sections, "aws_secret_access_key") != NULL;
 }
 
-/* Returns whether the profile exists. If its sections have no credentials, those of a section with
- * the wrong heading are used, as in 0.2.0 (see struct aws_sections). */
+/* Returns whether the profile exists. If its sections have no credentials, a section with the wrong
+ * heading is used instead, as in release 0.2.0 (see struct aws_sections). */
 static bool find_sections(const struct aws_files *files, const char *name,
                           struct aws_sections *ret) {
     static const char *const keys[] = {"role_arn", "aws_access_key_id", "credential_process",

@@ -17,15 +17,15 @@
 
 enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
 
-/* Exactly one of `key`, `command` and `token_file` is set. Texts are borrowed from the files or the
- * environment. */
+/* Exactly one of `key`, `command` and `token_file` is set. Strings are borrowed from the files or
+ * the environment. */
 struct credential_chain {
     struct aws_files files;
-    bool has_files; /* they are not read if the environment has a key */
+    bool has_files; /* false if the environment has a key, so that no file was read */
     struct aws_key key;
     const char *command;
     const char *token_file;
-    struct aws_role web_role; /* that the token is for */
+    struct aws_role web_role; /* the role to assume with the token in `token_file` */
     /* The roles to assume with these credentials, from the last of the array to the first. */
     struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];
     size_t n_roles;

@@ -22,7 +22,7 @@ void credential_fetch_allow_prompts(bool is_allowed) {
 
 /* --- MFA codes --- */
 
-/* Reads byte by byte, so that input after the line is left for its reader. */
+/* Reads byte by byte, so that input after the line is not consumed. */
 static bool read_line(int fd, const atomic_bool *is_cancelled, char ret[MFA_CODE]) {
     struct pollfd input = {.fd = fd, .events = POLLIN};
     size_t len = 0;
@@ -43,7 +43,7 @@ static bool read_line(int fd, const atomic_bool *is_cancelled, char ret[MFA_CODE
     return false;
 }
 
-/* Asks at the terminal. Without one it reads standard input, as AWS's CLI does. */
+/* Prompts on the terminal. Without a terminal it reads standard input, as AWS's CLI does. */
 static enum errc ask_for_code(const struct aws_role *role, const atomic_bool *is_cancelled,
                               char ret[MFA_CODE], struct err *err) {
     int terminal;
@@ -68,15 +68,15 @@ static enum errc ask_for_code(const struct aws_role *role, const atomic_bool *is
                               "the role %s needs an MFA code, and none was entered", role->arn);
 }
 
-/* --- which STS --- */
+/* --- choosing the STS endpoint --- */
 
 struct fetching {
     const struct credential_options *options;
     struct credential_chain chain;
     struct aws_profile profile;
-    struct sts_place sts;   /* its endpoint is set for each call */
-    const char *configured; /* STS's endpoint by the environment or the profile; NULL: none */
-    const char *service;    /* the service's endpoint; NULL if that is AWS's */
+    struct sts_place sts;   /* sts.endpoint is set before each call */
+    const char *configured; /* STS endpoint from the environment or the profile, or NULL */
+    const char *service;    /* the service's endpoint; NULL if the service is AWS */
 };
 
 static bool is_aws(const char *endpoint) {
@@ -104,8 +104,8 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
     fetching->sts.ca = first_of(options->ca, unless_empty(profile->ca), NULL);
     fetching->service = is_aws(options->endpoint) ? NULL : options->endpoint;
     fetching->configured = unless_empty(profile->sts_endpoint);
-    /* A shell that is set up for Redoubt sends all services there. Redoubt's STS cannot issue
-     * credentials for AWS. */
+    /* A shell that is set up for Redoubt points all services, including STS, at Redoubt. That
+     * setting is ignored when the key is for AWS, because Redoubt cannot issue such keys. */
     if (fetching->service == NULL && strcmp(profile->sts_endpoint, profile->endpoint) == 0 &&
         !is_aws(fetching->configured)) {
         fetching->configured = NULL;
@@ -115,8 +115,8 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
 
 /* --- the steps --- */
 
-/* Whoever sees the token can use it. It therefore goes only to an STS that the owner of the
- * environment or the profile has named, or to AWS if the credentials are for AWS. */
+/* A web identity token is a bearer token. It is sent only to an STS that the environment or the
+ * profile names, or to AWS if the credentials are for AWS. */
 static enum errc check_token_destination(const struct fetching *fetching, struct err *err) {
     return fetching->chain.token_file == NULL || fetching->configured != NULL ||
                    fetching->service == NULL
@@ -158,7 +158,7 @@ static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, st
     return aws_key_copy(&chain->key, ret, err);
 }
 
-/* Replaces *key by the role's. */
+/* Replaces *key with the role's temporary key. */
 static enum errc assume(struct fetching *fetching, const char *endpoint,
                         const struct aws_role *role, struct aws_key *key, struct err *err) {
     struct aws_key assumed = {.id = ""};
@@ -185,8 +185,9 @@ enum errc credential_fetch_check(const struct credential_options *options, struc
     return code;
 }
 
-/* A server other than AWS usually has all its services at one endpoint. The profile's roles prefer
- * the profile's STS. The role of the options belongs to the service, and prefers its endpoint. */
+/* A server other than AWS usually offers all services at one endpoint. So a profile's role is
+ * assumed at the profile's STS endpoint, or else at the service's endpoint. For options->role, the
+ * order is reversed. options->role_endpoint overrides both. */
 enum errc credential_fetch(const struct credential_options *options,
                            const atomic_bool *is_cancelled, struct aws_key *ret,
                            bool *ret_is_stored, struct err *err) {

@@ -1,5 +1,5 @@
-/* Gets a key from the sources that credential_chain.h finds: it runs the helper program, prompts
- * for MFA codes and calls STS. aws_credentials.h keeps the result. Any thread; it waits. */
+/* Gets a key from the sources that credential_chain.h finds: runs the helper program, prompts for
+ * MFA codes and calls STS. aws_credentials.h caches the result. The calls block. Any thread. */
 #ifndef NET_AWS_CREDENTIAL_FETCH_H
 #define NET_AWS_CREDENTIAL_FETCH_H
 
@@ -8,26 +8,26 @@
 
 #include <stdatomic.h>
 
-/* All borrowed, and all may be NULL. */
+/* All strings are borrowed and may be NULL. */
 struct credential_options {
     struct aws_profile_choice choice;
     const char *role;          /* ARN of a role to assume with the profile's credentials */
-    const char *role_endpoint; /* of STS, for signed requests */
-    const char *endpoint;      /* of the service that the key is for; NULL: AWS's own */
-    const char *region;        /* NULL: the profile's */
-    const char *ca;            /* NULL: the profile's */
+    const char *role_endpoint; /* STS endpoint for AssumeRole */
+    const char *endpoint;      /* endpoint of the service that the key is for; NULL: AWS */
+    const char *region;        /* NULL: the profile's region */
+    const char *ca;            /* NULL: the profile's CA bundle */
 };
 
-/* Whether a person may be asked for an MFA code. The default is false. Set it before other threads
- * start. */
+/* Sets whether the user may be prompted for an MFA code. The default is false. Call this before
+ * other threads start. */
 void credential_fetch_allow_prompts(bool is_allowed);
 
-/* Checks the configuration. It runs no program and calls nobody. Errors as of
+/* Checks the configuration without running a program or sending a request. The errors are those of
  * credential_chain_find. */
 MUSTCHECK enum errc credential_fetch_check(const struct credential_options *options,
                                            struct err *err);
-/* *ret_is_stored: the key stands in a file or a variable, so fetching it again is cheap. *ret is
- * owned by the caller after OK. ERR_UNAVAILABLE: a later attempt may succeed. */
+/* The caller owns *ret after OK. *ret_is_stored is true if the key comes straight from a file or a
+ * variable, so that fetching it again is cheap. ERR_UNAVAILABLE: a later attempt may succeed. */
 MUSTCHECK enum errc credential_fetch(const struct credential_options *options,
                                      const atomic_bool *is_cancelled, struct aws_key *ret,
                                      bool *ret_is_stored, struct err *err);

@@ -1,4 +1,4 @@
-/* Runs a profile's credential_process. Any thread; it waits. */
+/* Runs a profile's credential_process and waits for it. Any thread. */
 #ifndef NET_AWS_CREDENTIAL_PROCESS_H
 #define NET_AWS_CREDENTIAL_PROCESS_H
 

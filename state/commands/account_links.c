@@ -26,7 +26,7 @@ bool account_link_refuses_deletion(const struct apply_context *context, const ch
     return true;
 }
 
-/* --- what a copy shows of its primary --- */
+/* Compares the parts of a primary that are copied to the other account. */
 
 static bool versions_are_equal(const Redoubt__Version *a, const Redoubt__Version *b) {
     bool are_equal = strcmp(a->id, b->id) == 0 && a->created_ms == b->created_ms &&
@@ -63,7 +63,8 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
         return;
     }
     if (leave != NULL && leave->generation != link->generation) {
-        leave = NULL; /* it was associated since: the account was trusted with the copy */
+        /* the link was created after the permission check, and creating it authorized the copy */
+        leave = NULL;
     }
     link->has_revision = true;
     link->revision = secret->revision;

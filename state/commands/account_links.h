@@ -1,10 +1,10 @@
-/* A secret's copy in another account of the region (docs/reference/aws.md 4.7): what the commands
- * on secrets have to do about it.
+/* Helpers for commands on a secret that has a copy in another account of the same region
+ * (docs/reference/aws.md 4.7).
  *
- * Both secrets are in this state, so there is nothing to agree upon: the primary's AccountLink
- * alone says how far the copy is, and a row of the state (txn_put_copying) that it is behind, until
- * the leader has sealed the values anew (api/copies/copier.h) and COPY_PUT brings them. Raft
- * thread. */
+ * Both secrets are in the same state, so no protocol is needed. The primary's AccountLink records
+ * the revision that the copy has reached. A separate row (txn_put_copying) marks the copy as
+ * pending until the leader has re-encrypted the values (api/copies/copier.h) and COPY_PUT has
+ * stored them. Raft thread. */
 #ifndef STATE_COMMANDS_ACCOUNT_LINKS_H
 #define STATE_COMMANDS_ACCOUNT_LINKS_H
 
@@ -12,18 +12,18 @@
 
 #include <stdbool.h>
 
-/* A change of a copy, which only its primary's owner can make. */
+/* Refuses a change to a copy, because a copy is read-only. */
 void refuse_copy(Redoubt__Result *result);
-/* A secret with a copy cannot go. True with the refusal in `result`. */
+/* A secret that has a copy cannot be deleted. Returns true and sets the refusal in `result`. */
 bool account_link_refuses_deletion(const struct apply_context *context, const char *account,
                                    const Redoubt__Secret *secret, Redoubt__Result *result);
 
-/* The secret, with its next revision, is about to be put: if the copy will have to change for it,
- * it is behind from now on, or has failed where context->copy_leave says so. */
+/* Call this before storing a secret with a new revision. If the change affects the copy, the copy
+ * is marked as pending, or as failed if context->copy_leave holds a refusal. */
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Secret *secret);
 
-/* The copy becomes a secret like any other, and its primary's link says so. */
+/* Turns the copy into a standalone secret and marks its primary's link as detached. */
 void account_copy_promote(struct txn *txn, const char *account, Redoubt__Secret *copy,
                           int64_t now_ms);
 

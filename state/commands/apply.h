@@ -1,4 +1,4 @@
-/* The apply function of every command, declared from the one table. */
+/* Declares the apply function of every command in command.def. */
 #ifndef STATE_COMMANDS_APPLY_H
 #define STATE_COMMANDS_APPLY_H
 

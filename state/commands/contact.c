@@ -43,22 +43,24 @@ static bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id) {
     return false;
 }
 
-/* It was said in a life that the region has left since. */
+/* Returns true if the message comes from an incarnation that the sender is known to have left. */
 static bool is_overtaken(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && lives_include(contact->lives, contact->n_lives - 1,
                                                  present_of(standing->lives, standing->n_lives));
 }
 
-/* The life that speaks, none that was overtaken, has not come from the one that spoke last: the
- * region has gone back in time. Either it has begun the one that speaks since, or this is a message
- * of the time that it lost, which was long under way. */
+/* Returns true if the sender's history lacks the last incarnation that this region heard from. The
+ * sender was then restored, but the order is unknown: the message may come from the restored
+ * region, or be a delayed message from the history that the restore discarded. */
 static bool is_strange(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && !lives_include(standing->lives, standing->n_lives,
                                                   present_of(contact->lives, contact->n_lives));
 }
 
-/* Who repeats a question that was asked after such a message has come lives now. Until somebody
- * does, nothing is taken. */
+/* Returns true while it is unknown whether the message comes from the sender's current incarnation.
+ * This region then sends a challenge (`question`) and accepts nothing until the challenge is
+ * echoed. Only the current incarnation can echo a challenge that was created after the message
+ * arrived. */
 static bool is_doubtful(struct txn *txn, const struct apply_context *context,
                         Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     AUTO(lives_release) Redoubt__Lives *lives = NULL;
@@ -76,7 +78,7 @@ static bool is_doubtful(struct txn *txn, const struct apply_context *context,
     }
     lives = state_lives(txn);
     contact->has_question = true;
-    contact->question = (lives_present(lives) ^ context->seq) | 1; /* no other life asks it */
+    contact->question = (lives_present(lives) ^ context->seq) | 1; /* unique to this incarnation */
     return true;
 }
 
@@ -100,8 +102,9 @@ static void moment_clear(Redoubt__Moment **field) {
     *field = NULL;
 }
 
-/* What the other region has seen of this one: does the state still have it? Since when it has heard
- * of the present life, it takes nothing of a former one any more. */
+/* Checks that this region's state still includes `seen`, the newest log position that the peer has
+ * seen of it. If not, this region was restored and must compare its links. A peer that has seen the
+ * current incarnation is confirmed, because it now rejects messages from earlier incarnations. */
 static void judge_own(const struct apply_context *context, const Redoubt__Lives *lives,
                       const Redoubt__Moment *seen, Redoubt__Contact *contact) {
     if (seen != NULL && !lives_have(lives == NULL ? NULL : lives->items,
@@ -120,8 +123,8 @@ static void judge_own(const struct apply_context *context, const Redoubt__Lives 
     }
 }
 
-/* What this region has seen of the other one: has that gone back behind it? Then it stays known
- * until the other region has taken note. */
+/* Checks whether the peer was restored to a point before the log position that this region has seen
+ * of it. If so, contact->seen is kept until the peer reports that position as lost. */
 static void judge_other(const struct apply_context *context, const Redoubt__Standing *standing,
                         Redoubt__Contact *contact) {
     uint64_t present = present_of(standing->lives, standing->n_lives);
@@ -204,7 +207,7 @@ static void trust(struct txn *txn, const struct apply_context *context, const ch
     }
     contact->has_question = false;
     contact->question = 0;
-    if (contact->n_lives > 0) { /* it has gone back to a time before it had lives */
+    if (contact->n_lives > 0) { /* the peer was restored to a state without incarnations */
         contact->has_compare = true;
         contact->compare = context->seq;
         forget_lives(contact);

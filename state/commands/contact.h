@@ -1,5 +1,5 @@
-/* What this region and another one know of each other's lives, inside apply. PROTOCOL.md, "When a
- * region goes back in time". Raft thread. */
+/* Tracks what this region and a peer region know about each other's incarnations ("lives"). See
+ * replication/PROTOCOL.md, "When a region goes back in time". Raft thread. */
 #ifndef STATE_COMMANDS_CONTACT_H
 #define STATE_COMMANDS_CONTACT_H
 
@@ -9,17 +9,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What `region` says of itself. NULL, or without lives: its release or its level has none, and
- * nothing can be concluded. False: it has begun another life since it said so, or may have, and
- * what came with it must not be taken. */
+/* Records the incarnation header that `region` sent. Returns false if the header may come from an
+ * earlier incarnation; the caller must then discard the message. Returns true without a change if
+ * the header is NULL or empty, which means that the peer's release or level has no incarnations. */
 MUSTCHECK bool contact_hear(struct txn *txn, const struct apply_context *context,
                             const char *region, const Redoubt__Standing *standing);
-/* The same of what came with an answer; NULL: there was none. Where the region says nothing of its
- * lives, the links to it are believed as those to a region at a former level. */
+/* Works like contact_hear for the header of a response. `standing` is NULL if no response arrived.
+ * If the header lists no incarnations, the links to the region count as confirmed. */
 MUSTCHECK bool contact_answered(struct txn *txn, const struct apply_context *context,
                                 const char *region, const Redoubt__Standing *standing);
-/* All links to the region were compared after the command `compare` had found out that they have to
- * be. */
+/* Records that the comparison of all links to `region` is complete. `compare` is the sequence
+ * number of the command that required the comparison. */
 void contact_compared(struct txn *txn, const char *region, uint64_t compare);
 
 #endif

@@ -1,5 +1,5 @@
-/* COPY_CREATE, COPY_LINK, COPY_UNLINK, COPY_PUT: the life of a secret's copy in another account of
- * the region. docs/reference/aws.md 4.7. */
+/* COPY_CREATE, COPY_LINK, COPY_UNLINK and COPY_PUT manage a secret's copy in another account of the
+ * region. See docs/reference/aws.md 4.7. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
 #include "state/commands/link_message.h"
@@ -18,8 +18,8 @@ static bool whole_ref_is_valid(const Redoubt__SecretRef *ref) {
     return ref_is_valid(ref) && ref->suffix != NULL;
 }
 
-/* --- COPY_CREATE: what the copy's owner does. Whether there is such a primary is not looked at:
- * who may create secrets would learn who has which. --- */
+/* COPY_CREATE is requested by the copy's owner. It does not check that the primary exists, because
+ * that would reveal the secrets of another account to anybody who may create secrets. */
 
 static bool origin_is_valid(const Redoubt__AccountOrigin *origin, const char *account) {
     return origin != NULL && account_is_valid(origin->account) &&
@@ -53,7 +53,7 @@ void copy_create_apply(struct txn *txn, const struct apply_context *context,
     txn_put_secret(txn, copy->create->ref->account, secret);
 }
 
-/* --- COPY_LINK and COPY_UNLINK: what the primary's owner does --- */
+/* --- COPY_LINK and COPY_UNLINK, requested by the primary's owner --- */
 
 static bool is_linked_to(const Redoubt__AccountLink *link, const Redoubt__SecretRef *copy) {
     return link != NULL && strcmp(link->account, copy->account) == 0 &&
@@ -68,7 +68,7 @@ static bool is_made_for(const Redoubt__Secret *copy, const Redoubt__SecretRef *p
            strcmp(origin->name, primary->name) == 0 && strcmp(origin->suffix, suffix) == 0;
 }
 
-/* The secret has a copy, or had one until that was promoted. */
+/* Refuses a second copy. A promoted (detached) copy counts until it is disassociated. */
 static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *result) {
     if (link->detached) {
         refuse(result, ERR_INVALID_REQUEST,
@@ -176,7 +176,7 @@ void copy_unlink_apply(struct txn *txn, const struct apply_context *context,
     result_set_secret(result, secret);
 }
 
-/* --- COPY_PUT: what the leader does. One that was overtaken does nothing --- */
+/* --- COPY_PUT, proposed by the leader. A stale command does nothing. --- */
 
 static bool put_is_valid(const Redoubt__CopyPut *put) {
     return whole_ref_is_valid(put->ref) && put->has_generation && put->has_revision &&
@@ -187,7 +187,7 @@ static bool put_is_valid(const Redoubt__CopyPut *put) {
                       shipped_values_are_valid(put->secret, put->values, put->n_values));
 }
 
-/* Values that the copy has no longer. */
+/* Deletes the values of versions that the primary no longer has. */
 static void drop_values(struct txn *txn, const char *account, const Redoubt__Secret *copy,
                         const Redoubt__Secret *shipped) {
     for (size_t i = 0; i < copy->n_versions; i++) {
@@ -198,7 +198,8 @@ static void drop_values(struct txn *txn, const char *account, const Redoubt__Sec
     }
 }
 
-/* Returns whether it is all there now. Key, tags and policy are the copy's own. */
+/* Updates the copy to the primary's state, except for its KMS key, tags and policy. Returns false
+ * if values are still missing. */
 static bool copy_become(struct txn *txn, const struct apply_context *context, const char *account,
                         Redoubt__Secret *copy, const Redoubt__CopyPut *put) {
     AUTO(secret_release) Redoubt__Secret *shipped = message_copy(&put->secret->base);
@@ -223,7 +224,7 @@ static bool copy_become(struct txn *txn, const struct apply_context *context, co
     shipped->versions = versions;
     shipped->n_versions = n_versions;
     secret_raise_revision(txn, context, account, copy);
-    if (copy->revision < put->revision) { /* its versions came with those */
+    if (copy->revision < put->revision) { /* the copied versions carry the primary's revisions */
         copy->revision = put->revision;
     }
     txn_put_secret(txn, account, copy);
@@ -257,7 +258,7 @@ void copy_put_apply(struct txn *txn, const struct apply_context *context,
     }
     copy = state_secret(txn, link->account, link->name);
     if (copy == NULL || !account_link_is_between(primary, link->account, copy)) {
-        return; /* it cannot go while it is linked */
+        return; /* not expected: a linked copy cannot be deleted */
     }
     result_set_secret(result, primary);
     if (put->failure != NULL) {

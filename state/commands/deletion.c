@@ -7,7 +7,8 @@ bool command_makes_room(uint16_t type) {
     return type == COMMAND_SECRET_DELETE || type == COMMAND_SECRET_PURGE ||
            type == COMMAND_VERSIONS_PRUNE || type == COMMAND_KEY_PURGE ||
            type == COMMAND_GRANT_DELETE || type == COMMAND_OVERWRITTEN_PURGE ||
-           type == COMMAND_LINKS_REMOVE; /* a secret with replicas is not deleted before */
+           /* a secret's replicas must be removed before its deletion */
+           type == COMMAND_LINKS_REMOVE;
 }
 
 bool entry_makes_room(struct core_bytes entry) {

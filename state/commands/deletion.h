@@ -1,5 +1,5 @@
-/* Commands that make room. On a full disk they are let through from what is kept free there, so
- * that people can delete through the API what fills it. Pure. */
+/* Identifies the commands that free disk space. A node with a full disk still accepts them, using
+ * its disk reserve, so that users can free space through the API. Pure. */
 #ifndef STATE_COMMANDS_DELETION_H
 #define STATE_COMMANDS_DELETION_H
 
@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Members of a lower region level do not let them through. */
+/* Below this region level, a node with a full disk refuses these commands too. */
 enum { LEVEL_OF_DELETIONS = 7 };
 
 bool command_makes_room(uint16_t type);
-/* All commands of a log entry do. */
+/* Returns true if every command of the log entry frees space. */
 bool entry_makes_room(struct core_bytes entry);
 
 #endif

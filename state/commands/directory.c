@@ -1,4 +1,4 @@
-/* Entries of the directory, and how far it has come. */
+/* Commands that change the identity directory, or copy it from its home region. */
 #include "storage/directory.h"
 #include "base/limits.h"
 #include "model/secret_id.h"
@@ -19,9 +19,9 @@ static void directory_entry_release(Redoubt__DirectoryEntry **entry) {
     redoubt__directory_entry__free_unpacked(*entry, NULL);
 }
 
-/* Other regions may have copies of a former store's directory. This one's revisions are above all
- * of those: they begin with the time of the store's first life. If that life is over, changes of
- * the directory may have been lost with it, and there is a gap. */
+/* Sets the first revision of a new directory. Other regions may hold copies of an earlier store's
+ * directory, so revisions begin at the start time of this store's first incarnation. If that
+ * incarnation has ended, changes may have been lost with it, so a revision gap is recorded. */
 static void begin_revisions(struct txn *txn, const struct apply_context *context,
                             Redoubt__Directory *directory) {
     AUTO(lives_release) Redoubt__Lives *lives = state_lives(txn);
@@ -37,8 +37,8 @@ static void begin_revisions(struct txn *txn, const struct apply_context *context
     }
 }
 
-/* Never NULL: where nothing was written yet, one whose home is this region. Owned by the caller,
- * who puts it back when it has changed. */
+/* Returns the stored directory record, or a new record with this region as the home. The caller
+ * owns the record and must store it after a change. */
 static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_context *context) {
     Redoubt__Directory *directory = NULL;
 
@@ -55,7 +55,7 @@ static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_c
     return directory;
 }
 
-/* Owned by the caller; NULL when there is none. */
+/* Returns owned, or NULL if the entry does not exist. */
 static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
     Redoubt__DirectoryEntry *entry = NULL;
 
@@ -63,10 +63,10 @@ static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const cha
     return entry;
 }
 
-/* The next revision is that of the entry, which borrows; *directory counts on. */
+/* Stores the entry with the directory's next revision. */
 static void directory_put(struct txn *txn, Redoubt__Directory *directory,
                           const Redoubt__DirectoryEntry *entry) {
-    Redoubt__DirectoryEntry dated = *entry; /* borrows all that it holds */
+    Redoubt__DirectoryEntry dated = *entry; /* shallow copy */
 
     dated.has_revision = true;
     dated.revision = ++directory->revision;
@@ -75,8 +75,8 @@ static void directory_put(struct txn *txn, Redoubt__Directory *directory,
     txn_put_directory_entry(txn, &dated);
 }
 
-/* The entry brings no secret that lies under a former root key, unless it was there before: nothing
- * more may come to need one. */
+/* Returns false if the entry would add a secret that is encrypted under a previous root key. An
+ * unchanged secret is allowed, because it creates no new dependency on that key. */
 static bool directory_secret_may_come(struct txn *txn, const Redoubt__DirectoryEntry *entry) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *former = NULL;
     AUTO(root_release) Redoubt__Root *root = state_root(txn);
@@ -106,7 +106,8 @@ static bool note_oldest(void *arg, uint64_t revision, const char *name) {
     return oldest->n < oldest->wanted;
 }
 
-/* In one scan: each looks at all that the command has changed. */
+/* Drops the `n` oldest deletion records. They are collected in one scan, because every scan has to
+ * merge in all of the transaction's pending changes. */
 static void forget_oldest(struct txn *txn, Redoubt__Directory *directory, size_t n) {
     struct oldest oldest = {.wanted = n};
 
@@ -121,8 +122,8 @@ static void forget_oldest(struct txn *txn, Redoubt__Directory *directory, size_t
     directory->forgotten = oldest.revisions[n - 1];
 }
 
-/* Likewise all that one command deletes, at most LIMIT_DIRECTORY_COMMAND; the oldest deletions that
- * are too many to be remembered are forgotten. */
+/* Deletes at most LIMIT_DIRECTORY_COMMAND entries and records the deletions. When there are more
+ * than LIMIT_DIRECTORY_DELETIONS records, the oldest are dropped. */
 static void directory_delete(struct txn *txn, Redoubt__Directory *directory, char *const *names,
                              size_t n) {
     size_t too_many = 0;
@@ -141,7 +142,6 @@ static void directory_delete(struct txn *txn, Redoubt__Directory *directory, cha
     }
 }
 
-/* Two that are absent are equal. */
 static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
                                        const Redoubt__DirectoryPlace *b) {
     if (a == NULL || b == NULL) {
@@ -151,7 +151,7 @@ static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
            texts_are_equal(a->after, b->after);
 }
 
-/* A copy; NULL: it has none. */
+/* Stores a copy of `place`, which may be NULL. */
 static void directory_set_place(Redoubt__Directory *directory,
                                 const Redoubt__DirectoryPlace *place) {
     if (directory->place != NULL) {
@@ -160,11 +160,12 @@ static void directory_set_place(Redoubt__Directory *directory,
     directory->place = place != NULL ? message_copy(&place->base) : NULL;
 }
 
-/* DIRECTORY_CHANGE: users, keys, roles and policies come, change and go. What an operation decided,
- * it decided on the entries that it names; where one of them is another now, nothing happens and
- * the operation decides again. So this is the one command of all of them. */
+/* DIRECTORY_CHANGE creates, changes and deletes users, keys, roles and policies for all IAM
+ * operations. The command lists the revision of every entry that the operation has read. If any of
+ * those entries has changed, the result is ERR_OUTDATED and the operation prepares a new
+ * command. */
 
-/* What is expected, by name: an administrator's change has thousands of entries. */
+/* The expected names, sorted for binary search, because a change may have thousands of entries. */
 struct names {
     const char *items[LIMIT_DIRECTORY_COMMAND];
     size_t n;
@@ -243,8 +244,8 @@ static bool is_as_expected(struct txn *txn, const Redoubt__DirectoryExpected *ex
                          : expected->has_revision && expected->revision == entry->revision;
 }
 
-/* The group, while it is the one that was meant; NULL: it has gone, or would have fewer members
- * than none. Owned. */
+/* Returns the group, owned. Returns NULL if the group was deleted or replaced, or if its member
+ * count would become negative. */
 static Redoubt__DirectoryEntry *counted_group(struct txn *txn, const Redoubt__GroupCount *count) {
     Redoubt__DirectoryEntry *entry = state_directory_entry(txn, count->name);
 
@@ -272,7 +273,7 @@ static void count_members(struct txn *txn, Redoubt__Directory *directory,
     for (size_t i = 0; i < change->n_counts; i++) {
         AUTO(directory_entry_release)
         Redoubt__DirectoryEntry *entry = counted_group(txn, change->counts[i]);
-        if (entry != NULL) { /* two counts of one change may be about one group */
+        if (entry != NULL) { /* an earlier count in this change may have emptied the group */
             entry->group->has_members = true;
             entry->group->members += (uint32_t)change->counts[i]->by;
             directory_put(txn, directory, entry);
@@ -311,17 +312,18 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory_delete(txn, directory, change->deletes, change->n_deletes);
-    count_members(txn, directory, change); /* first, so that a copy has the group before its user */
+    /* first, so that other regions get a group before its users */
+    count_members(txn, directory, change);
     for (size_t i = 0; i < change->n_puts; i++) {
         directory_put(txn, directory, change->puts[i]);
     }
     txn_put_directory(txn, directory);
 }
 
-/* DIRECTORY_COPY: a page of the home's directory, all of it or nothing. It counts only where it
- * continues what is here, so that one which comes twice, late or after another leader's does
- * nothing; never after a page of a later home; and never with secrets that were sealed under a
- * former root key of this region: the page is asked for again. */
+/* DIRECTORY_COPY applies one page of the home region's directory atomically. The page must start at
+ * this region's cursor, so a duplicate or late page does nothing. A page from an earlier epoch is
+ * refused too. So is a page with secrets under a previous root key of this region; the leader then
+ * fetches the page again. */
 
 static bool place_is_valid(const Redoubt__DirectoryPlace *place) {
     return place->has_epoch && place->epoch > 0 && place->has_revision &&
@@ -390,9 +392,9 @@ void directory_copy_apply(struct txn *txn, const struct apply_context *context,
     txn_put_directory(txn, directory);
 }
 
-/* DIRECTORY_HOME: the directory changes in another region from now on. The region that becomes the
- * home goes on with what it has, in a new epoch, by which all others know that their copies do not
- * go on from it. A copy of another home begins anew, over what is there. */
+/* DIRECTORY_HOME moves the directory's home to another region. The new home keeps its entries and
+ * starts a new epoch, which tells the other regions that their cursors are invalid. A region that
+ * follows a new home copies the whole directory again, over its existing entries. */
 
 static bool home_is_valid(const Redoubt__DirectoryHome *home) {
     return region_name_is_valid(home->home) &&
@@ -428,10 +430,10 @@ void directory_home_apply(struct txn *txn, const struct apply_context *context,
     txn_put_directory(txn, directory);
 }
 
-/* OWN_SEAL: secrets of the directory, sealed under the root key that is in force now. They stay
- * what they are, and so do the entries' revisions: other regions have nothing to learn from it. A
- * secret that was changed since the command was made is left alone; whoever changes the entry at
- * the same time cannot bring the former one back (directory_secret_may_come). */
+/* OWN_SEAL stores directory secrets that were re-encrypted under the active root key. Their
+ * plaintext is unchanged, so the entries keep their revisions and nothing is replicated. A secret
+ * that has changed since the command was prepared is skipped. A concurrent change of the entry
+ * cannot restore the old ciphertext (see directory_secret_may_come). */
 
 static bool seal_is_valid(const Redoubt__OwnSeal *seal) {
     for (size_t i = 0; i < seal->n_items; i++) {

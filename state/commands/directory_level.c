@@ -2,7 +2,7 @@
 
 #include "storage/directory.h"
 
-/* 0: nothing is called so, which the command itself refuses. */
+/* Returns 0 for an invalid name, which the command itself refuses. */
 static unsigned level_of_name(const char *name) {
     const enum directory_kind kind = name != NULL ? directory_kind_of(name) : DIRECTORY_KINDS;
 
@@ -13,7 +13,7 @@ static unsigned higher(unsigned a, unsigned b) {
     return a > b ? a : b;
 }
 
-/* What it puts or deletes is among what it expects. */
+/* The expected entries include every entry that the change writes or deletes. */
 unsigned directory_change_level(const Redoubt__DirectoryChange *change) {
     unsigned level = change->n_counts > 0 ? directory_kind_level(DIRECTORY_GROUP) : 0;
 

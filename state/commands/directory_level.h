@@ -1,5 +1,5 @@
-/* Which region level a change of the directory requires: that of the newest kind of entry that it
- * names. A node of an older release could not apply it. Pure. */
+/* Computes the region level that a directory command requires: the level of the newest kind of
+ * entry that it names. A node of an older release could not apply the command. Pure. */
 #ifndef STATE_COMMANDS_DIRECTORY_LEVEL_H
 #define STATE_COMMANDS_DIRECTORY_LEVEL_H
 

@@ -32,7 +32,7 @@ static bool skip(struct wire *wire, uint64_t len) {
     return true;
 }
 
-/* Only the message's own fields are looked at: values may be long, and are stepped over. */
+/* Returns the top-level varint field `id`, or 0. Other fields are skipped without decoding. */
 static int64_t find_int64(const uint8_t *data, size_t len, uint32_t id) {
     struct wire wire = {data, data + len};
     uint64_t tag, number;

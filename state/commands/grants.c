@@ -1,5 +1,5 @@
-/* Grants of KMS keys. The key's record counts them, so each that comes or goes is a change of it:
- * whoever has prepared another change meanwhile prepares it again. */
+/* Commands for the grants of KMS keys. The key's record counts its grants, so every new or deleted
+ * grant raises the key's revision. A concurrent change of the key must then be prepared again. */
 #include "state/commands/grants.h"
 
 #include "base/limits.h"
@@ -23,12 +23,9 @@ static Redoubt__Grant *state_grant(struct txn *txn, const char *account, const c
                                    const char *grant_id) {
     Redoubt__Grant *grant = NULL;
 
-    /* Over a transaction a failure does not come back. */
     CHECK(view_grant(txn_view(txn), account, key_id, grant_id, &grant) == OK);
     return grant;
 }
-
-/* --- What a grant may hold --- */
 
 static bool principal_is_valid(const char *text, struct grant_who *ret) {
     struct policy_principal principal;
@@ -96,7 +93,7 @@ static bool messages_are_equal(const ProtobufCMessage *a, const ProtobufCMessage
 struct search {
     const Redoubt__Grant *wanted;
     size_t n;
-    char same[GRANT_ID + 1]; /* the id of one that says the same; "": there is none */
+    char same[GRANT_ID + 1]; /* the id of an equivalent existing grant, or "" */
 };
 
 static bool compare(void *arg, const Redoubt__Grant *grant) {
@@ -174,7 +171,8 @@ void grant_create_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* --- GRANT_DELETE: one that is gone already is ERR_OUTDATED, and the request's to word --- */
+/* GRANT_DELETE: if the grant no longer exists, the result is ERR_OUTDATED. The operation then
+ * prepares the command again and produces the client's error. */
 
 void grant_delete_apply(struct txn *txn, const struct apply_context *context,
                         const ProtobufCMessage *command, Redoubt__Result *result) {
@@ -197,9 +195,9 @@ void grant_delete_apply(struct txn *txn, const struct apply_context *context,
     count(txn, delete->account, key, key->grants - 1);
 }
 
-/* --- The end of a key --- */
+/* --- Deleting all grants of a key --- */
 
-enum { AT_ONCE = 5000 }; /* some 50 ms */
+enum { AT_ONCE = 5000 }; /* deleting this many grants takes about 50 ms */
 
 struct grants {
     Redoubt__Grant *items[AT_ONCE];

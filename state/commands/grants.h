@@ -1,4 +1,4 @@
-/* What a KMS key's end does to its grants. Raft thread. */
+/* Deletes the grants of a KMS key that is being purged. Raft thread. */
 #ifndef STATE_COMMANDS_GRANTS_H
 #define STATE_COMMANDS_GRANTS_H
 
@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-/* So many of the key's grants as one command may delete without holding up the others. True: there
- * is none left; else the key's record counts what is. */
+/* Deletes a bounded number of the key's grants, so that other commands are not held up, and updates
+ * the count in the key's record. Returns true if no grant is left. */
 MUSTCHECK bool grants_delete(struct txn *txn, const char *account, Redoubt__Key *key);
 
 #endif

@@ -32,8 +32,9 @@ bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_
                            kms_key_or_default(link_kms_key_id));
 }
 
-/* A promotion has separated `local` from the sender's secret. A secret in AWS's service has another
- * suffix than its replica, so the suffix alone does not show that. */
+/* Returns true if `local` and the sender's secret were one secret before a promotion. Comparing
+ * suffixes is not enough, because a secret in AWS Secrets Manager and its replica differ in
+ * suffix. */
 static bool is_same_secret(const Redoubt__Secret *local, const char *from, const char *suffix) {
     return strcmp(local->suffix, suffix) == 0 || origin_is(local->promoted_from, from) ||
            successors_find(local, from) != NULL;
@@ -66,7 +67,7 @@ static bool is_part(const Redoubt__InboundItem *item) {
     return item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
 }
 
-/* Of a part they are expected to be. */
+/* Always false for a part, because later parts carry the remaining values. */
 static bool values_are_missing(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
     for (size_t i = 0; !is_part(item) && i < item->secret->n_versions; i++) {
         if (shipped_is_missing(item->values, item->n_values, item->secret->versions[i], base)) {
@@ -98,7 +99,7 @@ static void set_origin(Redoubt__Secret *secret, const char *region,
     secret->promoted_from = NULL;
 }
 
-/* The link's key, or the one that this region chose since. */
+/* The replica uses the link's KMS key, unless this region has chosen another key for it. */
 static void localize_key(Redoubt__Secret *secret, const Redoubt__Secret *base) {
     bool is_own = base != NULL && replica_keeps_own_key(base, secret->kms_key_id);
 
@@ -108,8 +109,8 @@ static void localize_key(Redoubt__Secret *secret, const Redoubt__Secret *base) {
     secret->own_kms_key = is_own;
 }
 
-/* The replica's record: the sender's, with what belongs to this region. `base` is the replica that
- * was here, or NULL. */
+/* Builds the replica's record from the sender's record and this region's local fields. `base` is
+ * the existing replica, or NULL. */
 static Redoubt__Secret *replica_record(const struct inbound *in, const Redoubt__InboundItem *item,
                                        const Redoubt__Secret *base, size_t place) {
     Redoubt__Secret *secret = message_copy(&item->secret->base);
@@ -132,7 +133,7 @@ static Redoubt__Secret *replica_record(const struct inbound *in, const Redoubt__
     return secret;
 }
 
-/* Values that the new record no longer has. */
+/* Deletes the values that the new record no longer lists. */
 static void drop_values(const struct inbound *in, const Redoubt__InboundItem *item,
                         const Redoubt__Secret *base) {
     for (size_t i = 0; i < base->n_versions; i++) {
@@ -153,8 +154,8 @@ static void put_replica(const struct inbound *in, const Redoubt__InboundItem *it
     }
 }
 
-/* The replica has a value that its primary never had, and the item would destroy it. A version that
- * an ordinary item leaves out was pruned. */
+/* Returns true if the item would destroy a value that only the replica has. A version that an
+ * ordinary item omits does not count, because the primary has pruned it. */
 static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
     for (size_t i = 0; item->is_only_copy && i < base->n_versions; i++) {
         const Redoubt__Version *mine = base->versions[i];
@@ -171,7 +172,8 @@ static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secr
     return false;
 }
 
-/* The batch has kept as much as one command may. NEED_VALUES makes the sender repeat the item. */
+/* Returns true if this batch has saved as many bytes of overwritten secrets as one command may. The
+ * caller then answers NEED_VALUES, which makes the sender repeat the item. */
 static bool is_batch_full(const struct inbound *in) {
     return *in->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES;
 }
@@ -219,8 +221,9 @@ static bool may_take_name(const struct inbound *in, const Redoubt__InboundItem *
     return (item->has_force && item->force) || name_is_given(local, in->from);
 }
 
-/* It has replicas, or a copy in another account, or is such a copy. Where overwritten secrets are
- * kept, a copy does not hold up the return of the same secret: the copy becomes Detached. */
+/* Returns true if `local` has replicas, has a copy in another account, or is such a copy. From
+ * LEVEL_OF_OVERWRITTEN on, a copy does not block the return of the same secret; it becomes
+ * Detached. */
 static bool is_bound(const struct inbound *in, const Redoubt__InboundItem *item,
                      const Redoubt__Secret *local) {
     const bool detaches = keeps_overwritten(in) && is_same_secret(local, in->from, item->suffix);
@@ -246,8 +249,8 @@ static void replace_standalone(const struct inbound *in, const Redoubt__InboundI
     put_replica(in, item, secret);
 }
 
-/* A standalone secret has the name. Only force or a gift of its owner takes it away, and never from
- * a secret that has replicas of its own. */
+/* Handles an item whose name belongs to a standalone secret. That secret is replaced only if the
+ * item has force or the secret's owner has released the name, and never if it has replicas. */
 static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt__InboundItem *item,
                                          Redoubt__Secret *local, size_t place) {
     if (secret_is_promoted_from_item(local, in, item) &&
@@ -267,7 +270,7 @@ static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
-/* The replica came to its revision in a time that its primary's region has lost. */
+/* Returns true if the replica has a revision that the primary's region lost in a restore. */
 static bool has_lost_change(const Redoubt__InboundItem *item, const Redoubt__Origin *origin) {
     return gaps_have(item->gaps, item->n_gaps,
                      origin->part_revision > origin->revision ? origin->part_revision

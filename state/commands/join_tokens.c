@@ -1,4 +1,4 @@
-/* The region's permissions to join. */
+/* Commands for join tokens, which allow a new node to join the region. */
 #include "base/limits.h"
 #include "crypto/digest.h"
 #include "state/commands/apply.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* NULL when there is none of this digest. Borrowed from `tokens`. */
+/* Returns the token with this digest, borrowed from `tokens`, or NULL. */
 static Redoubt__JoinToken *join_token_find(Redoubt__JoinTokens *tokens,
                                            const ProtobufCBinaryData *digest) {
     for (size_t i = 0; i < tokens->n_tokens; i++) {
@@ -22,7 +22,7 @@ static Redoubt__JoinToken *join_token_find(Redoubt__JoinTokens *tokens,
     return NULL;
 }
 
-/* JOIN_TOKEN_SET: one more permission to join. Those that have expired make room. */
+/* JOIN_TOKEN_SET adds a token and removes the expired tokens. */
 
 static bool set_is_valid(const Redoubt__JoinTokenSet *set) {
     return token_digest_is_valid(set->has_digest, &set->digest) &&
@@ -82,8 +82,8 @@ void join_token_set_apply(struct txn *txn, const struct apply_context *context,
     txn_put_join_tokens(txn, tokens);
 }
 
-/* JOIN_TOKEN_USE: a node shows its permission, which is then used up. The same node may show it
- * again as long as it holds: the answer to the first time may have been lost. */
+/* JOIN_TOKEN_USE binds a token to the first node that presents it. That node may present the token
+ * again until it expires, because the first response may have been lost. */
 
 static bool use_is_valid(const Redoubt__JoinTokenUse *use) {
     return token_digest_is_valid(use->has_digest, &use->digest) &&

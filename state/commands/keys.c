@@ -1,4 +1,4 @@
-/* KMS keys and their aliases. Their grants are in grants.c. */
+/* Commands for KMS keys and their aliases. Grants are in grants.c. */
 #include "base/limits.h"
 #include "state/commands/apply.h"
 #include "state/commands/grants.h"
@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* KEY_CREATE: a KMS key under an alias. Where the alias exists nothing changes, so that two nodes
- * that miss the same default key may both ask for it. One that was made under a former root key is
- * ERR_OUTDATED, and made anew. */
+/* KEY_CREATE creates a KMS key with an alias. If the alias exists, nothing changes, so two nodes
+ * may both ask for the same default key. A key that is wrapped by a previous root key gets
+ * ERR_OUTDATED, and the proposer creates a new key. */
 
 enum { KEY_ID_MAX = 64, WRAPPED_MAX = 1024 };
 
@@ -40,8 +40,8 @@ void key_create_apply(struct txn *txn, const struct apply_context *context,
     if (present != NULL) {
         return;
     }
-    /* Ids are random: a key of this id means a replayed or forged command, and writing it would
-     * destroy what every value under the key needs. */
+    /* Key ids are random, so an existing id means a replayed or forged command. Overwriting the key
+     * would make every value that it encrypts unreadable. */
     same_id = state_key(txn, create->account, create->key->id);
     if (same_id != NULL) {
         refuse_default(result, ERR_RESOURCE_EXISTS);
@@ -55,11 +55,11 @@ void key_create_apply(struct txn *txn, const struct apply_context *context,
     txn_put_alias(txn, create->account, create->alias, create->key->id);
 }
 
-/* KEY_PUT: a KMS key is made, or replaced as a whole.
+/* KEY_PUT creates a KMS key or replaces its whole record.
  *
- * What may become of a key is decided by who prepares the command. Here is held that nobody undoes
- * what happened to the record meanwhile, that no version is lost: what it sealed would be gone; and
- * that none comes which lies under a former root key. */
+ * The proposer decides which changes are allowed. This command enforces three invariants: no
+ * concurrent change is overwritten, no key version is dropped, and no new version is wrapped by a
+ * previous root key. */
 
 static bool keeps_versions(const Redoubt__Key *was, const Redoubt__Key *key) {
     if (key->n_versions < was->n_versions) {
@@ -111,7 +111,7 @@ static bool may_create(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Res
     return true;
 }
 
-/* What its owner is told of it. */
+/* Copies the key's metadata into the result, without key material, tags, rotations or policy. */
 static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
     Redoubt__Key told = *key;
 
@@ -136,12 +136,12 @@ void key_put_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* KEY_PURGE: the end of a KMS key's waiting period. Its material goes, and with it whatever was
- * sealed under it; so do its aliases and grants.
+/* KEY_PURGE deletes a KMS key with its aliases and grants at the end of its waiting period.
+ * Everything that the key encrypted becomes unreadable.
  *
- * The leader's job proposes it from what it saw; whatever happened to the key meanwhile (its
- * deletion was cancelled, or scheduled anew) wins, and then nothing is done. A key with very many
- * grants takes several commands. The result tells the key's id when it is gone. */
+ * The leader's job proposes the command. If the deletion was cancelled or rescheduled meanwhile,
+ * nothing happens. A key with very many grants needs several commands. The result holds the key's
+ * id once the key is deleted. */
 
 struct aliases {
     const char *key_id;
@@ -162,7 +162,6 @@ static bool collect_alias(void *arg, const char *alias, const char *key_id) {
 static void delete_aliases(struct txn *txn, const char *account, const char *key_id) {
     struct aliases aliases = {.key_id = key_id};
 
-    /* Over a transaction a failure does not come back. */
     CHECK(view_each_alias(txn_view(txn), account, "", collect_alias, &aliases) == OK);
     for (size_t i = 0; i < aliases.n; i++) {
         txn_delete_alias(txn, account, aliases.items[i]);
@@ -192,17 +191,16 @@ void key_purge_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     if (!grants_delete(txn, purge->account, key)) {
-        return; /* the job finds the key again */
+        return; /* grants remain, so the job will propose the command again */
     }
     delete_aliases(txn, purge->account, purge->key_id);
     txn_delete_key(txn, purge->account, purge->key_id);
     text_set(&result->name, purge->key_id);
 }
 
-/* ALIAS_PUT: an alias of a KMS key is made, or names another key.
- *
- * Who prepares the command words what is wrong with it. What has come between is ERR_OUTDATED, and
- * the command is prepared again. */
+/* ALIAS_PUT creates an alias or points it to another KMS key. The proposer validates the request.
+ * If the alias or the key has changed since, the result is ERR_OUTDATED and the proposer
+ * retries. */
 
 static bool has_room(struct txn *txn, const char *account) {
     size_t keys;
@@ -238,8 +236,8 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
     txn_put_alias(txn, put->account, put->alias, put->key_id);
 }
 
-/* ALIAS_DELETE: an alias of a KMS key goes; the key stays as it is. One that is gone already is
- * ERR_OUTDATED: who prepares the command again words it. */
+/* ALIAS_DELETE deletes an alias and leaves its key unchanged. If the alias no longer exists, the
+ * result is ERR_OUTDATED; the proposer then retries and produces the client's error. */
 
 void alias_delete_apply(struct txn *txn, const struct apply_context *context,
                         const ProtobufCMessage *command, Redoubt__Result *result) {

@@ -1,4 +1,4 @@
-/* What comparisons of two regions have found. */
+/* Commands that record the results of comparing two regions. See replication/PROTOCOL.md. */
 #include "base/limits.h"
 #include "model/replication_status.h"
 #include "model/secret_id.h"
@@ -12,12 +12,9 @@
 
 #include <string.h>
 
-/* LINKS_RENEW: a comparison of two regions has found replicas that are not what this one took them
- * for. They are sent again, whole; one that no link knows gets a delete notice, where somebody
- * decided so. replication/PROTOCOL.md.
- *
- * The comparison may be old by now. An item counts only while all is as it was then: the link has
- * this generation, and the replica has acknowledged this revision, which is the latest. */
+/* LINKS_RENEW repairs replicas that a comparison found to be missing or different, by sending them
+ * again in full. An orphan (a replica without a link) gets a delete notice if an operator asked for
+ * its removal. */
 
 static bool renew_is_valid(const struct apply_context *context, const Redoubt__LinksRenew *renew) {
     return region_name_is_valid(renew->region) && strcmp(renew->region, context->region) != 0 &&
@@ -25,7 +22,8 @@ static bool renew_is_valid(const struct apply_context *context, const Redoubt__L
            time_is_valid(renew->has_now_ms, renew->now_ms);
 }
 
-/* The comparison may be old by now: the link is still the one that was compared, and in sync. */
+/* The comparison may be stale. Returns true if the link and the secret are unchanged and in
+ * sync. */
 static bool is_as_compared(const Redoubt__RenewItem *item, const Redoubt__Secret *secret,
                            const Redoubt__Link *link) {
     return secret != NULL && link != NULL && strcmp(secret->suffix, item->suffix) == 0 &&
@@ -84,9 +82,9 @@ void links_renew_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* REGION_COMPARED: one of two regions has gone back in time, and the links of this one to the other
- * were compared with what is there. Links whose replica has changes that were lost here fail: their
- * owner decides. After the last range the region is confirmed. */
+/* REGION_COMPARED records a comparison that followed the restore of one of the two regions. A link
+ * fails if its replica has changes that this region has lost; the secret's owner must resolve that.
+ * After the last range of names, the peer region is confirmed. */
 
 static bool compared_is_valid(const Redoubt__RegionCompared *compared) {
     return region_name_is_valid(compared->region) && compared->has_compare &&
@@ -94,8 +92,7 @@ static bool compared_is_valid(const Redoubt__RegionCompared *compared) {
            time_is_valid(compared->has_now_ms, compared->now_ms);
 }
 
-/* Unless the link is another one by now, or has something to send: then the answer to that tells.
- */
+/* Skips a link that has changed or has data to send, because the next response will judge it. */
 static void judge_link(struct txn *txn, const struct apply_context *context, const char *region,
                        const Redoubt__RenewItem *item) {
     AUTO(secret_release) Redoubt__Secret *secret = state_secret(txn, item->account, item->name);

@@ -5,15 +5,15 @@
 
 #include <string.h>
 
-/* A secret may change a thousand times a second, and the log grow by as many entries, for a whole
- * life: its last revisions and generations still lie below those of the next. */
-enum { GENERATIONS_A_MS_BITS = 22 }; /* of an entry: apply_context.seq and the place of a link */
-static const int64_t generations_begin_ms = 1577836800000; /* 2020: they fit into 63 bits */
-static const int64_t revision_max = INT64_C(1) << 53;      /* exact in every reader of JSON */
-/* A clock that stands before the beginning of the last life does not say how long that life was. It
- * counts as an hour: in that time a secret may have changed as often as an hour has milliseconds.
- * And one copy may be restored more than once with such a clock: which hour it is depends on the
- * new life. */
+/* Revisions start at an incarnation's start time in milliseconds, and generations at a multiple of
+ * it. So the next incarnation's numbers are higher, provided that a secret changes, and the log
+ * grows, at most a thousand times per second on average. */
+enum { GENERATIONS_A_MS_BITS = 22 }; /* generations per log entry: command and link position */
+static const int64_t generations_begin_ms = 1577836800000; /* 2020-01-01, so that 63 bits suffice */
+static const int64_t revision_max = INT64_C(1) << 53;      /* exact in every JSON parser */
+/* If the clock is earlier than the start of the previous incarnation, the length of that
+ * incarnation is unknown and is assumed to be one hour. One backup may be restored several times
+ * with such a clock, so the new incarnation's random id selects one of HOURS_APART later hours. */
 static const uint64_t life_of_unknown_length = 3600 * 1000;
 enum { HOURS_APART = 4096 };
 
@@ -46,8 +46,8 @@ Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since) {
     return life;
 }
 
-/* How much has to be added, so that a link which `index` makes is above all that were made until
- * then, in a time that this state knows nothing of. */
+/* Returns the offset to add to generations, so that a link created at log position `index` has a
+ * higher generation than any link created before `now_ms`, even in a history that was lost. */
 static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) {
     uint64_t from = now_ms <= generations_begin_ms
                         ? 0
@@ -58,7 +58,7 @@ static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) 
     return added > former ? added : former;
 }
 
-/* Of more than GAPS_MAX the oldest two become one. */
+/* Appends a gap. If there are already GAPS_MAX gaps, the two oldest are merged. */
 static void add_gap(Redoubt__Gap ***items, size_t *n, uint64_t after, uint64_t before) {
     Redoubt__Gap *gap = must_calloc(1, sizeof(*gap));
 
@@ -85,8 +85,9 @@ void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions)
     add_gap(&directory->gaps, &directory->n_gaps, former, directory->revision);
 }
 
-/* At once, and not with the next change as a secret's: copies ask all the time, and learn by the
- * gap that they have what is lost. */
+/* The directory's revision jumps immediately, whereas a secret's jumps with its next change. Other
+ * regions poll the directory, and the gap tells them that they hold changes that the home has
+ * lost. */
 static void raise_directory(struct txn *txn, uint64_t revisions) {
     Redoubt__Directory *directory = NULL;
 
@@ -109,7 +110,7 @@ void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun) 
         (void)lives_add(lives, 0, 0);
     }
     life = lives->items[lives->n_items - 1];
-    /* Also with a clock that was set back, no revision of the last life is given out again. */
+    /* No revision of the previous incarnation may be reused, even if the clock was set back. */
     revisions =
         begun->began_ms > 0 && begun->began_ms < revision_max ? (uint64_t)begun->began_ms : 0;
     if (revisions <= life->revisions) {
@@ -156,7 +157,7 @@ static Redoubt__Discard *discard_of(Redoubt__Gaps *gaps, const char *region) {
             return gaps->discards[i];
         }
     }
-    if (gaps->n_discards == LIMIT_REPLICAS) { /* of a link that is gone */
+    if (gaps->n_discards == LIMIT_REPLICAS) { /* drop the oldest record, whose link was removed */
         redoubt__discard__free_unpacked(gaps->discards[0], NULL);
         gaps->n_discards--;
         memmove(gaps->discards, gaps->discards + 1,

@@ -1,5 +1,6 @@
-/* The lives of this region's state, and the numbers that each gives out, inside apply. PROTOCOL.md,
- * "When a region goes back in time". Raft thread. */
+/* Incarnations ("lives") of this region's state, and the revisions and generations that each
+ * incarnation assigns. See replication/PROTOCOL.md, "When a region goes back in time". Raft
+ * thread. */
 #ifndef STATE_COMMANDS_LIVES_H
 #define STATE_COMMANDS_LIVES_H
 
@@ -10,29 +11,31 @@
 
 #include <stdint.h>
 
-/* A new life begins with the log entry `index`. */
+/* Starts a new incarnation at log entry `index`. */
 void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun);
 
-/* Behind the others; the first one goes where there are LIVES_MAX. Borrowed. */
+/* Appends an incarnation and returns it, borrowed. A full list drops its oldest incarnation. */
 Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since);
-/* NULL where the region is in its first life. Owned by the caller. */
+/* Returns owned, or NULL if no incarnation has been recorded yet. */
 Redoubt__Lives *state_lives(struct txn *txn);
 void lives_release(Redoubt__Lives **lives);
 
-/* For the secret's next change. Where a life has begun since the last one, the secret gets a gap.
- */
+/* Assigns the revision of the secret's next change. If an incarnation has begun since the last
+ * change, the skipped revisions are recorded as a gap. */
 void secret_raise_revision(struct txn *txn, const struct apply_context *context,
                            const char *account, Redoubt__Secret *secret);
 
-/* To `revisions`, where a life begins, or higher. What lies between becomes a gap. */
+/* Raises the directory's revision to at least `revisions`, and records the skipped range as a
+ * gap. */
 void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions);
 
-/* The replica of the secret in `region` may be overwritten, whatever it has of a time that was
- * lost: somebody has just forced that. A force of before that time did not mean it. */
+/* Records that a user has just forced replication to `region`, so that the replica may be
+ * overwritten even if it has changes that this region has lost. An earlier force does not allow
+ * that. */
 void secret_discard_lost(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                          const char *region);
 
-/* The revision of the next change of a secret that is at `revision` (0: a new one). Pure. */
+/* Returns the revision that follows `revision`, which is 0 for a new secret. Pure. */
 uint64_t revision_after(const struct apply_context *context, uint64_t revision);
 
 #endif

@@ -1,4 +1,4 @@
-/* Keeping an overwritten secret, OVERWRITTEN_RESTORE and OVERWRITTEN_PURGE. */
+/* Saves overwritten secrets, and implements OVERWRITTEN_RESTORE and OVERWRITTEN_PURGE. */
 #include "state/commands/overwritten.h"
 
 #include "state/commands/apply.h"
@@ -33,8 +33,6 @@ static void refuse_unknown(Redoubt__Result *result, uint64_t id) {
            id);
 }
 
-/* --- Keeping --- */
-
 bool overwritten_has_room(struct txn *txn, const char *account) {
     uint64_t count = 0;
 
@@ -42,7 +40,7 @@ bool overwritten_has_room(struct txn *txn, const char *account) {
     return count < LIMIT_OVERWRITTEN;
 }
 
-/* Ids follow the time, so that the entries are stored in the order in which they expire. */
+/* Ids increase with time, so that the entries are stored in the order in which they expire. */
 static uint64_t unused_id(struct txn *txn, int64_t now_ms, size_t place) {
     for (uint64_t id = (uint64_t)now_ms * IDS_PER_MS + place + 1;; id++) {
         AUTO(overwritten_release) Redoubt__Overwritten *entry = state_overwritten(txn, id);
@@ -79,12 +77,11 @@ size_t overwritten_keep(struct txn *txn, const struct apply_context *context, co
     return bytes;
 }
 
-/* --- OVERWRITTEN_RESTORE: the entry and the secret that has its name change places.
- *
- * Other regions see transitions that they know: a replica is promoted and deleted, and a secret is
- * created. --- */
+/* OVERWRITTEN_RESTORE swaps a saved secret with the secret that now has its name. Other regions see
+ * only ordinary transitions: a replica is promoted and deleted, and a secret is created. */
 
-/* Replicas and copies would keep serving a secret that their primary's region no longer has. */
+/* Refuses to replace a secret that has replicas or a copy, or that is a copy. Replicas and copies
+ * would keep serving a secret that no longer exists. */
 static bool refuse_bound(struct txn *txn, const char *account, const Redoubt__Secret *present,
                          Redoubt__Result *result) {
     const char *why = NULL;
@@ -127,7 +124,7 @@ static void set_origin(Redoubt__Secret *secret, Redoubt__Origin **origin) {
     *origin = NULL;
 }
 
-/* Rotation is off, because another region may rotate the same credentials by now. */
+/* Rotation is turned off, because another region may be rotating the same credentials by now. */
 static void make_standalone(Redoubt__Secret *secret) {
     if (secret->replica_of != NULL) {
         set_origin(secret, &secret->replica_of);
@@ -150,8 +147,8 @@ static void make_standalone(Redoubt__Secret *secret) {
     secret->deletion_ms = 0;
 }
 
-/* Keeps and deletes the secret that has the name. If it has the ARN of `restored`, then `restored`
- * continues its history. */
+/* Saves and deletes `present`. If both secrets have the same ARN, `restored` takes over the
+ * revision and the promotion record of `present`. */
 static void set_aside(struct txn *txn, const struct apply_context *context, const char *account,
                       Redoubt__Secret *present, Redoubt__Secret *restored) {
     (void)overwritten_keep(txn, context, account, present, context->region, 0);
@@ -224,7 +221,7 @@ void overwritten_restore_apply(struct txn *txn, const struct apply_context *cont
     result_set_secret(result, entry->secret);
 }
 
-/* --- OVERWRITTEN_PURGE: the result names the secret if the entry was deleted. --- */
+/* OVERWRITTEN_PURGE deletes a saved secret. The result names the secret if it was deleted. */
 
 void overwritten_purge_apply(struct txn *txn, const struct apply_context *context,
                              const ProtobufCMessage *command, Redoubt__Result *result) {

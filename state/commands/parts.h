@@ -1,6 +1,5 @@
-/* A secret whose values are too many for one batch goes to its replica in parts: what the link
- * remembers of them, so that the next part goes on where the last one ended, whoever leads by then.
- * Pure. */
+/* A secret whose values do not fit into one batch is replicated in parts. The link records the
+ * progress, so that any leader can continue with the next part. Pure. */
 #ifndef STATE_COMMANDS_PARTS_H
 #define STATE_COMMANDS_PARTS_H
 
@@ -10,16 +9,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* From this level of the region on. */
+/* The lowest region level that replicates in parts. */
 enum { LEVEL_OF_PARTS = 7 };
 
-/* The replica has yet to get the value of this version of the link's secret. */
+/* Returns true if the replica has not received this version's value yet. */
 bool link_lacks(const Redoubt__Link *link, const Redoubt__Version *version);
-/* The replica has `revision`, but for the values of these versions. Copies. */
+/* Records that the replica has `revision` except for the values of the versions in `lacks`. */
 void link_note_part(Redoubt__Link *link, uint64_t revision, char *const *lacks, size_t n);
-/* The replica has all of `revision`. */
+/* Records that the replica has all values of `revision`. */
 void link_end_parts(Redoubt__Link *link, uint64_t revision);
-/* Nothing that the replica has counts any more: every value is sent again. */
+/* Forgets everything that the replica has acknowledged, so that every value is sent again. */
 void link_forget_acked(Redoubt__Link *link);
 
 #endif

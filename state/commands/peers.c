@@ -1,4 +1,4 @@
-/* What administrators, and the regions themselves, say of other regions. */
+/* Commands that manage the list of peer regions. */
 #include "base/limits.h"
 #include "model/secret_id.h"
 #include "net/peer_regions.h"
@@ -11,9 +11,9 @@
 
 #include <string.h>
 
-/* PEER_SET: another region is added, under other addresses, is paused or goes on, or says itself
- * where its nodes are. A region that was removed comes back by being given addresses; of one that
- * is not known here only the configuration can know where it is. */
+/* PEER_SET adds a peer region, changes its addresses, pauses, resumes or isolates it, or records
+ * the addresses that the peer reported. Setting addresses adds a removed region again. A peer
+ * without stored addresses uses the addresses in the configuration. */
 
 static bool peer_is_valid(const Redoubt__Peer *peer) {
     return peer != NULL && region_name_is_valid(peer->name) &&
@@ -30,7 +30,7 @@ static Redoubt__Peer *peer_new(const char *name) {
     return peer;
 }
 
-/* Owned by the caller. NULL: the state has no room for one more, and `result` says so. */
+/* Returns owned. Returns NULL and sets the refusal in `result` if the list of peers is full. */
 static Redoubt__Peer *peer_find_or_new(struct txn *txn, const char *name, Redoubt__Result *result) {
     Redoubt__Peer *peer = state_peer(txn, name);
 
@@ -70,7 +70,7 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
     }
     if (given->addresses != NULL) {
         text_set(&peer->addresses, given->addresses);
-        text_set(&peer->learned, NULL); /* it may be another deployment's region of that name */
+        text_set(&peer->learned, NULL); /* the name may now belong to another deployment's region */
         peer->has_removed = false;
         peer->removed = false;
         peer->has_was_cloud = false;
@@ -89,17 +89,17 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
     txn_put_peer(txn, peer);
 }
 
-/* PEER_REMOVE: another region is no peer any more, whatever configurations say; what is left of it
- * stays. The links of the secrets that the command names are due again: so the shipper finds that
- * they fail, which it would else do after the next change of each secret. */
+/* PEER_REMOVE removes a peer region, even if the configuration lists it. Links and replicas stay.
+ * The links of the listed secrets are queued again, so that the shipper marks them as failed now
+ * instead of after each secret's next change. */
 
 static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
     return region_name_is_valid(remove->name) && refs_are_valid(remove->refs, remove->n_refs) &&
            time_is_valid(remove->has_now_ms, remove->now_ms);
 }
 
-/* Its addresses go with it: who adds it again says where it is. An isolated region stays isolated,
- * because its certificates are valid again as soon as it is added. */
+/* Drops the peer's addresses. An isolated region stays isolated, because its certificates are
+ * accepted again as soon as it is added back. */
 static bool forget_peer(struct txn *txn, const struct apply_context *context,
                         const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
     AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);

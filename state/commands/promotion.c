@@ -17,8 +17,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The secret had a link of its own to that region once, whose delete notice has not been answered
- * (the other region had taken the secret by force meanwhile): it follows the notice. */
+/* The outbox holds one entry per secret and region. If that entry is an unanswered delete notice
+ * from a time when this secret was the primary, the promotion notice takes it over, and the delete
+ * notice is sent afterwards. */
 static void keep_delete_notice(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                                Redoubt__Outbox *notice) {
     AUTO(outbox_release)
@@ -51,14 +52,14 @@ static void tell_old_primary(struct txn *txn, const char *account, const Redoubt
     txn_put_outbox(txn, origin->region, account, secret->name, secret->suffix, &notice);
 }
 
-/* The replica is standalone at once, written, and remembers what it was; its old primary will be
- * told. Values, labels and all else stay. */
+/* Turns the replica into a standalone secret, records its origin, and queues a notice for the
+ * former primary's region. Values and labels are unchanged. */
 static void replica_promote(struct txn *txn, const char *account, Redoubt__Secret *secret,
                             int64_t now_ms) {
     redoubt__origin__free_unpacked(secret->promoted_from, NULL);
     secret->promoted_from = secret->replica_of;
     secret->replica_of = NULL;
-    secret->has_own_kms_key = false; /* there is no other's to obey any more */
+    secret->has_own_kms_key = false; /* a standalone secret has no link key to override */
     text_set(&secret->link_kms_key_id, NULL);
     rotation_leave_primary(secret);
     secret->has_changed_ms = true;
@@ -67,7 +68,8 @@ static void replica_promote(struct txn *txn, const char *account, Redoubt__Secre
     tell_old_primary(txn, account, secret, now_ms);
 }
 
-/* The link may be found to be over before the notice comes, which knows more. */
+/* A PROMOTED verdict may end the link before the promotion notice arrives. This adds the revision
+ * and the time, which only the notice carries. Returns true if `known` has changed. */
 static bool successor_complete(Redoubt__Successor *known, const Redoubt__Successor *told) {
     if (known->has_promoted_ms || !told->has_promoted_ms) {
         return false;
@@ -122,7 +124,7 @@ static void successors_put(Redoubt__Secret *secret, const struct successor_list 
     secret->successor = first;
 }
 
-/* A full list keeps the successors with the highest revisions. False: the list is unchanged. */
+/* A full list keeps the successors with the highest revisions. Returns false if nothing changed. */
 static bool successors_add(struct successor_list *list, size_t max,
                            const Redoubt__Successor *told) {
     size_t lowest = 0;
@@ -200,9 +202,8 @@ static void successors_forget(struct txn *txn, const char *account, Redoubt__Sec
     }
 }
 
-/* SECRET_PROMOTE: a replica becomes a standalone secret at once, and remembers what it was; its old
- * primary is told. Works while the primary is dead. docs/reference/aws.md 4.6,
- * replication/PROTOCOL.md. */
+/* SECRET_PROMOTE turns a replica into a standalone secret. It works while the primary's region is
+ * down. See docs/reference/aws.md 4.6 and replication/PROTOCOL.md. */
 
 void secret_promote_apply(struct txn *txn, const struct apply_context *context,
                           const ProtobufCMessage *command, Redoubt__Result *result) {
@@ -224,7 +225,8 @@ void secret_promote_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     if (secret->replica_of == NULL && secret->has_deletion_ms) {
-        refuse_scheduled(result); /* as every operation on such a secret says; a replica has none */
+        /* like every operation on a secret that is scheduled for deletion */
+        refuse_scheduled(result);
         return;
     }
     if (secret->replica_of == NULL) {
@@ -238,12 +240,11 @@ void secret_promote_apply(struct txn *txn, const struct apply_context *context,
     result_set_secret(result, secret);
 }
 
-/* SECRETS_PROMOTE: replicas whose primary's region is lost become standalone secrets, some hundred
- * at once.
+/* SECRETS_PROMOTE promotes a page of replicas whose primary region is lost.
  *
- * One verdict a secret, in order: APPLIED, it was promoted now; PROMOTED, it is standalone here
- * since an earlier promotion; REFUSED, there is no such replica of that region (any more). So a
- * page may be repeated, and may race with anything. */
+ * Each secret gets a verdict: APPLIED if it was promoted now, PROMOTED if it was promoted earlier,
+ * and REFUSED if it is not a replica from that region. So a page can safely be repeated or race
+ * with other commands. */
 
 static bool promote_is_valid(const struct apply_context *context,
                              const Redoubt__SecretsPromote *promote) {
@@ -293,8 +294,8 @@ void secrets_promote_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* SECRETS_KEEP: primaries of which another region has promoted its replicas stay as they are, and
- * nobody is asked about them any more. What has nothing to be asked about is passed over. */
+/* SECRETS_KEEP records the decision to keep primaries whose replicas another region has promoted.
+ * It deletes their successor records. Secrets without a successor are skipped. */
 
 void secrets_keep_apply(struct txn *txn, const struct apply_context *context,
                         const ProtobufCMessage *command, Redoubt__Result *result) {

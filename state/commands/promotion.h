@@ -1,8 +1,8 @@
-/* A replica's promotion, whoever asks for it, and what the former primary keeps of it.
+/* The promotion of replicas, and the records that the former primary keeps about it.
  *
- * Where the primary's region was lost and comes back, it holds a secret that lives on elsewhere. It
- * keeps a Successor for each region that promoted, until somebody has decided what becomes of the
- * primary (PROTOCOL.md). Raft thread. */
+ * When a lost region comes back, its primaries may have been promoted in other regions. Each
+ * primary keeps a Successor for every region that promoted it, until an operator decides what to do
+ * with the primary (replication/PROTOCOL.md). Raft thread. */
 #ifndef STATE_COMMANDS_PROMOTION_H
 #define STATE_COMMANDS_PROMOTION_H
 
@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-/* Regions of a lower level give no names away. */
+/* The lowest region level at which deleting a primary can release its name to the successor. */
 enum { LEVEL_OF_GIFTS = 7 };
 
 /* Records that `told->region` has promoted its replica of the primary `secret`, or completes the
@@ -19,12 +19,12 @@ enum { LEVEL_OF_GIFTS = 7 };
  * anything changes. Borrows `told`. */
 void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
                     Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended);
-/* The replica in `region` follows this primary again, so that region is no successor any more. The
- * secret is written if anything changes. */
+/* Removes the successor for `region`, whose secret is a replica of this primary again. The secret
+ * is written if anything changes. */
 void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
                       const char *region);
-/* Records whether the deletion that begins gives the secret's name to the first successor
- * (storage/origin.h, name_is_given). The secret is not written. */
+/* Records whether the secret's deletion releases its name to the first successor (name_is_given in
+ * storage/origin.h). The secret is not written. */
 void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given);
 
 #endif

@@ -1,4 +1,4 @@
-/* The region's name and level. */
+/* Commands that set the region's name and level. */
 #include "base/limits.h"
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-/* Once. Roots of accounts that nobody made have no older date. */
+/* Records the region's creation time once. It also dates account roots that have no record. */
 static void note_beginning(Redoubt__Region *region, protobuf_c_boolean has, int64_t now_ms) {
     if (!region->has_began_ms && time_is_valid(has, now_ms)) {
         region->has_began_ms = true;
@@ -16,7 +16,7 @@ static void note_beginning(Redoubt__Region *region, protobuf_c_boolean has, int6
     }
 }
 
-/* REGION_INIT: names the region, once, and says at which level it begins. */
+/* REGION_INIT sets the region's name and first level. Repeating it changes nothing. */
 
 void region_init_apply(struct txn *txn, const struct apply_context *context,
                        const ProtobufCMessage *command, Redoubt__Result *result) {
@@ -40,8 +40,8 @@ void region_init_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* SET_LEVEL: the level of commands that may be proposed rises. It never falls: the log, the state
- * and the snapshots hold what the level allowed. */
+/* SET_LEVEL raises the region level, which determines the commands that may be proposed. The level
+ * never falls, because the log, the state and snapshots may already use its features. */
 
 void set_level_apply(struct txn *txn, const struct apply_context *context,
                      const ProtobufCMessage *command, Redoubt__Result *result) {
@@ -54,7 +54,7 @@ void set_level_apply(struct txn *txn, const struct apply_context *context,
     }
     region = state_region(txn);
     if (region == NULL) {
-        refuse_malformed(result); /* nothing to raise: the region has not begun */
+        refuse_malformed(result); /* the region has not been initialized */
         return;
     }
     if (set->level < region->level) {

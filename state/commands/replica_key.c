@@ -47,7 +47,8 @@ Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report) {
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report) {
     const Redoubt__ReplicaKey *known = link->replica_key;
 
-    /* The verdict that acknowledged a later revision has also said which key the replica has. */
+    /* A report is stale if a later revision was acknowledged, because that verdict named the
+     * key. */
     if (!replica_key_is_valid(report) || report->revision < link->acked_revision) {
         return false;
     }
@@ -58,7 +59,7 @@ bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *repor
     }
     redoubt__replica_key__free_unpacked(link->replica_key, NULL);
     link->replica_key = replica_key_copy(report);
-    CHECK(link->replica_key != NULL); /* apply cannot refuse for want of memory */
+    CHECK(link->replica_key != NULL); /* apply must be deterministic, so it cannot fail */
     return true;
 }
 

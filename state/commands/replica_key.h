@@ -22,7 +22,7 @@ Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report);
 
 /* Stores a copy of the report, unless the link has newer knowledge. Returns true if it did. */
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report);
-/* The replica had the link's key at this revision, so an older report is dropped. */
+/* Records that the replica used the link's key at `revision`, by dropping any older report. */
 void link_drop_replica_key(Redoubt__Link *link, uint64_t revision);
 /* Returns the name of the replica's key as the API shows it, borrowed from the link or static. */
 const char *link_key_name(const Redoubt__Link *link);

@@ -1,8 +1,8 @@
-/* SECRET_IMPORT: a secret as another place has it: its ARN's suffix, all of its versions with their
- * ids, labels and dates, and what is beside them.
+/* SECRET_IMPORT stores a secret from another system with its ARN suffix, its metadata, and all its
+ * versions with their ids, labels and dates.
  *
- * Whoever proposes it has decided what becomes of a secret that is here already, and names the
- * revision that this was decided on. Its replicas stay, and are sent the new state. */
+ * To replace an existing secret, the proposer names the revision that it has seen. The secret's
+ * replicas stay and receive the new state. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
 #include "state/commands/links.h"
@@ -24,7 +24,7 @@ static bool import_is_valid(const Redoubt__SecretImport *import) {
            time_is_valid(import->has_now_ms, import->now_ms);
 }
 
-/* Takes what is left of the secret that was here. */
+/* Moves the fields that an import must not change from `present` to `secret`. */
 static void keep_own(Redoubt__Secret *secret, Redoubt__Secret *present) {
     secret->has_created_seq = present->has_created_seq;
     secret->created_seq = present->created_seq;
@@ -43,7 +43,8 @@ static void keep_own(Redoubt__Secret *secret, Redoubt__Secret *present) {
     }
 }
 
-/* Versions whose values are neither here nor come are not listed. */
+/* Attaches each version's imported or already stored value, and drops versions that have
+ * neither. */
 static void place_versions(const Redoubt__SecretImport *import, const Redoubt__Secret *present,
                            Redoubt__Secret *secret) {
     size_t n = 0;
@@ -70,7 +71,7 @@ static void place_versions(const Redoubt__SecretImport *import, const Redoubt__S
     secret->n_versions = n;
 }
 
-/* False: nothing can take the place of what is here. */
+/* Returns false and sets the refusal in `result` if an import must not replace `present`. */
 static bool is_replaceable(const Redoubt__Secret *present, Redoubt__Result *result) {
     if (present->replica_of != NULL) {
         refuse_replica(result);
@@ -102,7 +103,7 @@ static Redoubt__Secret *secret_record(const struct apply_context *context,
         secret->created_seq = created_seq_of(context, 0);
     }
     if (secret->rotation != NULL) {
-        secret->rotation->enabled = false; /* a ROTATION_SET behind this turns it on */
+        secret->rotation->enabled = false; /* a later ROTATION_SET turns rotation on */
     }
     if (secret->rotation_work != NULL) {
         secret->rotation_work->has_due_ms = false;
@@ -129,7 +130,7 @@ static void store_values(struct txn *txn, const Redoubt__SecretImport *import,
     }
 }
 
-/* What the proposer has looked at is not there any more, or something is by now. */
+/* Returns true if the secret was created, changed or deleted since the command was prepared. */
 static bool is_outdated(const Redoubt__SecretImport *import, const Redoubt__Secret *present) {
     return present == NULL
                ? import->has_from_revision

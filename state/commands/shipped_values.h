@@ -1,5 +1,5 @@
-/* Values that travel with the record of their secret: those of a replica, and of a secret that is
- * imported. Pure. */
+/* Helpers for values that arrive together with their secret's record, by replication or import.
+ * `base` is the secret that is already stored, and may be NULL. Pure. */
 #ifndef STATE_COMMANDS_SHIPPED_VALUES_H
 #define STATE_COMMANDS_SHIPPED_VALUES_H
 
@@ -8,27 +8,27 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The value of this version among them; NULL: it does not come. Borrowed. */
+/* Returns the value of version `id`, borrowed from `values`, or NULL. */
 const Redoubt__NewValue *shipped_value(Redoubt__NewValue *const *values, size_t n, const char *id);
-/* Each belongs to a version that the record lists with that kind, and to one of its own: of two,
- * one's digest would stand beside the other's ciphertext. */
+/* Checks that each value belongs to a listed version of the same kind, and that no version has two
+ * values. With two values, the stored digest might not match the stored ciphertext. */
 bool shipped_values_are_valid(const Redoubt__Secret *secret, Redoubt__NewValue *const *values,
                               size_t n);
-/* The version of `base` (may be NULL) that has the value of `shipped` already. Borrowed. */
+/* Returns the version of `base` that already holds the value of `shipped`, borrowed, or NULL. */
 const Redoubt__Version *shipped_stored(const Redoubt__Secret *base,
                                        const Redoubt__Version *shipped);
-/* What is known of the value of `mine` holds for `version` too: its digest and its keys. */
+/* Copies the digest and the KMS key ids from the stored version `mine` to `version`. */
 void shipped_keep_value(Redoubt__Version *version, const Redoubt__Version *mine);
 
-/* No value of this version comes, and `base` (may be NULL) has none. */
+/* Returns true if the version's value is neither in `values` nor in `base`. */
 bool shipped_is_missing(Redoubt__NewValue *const *values, size_t n, const Redoubt__Version *version,
                         const Redoubt__Secret *base);
-/* Versions whose values have yet to come are not listed, nor are their labels: who reads the secret
- * finds a value behind all that it shows. Returns how many there were. */
+/* Removes the versions whose values have not arrived, so that every version and label that a client
+ * sees has a value. Returns the number of versions removed. */
 size_t shipped_leave_out_missing(Redoubt__Secret *secret, Redoubt__NewValue *const *values,
                                  size_t n, const Redoubt__Secret *base);
-/* What is known better here than where the version comes from: its digest, keys and last read.
- * `value` NULL: that of `base` stays. */
+/* Sets a version's region-local fields: digest, KMS key ids and last access day. If `value` is
+ * NULL, the value stored in `base` is kept. */
 void shipped_localize(Redoubt__Version *version, const Redoubt__NewValue *value,
                       const Redoubt__Secret *base);
 

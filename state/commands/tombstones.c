@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* The tombstone that `region` has in the record, or NULL. */
+/* Returns the tombstone of `region` in the record, or NULL. */
 static Redoubt__Tombstone *tombstone_by(Redoubt__Tombstone *record, const char *region) {
     if (strcmp(record->region, region) == 0) {
         return record;
@@ -50,8 +50,8 @@ static Redoubt__Tombstone *tombstone_new(const char *region) {
     return tombstone;
 }
 
-/* A place for one more region. A deployment has LIMIT_PEERS regions at most; above that the record
- * came from elsewhere, and its oldest tombstone makes room. */
+/* Adds a tombstone for another region. A deployment has at most LIMIT_PEERS regions, so a full
+ * record has tombstones of former regions, and its oldest tombstone is dropped. */
 static Redoubt__Tombstone *tombstone_add(Redoubt__Tombstone *record, const char *region) {
     if (record->n_others == LIMIT_PEERS) {
         redoubt__tombstone__free_unpacked(record->others[0], NULL);

@@ -1,8 +1,8 @@
-/* What is left of deleted replicas and of deleted or overwritten promoted secrets, so that a late
- * message cannot bring them back.
+/* Tombstones record deleted replicas, and promoted secrets that were deleted or overwritten, so
+ * that a late message cannot recreate them.
  *
- * One record an ARN, with one tombstone a primary's region in it: the generations of two regions
- * cannot be compared. Raft thread. */
+ * Each ARN has one record with one tombstone per primary region, because the generations of two
+ * regions cannot be compared. Raft thread. */
 #ifndef STATE_COMMANDS_TOMBSTONES_H
 #define STATE_COMMANDS_TOMBSTONES_H
 
@@ -13,14 +13,15 @@
 
 enum tombstone_verdict { TOMBSTONE_NONE, TOMBSTONE_DEAD, TOMBSTONE_PROMOTED };
 
-/* Is the link `generation` of `region` dead here, and was it ended by a promotion? */
+/* Returns whether the link `generation` from `region` has ended, and whether a promotion ended
+ * it. */
 enum tombstone_verdict tombstone_judge(struct txn *txn, const char *account, const char *name,
                                        const char *suffix, const char *region, uint64_t generation);
-/* Links of `region` up to `generation` are dead from now on. Never lowers what is there. */
+/* Marks the links from `region` up to `generation` as ended. Never lowers an existing tombstone. */
 void tombstone_raise(struct txn *txn, const char *account, const char *name, const char *suffix,
                      const char *region, uint64_t generation, bool promoted, int64_t now_ms);
-/* A standalone secret goes away with its values, and its name is free; one that was promoted leaves
- * its tombstone. Its links must be gone before. */
+/* Deletes a standalone secret and its values. A secret that was promoted leaves a tombstone. The
+ * caller must remove the secret's links first. */
 void secret_bury(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                  int64_t now_ms);
 

@@ -1,4 +1,4 @@
-/* That a version was read: what SECRET_TOUCH notes once and SECRETS_TOUCH many times. */
+/* SECRET_TOUCH and SECRETS_TOUCH record the day on which a secret was last read. */
 #include "base/limits.h"
 #include "state/commands/apply.h"
 #include "state/commands/links.h"
@@ -12,9 +12,9 @@ static bool touch_is_valid(const Redoubt__SecretTouch *touch) {
            text_is_at_most(touch->version_id, LIMIT_TOKEN);
 }
 
-/* The day of the last read, on the secret and on the version that was read. Local to the region, so
- * no revision; never moves back; a secret or a version that is gone meanwhile is no error. A
- * replica's primary is told of the day. The touch is valid. */
+/* Raises the last access day of the secret and of the version. The day is local to the region, so
+ * the revision does not change. A replica also reports the day to its primary's region. A secret or
+ * version that no longer exists is ignored. */
 static void touch_note(struct txn *txn, const Redoubt__SecretTouch *touch) {
     AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, touch->ref);
     Redoubt__Version *version;
@@ -38,8 +38,6 @@ static void touch_note(struct txn *txn, const Redoubt__SecretTouch *touch) {
     }
 }
 
-/* SECRET_TOUCH: the first read of a day. */
-
 void secret_touch_apply(struct txn *txn, const struct apply_context *context,
                         const ProtobufCMessage *command, Redoubt__Result *result) {
     const Redoubt__SecretTouch *touch = (const Redoubt__SecretTouch *)command;
@@ -51,8 +49,7 @@ void secret_touch_apply(struct txn *txn, const struct apply_context *context,
     touch_note(txn, touch);
 }
 
-/* SECRETS_TOUCH: the first reads of a day by one call that read many secrets, at most as many as
- * such a call may name. */
+/* SECRETS_TOUCH covers all secrets of one batch read. */
 
 static bool touches_are_valid(const Redoubt__SecretsTouch *touches) {
     if (touches->n_items == 0 || touches->n_items > LIMIT_BATCH_GET) {

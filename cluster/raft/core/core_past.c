@@ -1,10 +1,11 @@
-/* What is known of the group's past decides with Raft who may lead.
+/* Additional election rules, which protect committed entries after a disk was restored.
  *
- * Raft relies on it that a member keeps what it has acknowledged. One whose disk was replaced by an
- * older copy does not, and could help to elect a leader without entries that were committed. But
- * what is committed stays so, and each member knows from its own disk up to where: who hears of
- * such an entry votes for nobody who lacks it, and does not stand without it. In a group of sound
- * disks that refuses only those who could not win. */
+ * Raft assumes that a member keeps every entry that it has acknowledged. A member whose disk was
+ * replaced by an older copy breaks that assumption, and could help to elect a leader that lacks
+ * committed entries. So members report their commit index to each other (struct core_past). A node
+ * that has heard of a committed entry refuses its vote to candidates that lack the entry, and does
+ * not stand for election while its own log lacks it. If all disks are intact, these rules refuse
+ * only candidates that could not win anyway. */
 #include "cluster/raft/core/core_internal.h"
 
 static bool is_newer(uint64_t term, uint64_t index, uint64_t than_term, uint64_t than_index) {
@@ -30,13 +31,13 @@ void core_hear_past(struct core *core, uint64_t peer, const struct core_past *pa
     struct core_peer *slot = core_peer(core, peer);
 
     if (slot != NULL) {
-        slot->takes_backlog = false; /* it may have restarted with a former release */
+        slot->takes_backlog = false; /* the peer may have restarted with an older release */
     }
     if (slot == NULL || server->role != RAFT_VOTER) {
         return;
     }
     slot->has_told = true;
-    /* Who follows a leader has the group's present before him. */
+    /* The report is not needed while this node knows a leader. An implausible term is ignored. */
     if (core->leader_id != 0 || past->term > raft_current_term(&core->raft) + CORE_LEAP_MAX) {
         return;
     }
@@ -58,7 +59,8 @@ void core_forget_past(struct core *core) {
     core->past.index = 0;
 }
 
-/* After a stop of all nodes, the one that knows most may be the last to come back. */
+/* Returns true if this node has followed a leader, all voters have reported, or the wait for their
+ * reports is over. After a full restart, the node with the newest log may be the last to start. */
 static bool is_complete(const struct core *core) {
     const struct raft_configuration *members = &core->raft.configuration;
 
@@ -75,8 +77,8 @@ static bool is_complete(const struct core *core) {
     return true;
 }
 
-/* A term that another one had reached before this node heard of it may be one in which this node
- * has voted, before its disk went back. */
+/* This node may have voted in any term up to past.term and lost that vote in a disk restore. It
+ * therefore grants no vote in those terms. */
 bool core_may_vote(const struct core *core, const struct raft_request_vote *request) {
     const bool is_behind = is_newer(core->past.index_term, core->past.index, request->last_log_term,
                                     request->last_log_index);
@@ -102,7 +104,7 @@ enum errc core_stand_later(struct core *core) {
     const uint64_t expires_ms = core->now_ms + timeout_ms / 4;
 
     if (is_follower) {
-        core_forget_leader(core); /* it is silent: others may have this node's vote */
+        core_forget_leader(core); /* the leader is silent, so this node may vote for a candidate */
     }
     core->raft.election_timer_start = expires_ms > timeout_ms ? expires_ms - timeout_ms : 0;
     return core_tell_role(core);

@@ -1,11 +1,11 @@
-/* Members without room to write: what they still take, and what the leader knows of them. See
- * core.h.
+/* Handles members whose disk is full: which entries they still accept, and what the leader knows
+ * about them. See core.h.
  *
- * A follower without room stores only commands that make room. A log has no gaps, so an ordinary
- * command that the follower has refused keeps every later deletion out. That is harmless while the
+ * A follower without room stores only commands that free space. A log has no gaps, so an ordinary
+ * command that the follower has refused blocks every later deletion. That is harmless while the
  * other voters form a majority. Once they do not, the leader accepts no more ordinary commands, and
- * asks the follower to store its backlog in its reserve. The leader bounds that backlog, and the
- * follower stops when its reserve is used up (core_set_let_in). */
+ * asks the follower to store its backlog in its disk reserve. The leader bounds that backlog, and
+ * the follower stops when its reserve is used up (core_set_let_in). */
 #include "cluster/raft/core/core_internal.h"
 
 void core_set_room(struct core *core, bool has_room) {
@@ -22,13 +22,13 @@ static bool needs_room(const struct core *core, const struct core_entry *entry) 
             !core->makes_room((struct core_bytes){entry->data, entry->len}));
 }
 
-/* What remains of the message is one that the leader could have sent: it begins where our log ends
- * at the latest, and libraft commits no further than a message goes. The answer names no entry that
- * was left out, so the leader counts none of them, and sends them again: it has learnt nothing that
- * it could go on with, and does so with its next heartbeat, no sooner.
+/* Returns how many leading entries of the message a follower with a full disk accepts. The
+ * shortened message is still a valid AppendEntries, and libraft commits no further than its last
+ * entry. The response does not acknowledge the dropped entries, so the leader resends them with its
+ * next heartbeat.
  *
- * Entries that we have others in place of are taken: else we would keep what is nobody's, and never
- * get to the end of a new leader's log. */
+ * Entries that replace existing entries are always accepted. Otherwise the follower would keep a
+ * deposed leader's entries and never reach the end of the new leader's log. */
 unsigned core_count_without_room(const struct core *core, const struct raft_append_entries *append,
                                  struct core_bytes entries) {
     uint64_t room = core_log_last(&core->log);
@@ -103,8 +103,8 @@ static bool member_refuses(const struct core *core, uint64_t id, bool makes_room
     return core_peer_lacks_room(core, id) && !(makes_room && can_catch_up(core, peer));
 }
 
-/* A voter that is not heard of is no help, but that is for the quorum to notice, unless another
- * lacks room. */
+/* Returns true if full disks prevent a majority. If voters are only unreachable, the result is
+ * false, because that is an ordinary loss of quorum. */
 static bool majority_refuses(const struct core *core, bool makes_room) {
     const struct raft_configuration *configuration = &core->raft.configuration;
     unsigned lacking = 0;

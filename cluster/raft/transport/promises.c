@@ -40,8 +40,8 @@ struct promise promises_before(const struct promises *promises, uint64_t run) {
     return before;
 }
 
-/* The layouts are core_message.h's. A term is on the sender's disk before it speaks in it, but for
- * pre-votes, which name a term that may never come. */
+/* The offsets follow the layouts in core_message.h. A sender persists its term before it sends a
+ * message in that term. Pre-votes are the exception: their term may never begin. */
 bool promise_of_message(struct core_bytes message, struct promise *ret) {
     enum { TYPE = 1, FLAGS = 3, TERM = 4, REJECTED = 12, LAST = 20, PRE_VOTE = 2 };
     const uint8_t *data = message.data;

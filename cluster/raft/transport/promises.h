@@ -1,12 +1,13 @@
-/* What a member of the group has promised to the others: the newest term in which it spoke, and up
- * to where it had the leader's log of that term on its disk.
+/* A promise is the state that a member is known to have persisted: its newest term, and the last
+ * log index that it acknowledged in that term.
  *
- * Raft relies on it that a member keeps what it has promised. One whose store was replaced by an
- * older copy does not, and cannot know it by itself; but the others remember, and tell it in the
- * first words of every stream (transport_frame.h). So what is remembered is kept apart for each run
- * of the member's process: a run whose log began behind what another one has promised goes on from
- * an older copy. Only in memory: after a stop of all nodes, core_past.c sees to it that nobody
- * leads who lacks what was committed. Pure. */
+ * A member whose store was replaced by an older copy has broken its promises and cannot detect that
+ * alone. So the other members remember the promises and send them in the hello of every stream
+ * (transport_frame.h). Promises are kept per run, which is one lifetime of the member's process. If
+ * a run starts with less than an earlier run promised, its store is an older copy.
+ *
+ * Promises are kept only in memory. After a restart of all nodes, core_past.c protects the
+ * committed entries instead. Pure. */
 #ifndef CLUSTER_RAFT_TRANSPORT_PROMISES_H
 #define CLUSTER_RAFT_TRANSPORT_PROMISES_H
 
@@ -21,26 +22,26 @@ struct promise {
     uint64_t index;
 };
 
-/* Runs that are told apart; what older ones have promised is one promise. */
+/* The number of runs that are tracked separately. Promises of earlier runs are merged in
+ * `older`. */
 enum { PROMISE_RUNS = 2 };
 
 struct promises {
     struct {
-        uint64_t run; /* random; 0: none, or a process of a release that does not tell */
+        uint64_t run; /* random id; 0: unused, or the member's release sends no run id */
         struct promise made;
-    } runs[PROMISE_RUNS]; /* the newest first */
+    } runs[PROMISE_RUNS]; /* newest first */
     struct promise older;
 };
 
-/* In a later term, or further in the same. */
+/* Compares by term, then by index. */
 bool promise_exceeds(const struct promise *promise, const struct promise *other);
-/* The member has promised this in that run. */
 void promises_add(struct promises *promises, uint64_t run, const struct promise *made);
-/* What it has promised in all other runs. */
+/* Returns the highest promise that the member made in any run other than `run`. */
 struct promise promises_before(const struct promises *promises, uint64_t run);
 
-/* What the sender of this message, which core_receive has taken, promises with it. False: nothing.
- */
+/* Extracts the promise that a message implies, or returns false if it implies none. The message
+ * must have been validated by core_receive. */
 bool promise_of_message(struct core_bytes message, struct promise *ret);
 
 #endif

@@ -1,21 +1,23 @@
-/* Two processes with one identity, as after the clone of a machine. See transport.h.
+/* Detects twins: two processes with the same node identity, for example after a machine was cloned.
+ * See transport.h.
  *
- * A node that was started again has let go of its former streams; when its machine died they only
- * look alive. So when a stream of another run stands, the older one is watched. What a dead process
- * has left in its machine may still come, all at once; who goes on talking lives. */
+ * A second stream from a node usually means that the node has restarted, and that its old stream
+ * only appears to be open. So the old stream is watched for a while. Data that a dead process had
+ * buffered may still arrive in one burst, but only a live process keeps sending. */
 #include "base/log.h"
 #include "cluster/raft/transport/transport_internal.h"
 
 #include <stdio.h>
 
 enum {
-    UNDERWAY_MS = 300, /* what was on its way when the newer stream came has arrived */
-    TALK_MS = 250,     /* between two frames, of which the later one was not sent with the other */
-    WATCH_MS = 1000,   /* members report ten times as often */
-    FORGET_MS = 5000   /* one of the two is gone */
+    UNDERWAY_MS = 300, /* time for frames that were in flight on the old stream to arrive */
+    TALK_MS = 250,     /* two frames that arrive this far apart show that the sender is alive */
+    /* the old stream is closed after this time; a live member reports ten times in it */
+    WATCH_MS = 1000,
+    FORGET_MS = 5000 /* twins are forgotten after only one of them was connected for this long */
 };
 
-/* TRANSPORT_TWINS: none is known to have a twin. */
+/* Returns the node's index in transport->twins, or TRANSPORT_TWINS if it has no known twin. */
 static size_t place_of(const struct transport *transport, uint64_t node) {
     size_t i = 0;
 
@@ -49,7 +51,8 @@ static void tell(const struct twins *twins) {
                              "until one of them is stopped"));
 }
 
-/* Both are dialled anew by their nodes, and hear why. */
+/* Records the twins and closes both streams. Each process learns of the other when it
+ * reconnects. */
 static void note(struct stream *older, struct stream *newer) {
     struct transport *transport = older->transport;
     const struct stream *const streams[] = {older, newer};
@@ -129,7 +132,7 @@ void twins_tick(struct stream *stream) {
         transport->twins[place].seen_ms = now;
     } else if (place < TRANSPORT_TWINS && now - transport->twins[place].seen_ms >= FORGET_MS) {
         transport->twins[place].node = 0;
-        /* It comes again, and hears what the other one has promised in its name. */
+        /* The remaining process reconnects, and the hello tells it what its twin has promised. */
         stream_close(stream, "the other process with this node's identity is gone");
     }
 }
