@@ -239,7 +239,7 @@ static const char *attend(const struct child_run *run, pid_t child, int end, int
             watched[0].fd = -1;
         }
         if (room > 0 && text->len == room) {
-            return "printed too much";
+            return "printed too much output";
         }
         if (is_over && n == 0) {
             return NULL;
@@ -248,7 +248,7 @@ static const char *attend(const struct child_run *run, pid_t child, int end, int
             return "cancelled";
         }
         if (!is_over && mono_ms() >= until_ms) {
-            return "took too long";
+            return "timed out";
         }
     }
 }
@@ -372,7 +372,7 @@ static enum errc run_through(const struct child_run *run, struct secret *text, s
     enum errc code;
 
     if (!pipes_open(run, &pipes)) {
-        return err_set(err, ERR_IO, "no pipe for its input");
+        return err_set(err, ERR_IO, "cannot create a pipe for the program's input");
     }
     code = launch(run, &pipes, &child, &command, err);
     if (code != OK) {
@@ -415,7 +415,8 @@ enum errc child_service_start(const struct child_run *run, struct child_service 
 
     if (pipe2(pipes.report, O_CLOEXEC) != 0 ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pipes.input) != 0) {
-        code = err_set(err, ERR_IO, "no socket for it: %s", strerror(errno));
+        code = err_set(err, ERR_IO, "cannot create a socket for the child process: %s",
+                       strerror(errno));
         pipes_close(&pipes);
         return code;
     }
@@ -471,7 +472,7 @@ enum errc child_check(const char *path, const struct child_user *user, struct er
     int error, status = 0;
 
     if (!pipes_open(&run, &pipes)) {
-        return err_set(err, ERR_IO, "no pipe: %s", strerror(errno));
+        return err_set(err, ERR_IO, "cannot create a pipe: %s", strerror(errno));
     }
     error = start(&run, NULL, &pipes, &child);
     pipes_close(&pipes);

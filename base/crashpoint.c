@@ -58,7 +58,7 @@ static void read_environment(void) {
     while (text != NULL && *text != '\0') {
         size_t len = strcspn(text, ",");
         if (!read_step(text, len)) {
-            (void)fprintf(stderr, "REDOUBT_CRASHPOINT: no such point, or no such count: %s\n",
+            (void)fprintf(stderr, "REDOUBT_CRASHPOINT: unknown crash point or invalid count: %s\n",
                           text);
             abort();
         }

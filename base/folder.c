@@ -79,8 +79,9 @@ enum errc folder_make(const char *path, struct err *err) {
     int reason;
 
     if (mkdir(path, 0700) != 0) {
-        return errno == EEXIST ? OK
-                               : err_set(err, ERR_IO, "cannot make %s: %s", path, strerror(errno));
+        return errno == EEXIST
+                   ? OK
+                   : err_set(err, ERR_IO, "cannot create %s: %s", path, strerror(errno));
     }
     reason = sync_parent(path);
     /* A parent folder that is writable but not readable cannot be synced. That is not an error. */
@@ -195,8 +196,9 @@ enum errc folder_hand_over(const char *path, struct err *err) {
         (void)close(fd);
         return OK;
     }
-    return hand_over(fd, &owner, 0)
-               ? OK
-               : err_set(err, ERR_IO, "not all in %s could be given to its owner: use chown -R",
-                         path);
+    return hand_over(fd, &owner, 0) ? OK
+                                    : err_set(err, ERR_IO,
+                                              "some files in %s still belong to root. Give them to "
+                                              "the folder's owner with chown -R",
+                                              path);
 }

@@ -53,13 +53,13 @@ static enum errc read_quoted(char *value, const char *closing, size_t quote,
     char *rest;
 
     if (end == NULL) {
-        return err_set(err, ERR_INVALID_PARAMETER, "[%s] %s: the quote has no end", ret->section,
-                       ret->key);
+        return err_set(err, ERR_INVALID_PARAMETER, "[%s] %s: the closing quote is missing",
+                       ret->section, ret->key);
     }
     rest = skip_blanks(end + strlen(closing));
     if (*rest != '\0' && !is_comment(rest)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "[%s] %s: there is more behind the quotes",
-                       ret->section, ret->key);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "[%s] %s: unexpected text after the closing quote", ret->section, ret->key);
     }
     *end = '\0';
     ret->value = value + quote;
@@ -109,11 +109,11 @@ static enum errc read_section(struct reading *reading, char *line, struct err *e
     const char *rest = end != NULL ? skip_blanks(end + 1) : "";
 
     if (end == NULL) {
-        return err_set(err, ERR_INVALID_PARAMETER, "the section's name does not end with ]");
+        return err_set(err, ERR_INVALID_PARAMETER, "the section name does not end with ]");
     }
     if (!is_comment(rest) && strpbrk(rest, "=:") != NULL) { /* other trailing text is ignored */
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "behind [section] there is more: a setting has a line of its own");
+                       "unexpected text after [section]: put each setting on its own line");
     }
     *end = '\0';
     reading->section = skip_blanks(line + 1);

@@ -21,7 +21,7 @@ struct ini_setting {
 typedef enum errc ini_file_fn(void *arg, const struct ini_setting *setting, struct err *err);
 
 #define INI_FILE_UNCLEAR                                                                           \
-    "does a comment begin at the ; or #? Put a blank behind it. Else put the value in quotes"
+    "the ; or # is ambiguous. Add a space after it to start a comment, or put the value in quotes"
 
 /* Calls `take` for each setting, and stops at the first error. The message then begins with the
  * file and the line. ERR_IO: the file cannot be read. */

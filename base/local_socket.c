@@ -65,14 +65,14 @@ static enum errc remove_stale(const char *path, const struct place *place, struc
     if (lstat(path, &st) != 0) {
         return errno == ENOENT
                    ? OK
-                   : err_set(err, ERR_IO, "cannot look at %s: %s", path, strerror(errno));
+                   : err_set(err, ERR_IO, "cannot access %s: %s", path, strerror(errno));
     }
     if (!S_ISSOCK(st.st_mode)) {
-        return err_set(err, ERR_IO, "%s is there and is no socket", path);
+        return err_set(err, ERR_IO, "%s exists and is not a socket", path);
     }
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) {
-        return err_set(err, ERR_IO, "cannot make a socket: %s", strerror(errno));
+        return err_set(err, ERR_IO, "cannot create a socket: %s", strerror(errno));
     }
     if (connect_to(place, fd) == 0 || errno != ECONNREFUSED) {
         code = err_set(err, ERR_IO, "another process listens on %s", path);
@@ -128,7 +128,7 @@ enum errc local_socket_connect(const char *path, unsigned timeout_ms, int *ret_f
     }
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-        code = err_set(err, ERR_IO, "cannot make a socket: %s", strerror(errno));
+        code = err_set(err, ERR_IO, "cannot create a socket: %s", strerror(errno));
     } else if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) != 0 ||
                setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) != 0) {
         code = err_set(err, ERR_IO, "cannot set up a socket: %s", strerror(errno));

@@ -69,7 +69,8 @@ enum {
     PLACES_MOST = 224,
 };
 #define D(symbol, label, size)                                                                     \
-    _Static_assert((int)(size) <= (int)PLACES_MOST, "more places than there are labels for");
+    _Static_assert((int)(size) <= (int)PLACES_MOST,                                                \
+                   "a metric dimension has more values than there are label slots");
 #include "base/metrics.def"
 
 typedef _Atomic uint64_t cell;

@@ -195,15 +195,12 @@ static void write_page_row(struct buf *out, const struct metric_row *row) {
 
 void metrics_markdown(struct buf *out) {
     buf_append_str(
-        out,
-        "# Metrics\n\n"
-        "What `GET /metrics` shows at the address of `[metrics] listen`: made from the table that "
-        "the server counts by, with\n`redoubt metrics --markdown`. A test fails when this page is "
-        "not what that prints. The format is Prometheus' text, 0.0.4.\n\n"
-        "Counters begin at 0 with the process. Series by error, and histograms by operation, begin "
-        "with their first event;\na gauge that a node cannot know (what followers hold, at a "
-        "follower) is absent. Labels come from fixed lists: no name\nof a secret, no account and "
-        "nothing else that a client sends is ever one.\n");
+        out, "# Metrics\n\n`GET /metrics` serves these metrics at the address of `[metrics] "
+             "listen`, in Prometheus' text format 0.0.4.\n`redoubt metrics --markdown` generates "
+             "this page.\n\nCounters start at 0 when the process starts. Series by error, and "
+             "histograms by operation, appear with their first event.\nA gauge is absent on a node "
+             "that cannot know its value. Label values come from fixed lists, so they "
+             "never\ncontain a secret's name, an account or any other text from a client.\n");
     for (size_t i = 0; i < ARRAY_LEN(page_rows); i++) {
         if (page_rows[i].heading != NULL) {
             buf_printf(out, "\n## %s\n\n| metric | type | labels | |\n|---|---|---|---|\n",

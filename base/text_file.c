@@ -79,10 +79,10 @@ enum errc text_decode_characters(struct secret *text, struct err *err) {
         return OK;
     }
     if ((is_little || is_big) && !from_utf16(text, is_big)) {
-        return err_set(err, ERR_MALFORMED, "it is damaged UTF-16: save it as UTF-8");
+        return err_set(err, ERR_MALFORMED, "the text is invalid UTF-16. Save it as UTF-8");
     }
     if (memchr(text->data, '\0', text->len) != NULL) {
-        return err_set(err, ERR_MALFORMED, "it is no text in UTF-8");
+        return err_set(err, ERR_MALFORMED, "the content is not UTF-8 text");
     }
     if (text->len >= sizeof(mark) && memcmp(text->data, mark, sizeof(mark)) == 0) {
         text->len -= sizeof(mark);

@@ -144,5 +144,7 @@ enum errc password_make(const struct password_rules *rules, const struct passwor
         done = (types & alphabet.required) == alphabet.required;
     }
     wipe(&pool, sizeof(pool));
-    return done ? OK : err_set(err, ERR_INTERNAL_SERVICE, "The source of random does not vary.");
+    return done ? OK
+                : err_set(err, ERR_INTERNAL_SERVICE,
+                          "The random number generator keeps returning the same values.");
 }

@@ -95,16 +95,17 @@ static enum errc take_word(struct cloud_address *address, const char *word, cons
     } else if (strcmp(word, "policies") == 0) {
         address->is_without_policies = true;
         if (strcmp(value, "no") != 0) {
-            code = err_set(err, ERR_INVALID_PARAMETER,
-                           "policies must be no. Without the word, replicas get their policies");
+            code =
+                err_set(err, ERR_INVALID_PARAMETER,
+                        "policies must be no. Omit the parameter to replicate resource policies");
         }
     } else if (strcmp(word, "calls") == 0) {
         code = read_number(word, value, CALLS_LEAST, CALLS_MOST, &number, err);
         address->calls_per_day = (uint64_t)number;
     } else {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "%s is none of name, region, account, profile, credentials, role, "
-                       "role_endpoint, ca, interval, lag, calls, policies",
+                       "unknown parameter %s: use name, region, account, profile, credentials, "
+                       "role, role_endpoint, ca, interval, lag, calls, policies",
                        word);
     }
     return code;
@@ -137,8 +138,8 @@ enum errc cloud_address_read(const char *address, struct cloud_address *ret, str
         snprintf(ret->text, sizeof(ret->text), "%s", address + strlen(scheme)) >=
             (int)sizeof(ret->text)) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "must be aws:[URL][?WORD=VALUE&...] without commas, and no other address "
-                       "beside it");
+                       "must be aws:[URL][?WORD=VALUE&...] without commas, and must be the "
+                       "region's only address");
     }
     words = strchr(ret->text, '?');
     if (words != NULL) {
@@ -147,7 +148,7 @@ enum errc cloud_address_read(const char *address, struct cloud_address *ret, str
     ret->endpoint = ret->text[0] != '\0' ? ret->text : NULL;
     if (ret->endpoint != NULL && strncmp(ret->endpoint, "https://", 8) != 0 &&
         strncmp(ret->endpoint, "http://", 7) != 0) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%.200s is no URL such as https://HOST",
+        return err_set(err, ERR_INVALID_PARAMETER, "%.200s is not a URL such as https://HOST",
                        ret->endpoint);
     }
     ret->lag_s = is_aws(ret->endpoint) ? LAG_OF_AWS_S : 0;
@@ -168,7 +169,7 @@ enum errc cloud_address_check_tls(const struct cloud_address *address, struct er
         }
         if (http_url_read(endpoints[i], &url, NULL) != OK) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "an endpoint is no URL such as https://HOST");
+                           "an endpoint is not a URL such as https://HOST");
         }
         if (!url.is_https && !url.is_loopback) {
             return err_set(err, ERR_INVALID_PARAMETER,

@@ -84,9 +84,10 @@ enum errc http_url_read(const char *url, struct http_url *ret, struct err *err) 
     *ret = (struct http_url){.is_https = false};
     is_good = read_parts(parts, url, ret);
     curl_url_cleanup(parts);
-    return is_good ? OK
-                   : err_set(err, ERR_INVALID_PARAMETER,
-                             "must be https://HOST/PATH or http://HOST/PATH, maybe with a port");
+    return is_good
+               ? OK
+               : err_set(err, ERR_INVALID_PARAMETER,
+                         "must be https://HOST/PATH or http://HOST/PATH, optionally with a port");
 }
 
 /* --- calls --- */
@@ -295,14 +296,14 @@ static const char *sentence_of(CURLcode code) {
     } rows[] = {
         {CURLE_ABORTED_BY_CALLBACK, "cancelled"},
         {CURLE_OPERATION_TIMEDOUT, "no answer in time"},
-        {CURLE_COULDNT_CONNECT, "nobody answers at its address"},
-        {CURLE_GOT_NOTHING, "it hung up without an answer"},
-        {CURLE_RECV_ERROR, "it hung up without an answer"},
-        {CURLE_UNSUPPORTED_PROTOCOL, "its answer is not HTTP"},
-        {CURLE_WEIRD_SERVER_REPLY, "its answer is not HTTP"},
-        {CURLE_WRITE_ERROR, "its answer is too long"},
+        {CURLE_COULDNT_CONNECT, "cannot connect to the server"},
+        {CURLE_GOT_NOTHING, "the server closed the connection without a response"},
+        {CURLE_RECV_ERROR, "the server closed the connection without a response"},
+        {CURLE_UNSUPPORTED_PROTOCOL, "the response is not HTTP"},
+        {CURLE_WEIRD_SERVER_REPLY, "the response is not HTTP"},
+        {CURLE_WRITE_ERROR, "the response is too long"},
         {CURLE_PEER_FAILED_VERIFICATION,
-         "its certificate is of no authority that is believed here, or for another name"},
+         "the server's certificate is not from a trusted CA, or is for another name"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
@@ -333,9 +334,9 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
         return OK;
     }
     if (code == CURLE_COULDNT_CONNECT && calling->is_refused) {
-        return err_set(err, ERR_ACCESS_DENIED,
-                       "its address is in a network that [rotation] private_networks does not "
-                       "list");
+        return err_set(
+            err, ERR_ACCESS_DENIED,
+            "the server's address is in a network that [rotation] private_networks does not list");
     }
     if (code != CURLE_PROXY && calling->proxy != NULL) {
         return err_set(err, ERR_UNAVAILABLE, "%s (through the proxy %s)", sentence_of(code),

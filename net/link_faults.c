@@ -44,16 +44,17 @@ static enum errc check_links(const struct link *links, size_t n, struct err *err
     }
     for (size_t i = 0; i < n; i++) {
         if ((links[i].region[0] == '\0') == (links[i].node == 0)) {
-            return err_set(err, ERR_INVALID_PARAMETER, "a link goes to a region or to a node");
+            return err_set(err, ERR_INVALID_PARAMETER,
+                           "a link must name either a region or a node");
         }
         if (!fault_is_possible(&links[i].to) || !fault_is_possible(&links[i].from)) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "a delay has %d ms at most, a loss %d per mille", LINK_DELAY_MS_MAX,
-                           LINK_LOSS_MAX);
+                           "a delay must be at most %d ms, and a loss at most %d per mille",
+                           LINK_DELAY_MS_MAX, LINK_LOSS_MAX);
         }
         for (size_t j = 0; j < i; j++) {
             if (links[i].node == links[j].node && strcmp(links[i].region, links[j].region) == 0) {
-                return err_set(err, ERR_INVALID_PARAMETER, "a link is there twice");
+                return err_set(err, ERR_INVALID_PARAMETER, "a link is listed twice");
             }
         }
     }

@@ -58,6 +58,6 @@ enum errc listening_open(const char *host, unsigned port, int backlog, struct li
         (void)close(listening.fds[--listening.n]);
     }
     return err_set(err, error == EACCES ? ERR_ACCESS_DENIED : ERR_IO, "%s",
-                   error == EADDRINUSE ? "another process listens there already"
+                   error == EADDRINUSE ? "another process is already listening on this address"
                                        : strerrordesc_np(error));
 }

@@ -140,7 +140,7 @@ enum errc outbound_check(const char *networks, struct err *err) {
     while (next_text(&networks, text)) {
         if (!read_network(text, &network)) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "%s is no network such as 10.0.0.0/8 or fd00::/8", text);
+                           "%s is not a network such as 10.0.0.0/8 or fd00::/8", text);
         }
     }
     return OK;
@@ -201,7 +201,8 @@ enum errc outbound_resolve(const char *networks, const char *host, const atomic_
     struct err reason;
 
     if (resolver_wait(host, LIMIT_FUNCTION_CONNECT_MS, is_cancelled, &found, &reason) != OK) {
-        return err_set(err, ERR_UNAVAILABLE, "its host: %.*s", LIMIT_LOG_FIELD, reason.message);
+        return err_set(err, ERR_UNAVAILABLE, "cannot resolve the host: %.*s", LIMIT_LOG_FIELD,
+                       reason.message);
     }
     for (size_t i = 0; i < found.n; i++) {
         const struct sockaddr *address = &found.addresses[i].any;
@@ -213,5 +214,5 @@ enum errc outbound_resolve(const char *networks, const char *host, const atomic_
         }
     }
     return err_set(err, ERR_ACCESS_DENIED,
-                   "its host is in a network that [rotation] private_networks does not list");
+                   "the host is in a network that [rotation] private_networks does not list");
 }

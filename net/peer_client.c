@@ -184,14 +184,14 @@ static void transfer_finish(struct peer_client *client, struct transfer *transfe
     }
     (void)curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     if (transfer->is_over_limit || result == CURLE_FILESIZE_EXCEEDED) {
-        (void)snprintf(error, sizeof(error), "the answer is over the limit");
+        (void)snprintf(error, sizeof(error), "the response is too large");
     } else if (result != CURLE_OK) {
         (void)snprintf(error, sizeof(error), "%s",
                        transfer->error[0] != '\0' ? transfer->error : curl_easy_strerror(result));
     } else if (status >= 100 && status <= 999) {
         code = OK;
     } else {
-        (void)snprintf(error, sizeof(error), "the answer is not HTTP");
+        (void)snprintf(error, sizeof(error), "the response is not HTTP");
     }
     if (status == 503 && transfer->turn.tried > 0) {
         /* The node may be sealed, so the next call to its region begins with another node. */
@@ -258,7 +258,7 @@ static void transfer_go(struct peer_client *client, struct transfer *transfer) {
     }
     transfer_give_back(client, transfer);
     call_complete(client, call, ERR_REGION_UNREACHABLE, true, 0,
-                  call->node != 0 ? "the node is not known" : "the region is no peer any more");
+                  call->node != 0 ? "the node is not known" : "the region is no longer a peer");
 }
 
 /* ---- Faults on purpose (link_faults.h) ---- */
@@ -371,7 +371,7 @@ static void transfer_release(struct peer_client *client, struct transfer *transf
     }
     (void)transfer_detach(client, transfer);
     if (hold == HOLD_LOST || (is_due && transfer->hold_until_ms == transfer->deadline_ms)) {
-        (void)snprintf(transfer->error, sizeof(transfer->error), "%s in time: a fault on purpose",
+        (void)snprintf(transfer->error, sizeof(transfer->error), "%s in time (injected fault)",
                        transfer->is_begun ? "no answer" : "no connection");
         transfer_finish(client, transfer, CURLE_OPERATION_TIMEDOUT);
     } else if (hold == HOLD_UNTOLD) {
@@ -680,7 +680,8 @@ enum errc peer_client_start(struct peer_client *client, struct err *err) {
     failed = pthread_create(&client->thread, NULL, run, client);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     if (failed != 0) {
-        return err_set(err, ERR_UNAVAILABLE, "no thread for calls to peers: %s", strerror(failed));
+        return err_set(err, ERR_UNAVAILABLE, "cannot start the thread for calls to peers: %s",
+                       strerror(failed));
     }
     (void)pthread_setname_np(client->thread, "peers");
     client->started = true;
@@ -767,8 +768,9 @@ bool peer_client_is_paused(const struct peer_client *client, const char *region)
 
 void peer_client_set_node(struct peer_client *client, uint64_t node, const char *address) {
     if (!routes_set_node(&client->routes, node, address)) {
-        LOG_WARN("peer_client.node", F_NODE("node", node), F_STR("address", address),
-                 F_STR("detail", "no address of a peer door, or too many nodes"));
+        LOG_WARN(
+            "peer_client.node", F_NODE("node", node), F_STR("address", address),
+            F_STR("detail", "the node has no valid peer address, or there are too many nodes"));
     }
 }
 

@@ -46,8 +46,8 @@ static enum errc judge(const struct tls_files *files, const char *region, struct
     }
     if (region[0] != '\0' && tls_context_name(context, &name) && strcmp(name.region, region) != 0) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "%s: the certificate is of region %s, and this node of %s", files->cert_path,
-                       name.region, region);
+                       "%s: the certificate is for region %s, but this node is in %s",
+                       files->cert_path, name.region, region);
     }
     tls_context_free(context);
     return code;
@@ -84,7 +84,7 @@ enum errc peer_identity_read(const struct tls_files *files, const char *region,
         }
         peer_identity_free(after);
     }
-    return err_set(err, ERR_IO, "%s: it is being changed", files->cert_path);
+    return err_set(err, ERR_IO, "%s: the file kept changing while it was read", files->cert_path);
 }
 
 void peer_identity_free(struct peer_identity *identity) {

@@ -58,7 +58,7 @@ enum errc peer_addresses_check(const char *region, const char *addresses, struct
                    : err_set(err, ERR_INVALID_PARAMETER, "address of %s: %s", region, why.message);
     }
     if (address_count(addresses) > LIMIT_PEERS) {
-        return err_set(err, ERR_LIMIT_EXCEEDED, "more than %d addresses of %s", LIMIT_PEERS,
+        return err_set(err, ERR_LIMIT_EXCEEDED, "more than %d addresses for %s", LIMIT_PEERS,
                        region);
     }
     for (;;) {
@@ -134,10 +134,11 @@ static bool join_addresses(struct peer_region *entry) {
     /* Only a Redoubt region reports its nodes. Its replicas must not go to another service because
      * a line of the configuration was changed. */
     if (given != NULL && entry->learned != NULL && cloud_address_is(given)) {
-        LOG_ERROR("peers.aws_address_ignored", F_STR("region", entry->name),
-                  F_STR("detail",
-                        "this peer is a Redoubt region and stays one: correct [peers], or "
-                        "run redoubt region remove and then redoubt region add"));
+        LOG_ERROR(
+            "peers.aws_address_ignored", F_STR("region", entry->name),
+            F_STR("detail",
+                  "the aws: address is ignored, because this peer is a Redoubt region. Correct "
+                  "[peers], or run redoubt region remove and then redoubt region add"));
         given = entry->learned;
     }
     if (given != NULL) {
@@ -201,7 +202,8 @@ static bool table_close(struct table *table) {
         }
         if (table->n_peers == LIMIT_PEERS) {
             LOG_ERROR("peers.too_many", F_STR("region", entry->name),
-                      F_STR("detail", "it is no peer of this node"));
+                      F_STR("detail",
+                            "there are too many peer regions, so this node ignores the region"));
             entry->is_removed = true;
             continue;
         }
@@ -222,8 +224,8 @@ static enum errc add_configured(struct table *table, const struct peer *peer, st
         return err_set(err, ERR_LIMIT_EXCEEDED, "more than %d peer regions", LIMIT_PEERS);
     }
     if (strlen(peer->region) > LIMIT_REGION_NAME || table_find(table, peer->region) != NULL) {
-        return err_set(err, ERR_INVALID_PARAMETER, "peer region %s is given twice or too long",
-                       peer->region);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "peer region %s is listed twice, or its name is too long", peer->region);
     }
     entry = table_add(table, peer->region);
     CHECK(entry != NULL);

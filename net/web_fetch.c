@@ -69,7 +69,7 @@ static enum errc pin_public_address(CURL *easy, const char *url, const atomic_bo
     if (code != OK) {
         return err_set(err, ERR_UNAVAILABLE, "%s: %s", url,
                        code == ERR_ACCESS_DENIED
-                           ? "its address is in no public network"
+                           ? "the server's address is not public"
                            : "this node cannot resolve its host. To let the proxy resolve it, list "
                              "the host by its name in [identity] provider_hosts");
     }
@@ -95,7 +95,8 @@ static enum errc perform(CURL *easy, const struct web_place *place, bool only_lo
     CURLcode code;
 
     if (!set_up(easy, &fetching, error)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: cannot be called", place->url);
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: cannot set up a request to this URL",
+                       place->url);
     }
     if (place->is_public && fetching.proxy != NULL &&
         pin_public_address(easy, place->url, is_cancelled, &pinned, err) != OK) {
@@ -110,7 +111,7 @@ static enum errc perform(CURL *easy, const struct web_place *place, bool only_lo
     }
     return err_set(err, code == CURLE_PEER_FAILED_VERIFICATION ? ERR_CRYPTO : ERR_UNAVAILABLE,
                    "%s: %s", place->url,
-                   fetching.is_refused ? "its address is in no public network"
+                   fetching.is_refused ? "the server's address is not public"
                    : error[0] != '\0'  ? error
                                        : curl_easy_strerror(code));
 }
@@ -138,7 +139,7 @@ static enum errc get(const struct web_place *place, const struct buf *anchor,
         code = perform(easy, place, false, is_cancelled, err);
     }
     if (out->failed) {
-        code = err_set(err, ERR_UNAVAILABLE, "%s: the answer is too large", place->url);
+        code = err_set(err, ERR_UNAVAILABLE, "%s: the response is too large", place->url);
     }
     (void)curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_cleanup(easy);
@@ -194,9 +195,10 @@ static enum errc find_anchor(const struct web_place *place, const atomic_bool *i
     code = perform(easy, place, true, is_cancelled, err);
     if (code == OK && (curl_easy_getinfo(easy, CURLINFO_CERTINFO, &chain) != CURLE_OK ||
                        !find_listed(place, chain, ret))) {
-        code = err_set(err, ERR_UNAVAILABLE,
-                       "%s: neither an authority nor a thumbprint vouches for its certificate",
-                       place->url);
+        code = err_set(
+            err, ERR_UNAVAILABLE,
+            "%s: the server's certificate is not from a trusted CA and matches no thumbprint",
+            place->url);
     }
     curl_easy_cleanup(easy);
     return code;

@@ -145,8 +145,9 @@ static void look_at_contact(struct anti_entropy *anti_entropy, const struct view
             "region.went_back",
             F_STR("region", contact->lost != NULL ? anti_entropy->options.region : round->region),
             F_STR("other", contact->lost != NULL ? round->region : anti_entropy->options.region),
-            F_STR("detail", "it has lost changes that the other region has seen; all links "
-                            "between the two are compared"));
+            F_STR("detail",
+                  "the region has lost changes that the other region has seen, probably in a "
+                  "restore. All replicas between the two regions are being compared"));
         metric_add_at(METRIC_REGION_WENT_BACK, place_of(round), 1);
         round->after = (struct name_place){.name = ""};
         round->is_repeat = false;
@@ -345,7 +346,7 @@ static void gather(struct anti_entropy *anti_entropy) {
     struct err err = {.message = "no memory"};
 
     if (code == OK && peer_client_is_paused(anti_entropy->options.client, round->region)) {
-        code = err_set(&err, ERR_UNAVAILABLE, "it is paused");
+        code = err_set(&err, ERR_UNAVAILABLE, "replication to the region is paused");
     }
     if (code == OK) {
         code = compare_ask(&eyes, &anti_entropy->range, &err);
@@ -465,7 +466,7 @@ static void conclude(struct anti_entropy *anti_entropy, struct node *node) {
     enum errc code = OK;
 
     if (anti_entropy->round->compare != 0 && anti_entropy->found.is_unsure) {
-        question_fail(anti_entropy, "that region has not told yet what it promoted");
+        question_fail(anti_entropy, "the region has not yet reported all of its promotions");
         return;
     }
     if (anti_entropy->round->compare != 0) {

@@ -435,8 +435,9 @@ enum errc compare_judge(const struct compare_eyes *eyes, const struct compare_ra
     }
     if (code != OK) {
         free(judging.out.items);
-        return code == ERR_MALFORMED ? err_set(err, code, "the answer is not to this comparison")
-                                     : err_default(err, code);
+        return code == ERR_MALFORMED
+                   ? err_set(err, code, "the response does not match the comparison request")
+                   : err_default(err, code);
     }
     *ret = judging.out;
     return OK;

@@ -105,20 +105,20 @@ static enum errc read_ask(const struct compare_eyes *eyes, const Redoubt__Compar
                           struct compare_listing *listing, struct err *err) {
     if (ask->from_region == NULL || strcmp(ask->from_region, eyes->other) != 0) {
         return err_set(err, ERR_ACCESS_DENIED,
-                       "the question does not come from the region of the certificate, %s",
+                       "the request's sender does not match its certificate, which is for %s",
                        eyes->other);
     }
     if (ask->to_region == NULL || strcmp(ask->to_region, eyes->region) != 0) {
-        return err_set(err, ERR_MALFORMED, "the question is not for this region");
+        return err_set(err, ERR_MALFORMED, "the request is not for this region");
     }
     if (ask->form != COMPARE_FORM) {
-        return err_set(err, ERR_LEVEL, "these digests are not made here");
+        return err_set(err, ERR_LEVEL, "this release does not support the request's digest format");
     }
     if (!compare_place_read(ask->after_account, ask->after_name, &listing->looked) ||
         !compare_place_read(ask->last_account, ask->last_name, &listing->last) ||
         !ask->has_digest || ask->digest.len != sizeof(listing->digest) ||
         (ask->has_salt && ask->salt.len != sizeof(listing->salt))) {
-        return err_set(err, ERR_MALFORMED, "not a question about a range of names");
+        return err_set(err, ERR_MALFORMED, "the request has an invalid name range, digest or salt");
     }
     if (ask->has_salt && keyring_is_sealed(eyes->keyring)) {
         return err_default(err, ERR_SEALED);
@@ -148,7 +148,7 @@ enum errc compare_listing_new(const struct compare_eyes *eyes, const uint8_t *da
     wire_memory_init(&memory, LIMIT_COMPARE_DECODE);
     ask = redoubt__compare_ask__unpack(&memory.allocator, len, data);
     if (ask == NULL) {
-        code = err_set(err, ERR_MALFORMED, "the question cannot be decoded");
+        code = err_set(err, ERR_MALFORMED, "the request cannot be decoded");
     } else {
         code = read_ask(eyes, ask, listing, err);
         redoubt__compare_ask__free_unpacked(ask, &memory.allocator);

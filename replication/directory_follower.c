@@ -116,8 +116,8 @@ static void propose_home(struct directory_follower *follower, struct node *node,
              F_U64("epoch", head->epoch));
     if (is_own(follower, home) && (head->place == NULL || head->place->after != NULL)) {
         LOG_WARN("directory.home_is_incomplete",
-                 F_STR("detail", "the copy had not ended: users, keys, roles or policies are "
-                                 "missing here"));
+                 F_STR("detail", "this region became the home before it had copied all identities, "
+                                 "so some users, keys, roles or policies are missing"));
     }
     (void)snprintf(name, sizeof(name), "%s", home);
     command.home = name;
@@ -187,7 +187,7 @@ static void ask(struct directory_follower *follower, const char *region,
     if (call->body.failed || peer_client_call(follower->options.client, call) != OK) {
         follower->state = RESTING;
         if (!peer_client_knows(follower->options.client, region)) {
-            complain(follower, "the settings name a region as the home that is no peer here");
+            complain(follower, "[identity] home names a region that is not a peer of this region");
         }
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
     }
@@ -247,14 +247,15 @@ static void take_watched(struct directory_follower *follower, struct node *node,
     }
     if (rivalry == RIVAL_WINS) {
         LOG_WARN("directory.overruled", F_STR("home", page->home), F_U64("epoch", page->epoch),
-                 F_STR("detail", "the identities change there now: set [identity] home to it"));
+                 F_STR("detail", "another region has taken over as the home of the identities. Set "
+                                 "[identity] home to that region"));
         propose_home(follower, node, head, page->home, true);
         return;
     }
     /* a new region is briefly its own home */
     if (rivalry == RIVAL_STANDS && follower->has_watched) {
-        complain(follower, "that region is a home too, by its settings: each has users of its own "
-                           "until [identity] home is the same in both");
+        complain(follower, "both regions are configured as the home, so each has its own users. "
+                           "Set [identity] home to the same region in both");
     }
     rest(follower, 0);
 }
@@ -278,8 +279,9 @@ static enum errc take(const struct directory_follower *follower, const struct di
                       struct proposal **ret) {
     if (answer->page->went_back) {
         LOG_WARN("directory.went_back", F_STR("home", follower->asked), F_U64("epoch", head->epoch),
-                 F_STR("detail", "that region may have lost changes that are here: users, keys, "
-                                 "roles and policies become what they are there"));
+                 F_STR("detail",
+                       "the home region may have lost changes that this region has. This region's "
+                       "users, keys, roles and policies are being replaced by the home's"));
     }
     return directory_answer_take(eyes, head, answer, ret);
 }
@@ -302,7 +304,8 @@ static void take_refusal(struct directory_follower *follower, struct node *node,
         return;
     }
     if (is_passed_over || !may_take_over(follower)) {
-        complain(follower, "that region does not take itself for the home");
+        complain(follower, "the configured home region says that it is not the home. Check "
+                           "[identity] home in both regions");
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
         return;
     }
@@ -327,21 +330,20 @@ static void take_page(struct directory_follower *follower, struct node *node,
     enum errc code;
 
     if (page->epoch < head->epoch) {
-        complain(follower,
-                 "its directory is older than the one here, which another home has changed "
-                 "since: it has to copy that first");
+        complain(follower, "the home region's identities are older than this region's, which a "
+                           "later home has changed. The home region must copy those changes first");
         rest(follower, IDLE_MS);
         return;
     }
     if (has_lost_changes(head, page)) {
-        complain(follower, "it has lost changes that are here, which is why nothing is copied from "
-                           "it: let a region that has them take over as the home");
+        complain(follower, "the home region has lost changes that this region has, so nothing is "
+                           "copied from it. Make a region that has the changes the home");
         rest(follower, IDLE_MS);
         return;
     }
     if (may_take_over(follower)) {
-        complain(follower, "the settings say that this region is the home, those there that it is "
-                           "that one, and it has the later directory");
+        complain(follower, "both regions are configured as the home. This region copies from the "
+                           "other region, which has the newer identities. Correct [identity] home");
     }
     code = take(follower, eyes, head, answer, &proposal);
     if (code != OK) {
@@ -385,7 +387,8 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
 
     if (call->code != OK || call->status != 200) {
         peer_call_refusal(call, reason, sizeof(reason));
-        take_failure(follower, node, head, call->code != OK ? "it cannot be reached" : reason);
+        take_failure(follower, node, head,
+                     call->code != OK ? "the home region cannot be reached" : reason);
         return;
     }
     code = directory_answer_read(&answer, follower->asked, call->response.data, call->response.len);

@@ -76,14 +76,14 @@ static enum errc check_head(const struct work *work, const char *peer_region, st
 
     if (wire->from_region == NULL || strcmp(wire->from_region, peer_region) != 0) {
         return err_set(err, ERR_ACCESS_DENIED,
-                       "the batch does not come from the region of the certificate, %s",
+                       "the batch's sender does not match its certificate, which is for %s",
                        peer_region);
     }
     if (wire->to_region == NULL || strcmp(wire->to_region, work->context->region) != 0) {
         return err_set(err, ERR_MALFORMED, "the batch is not for this region");
     }
     if (wire->n_items > LIMIT_BATCH_ITEMS) {
-        return err_set(err, ERR_MALFORMED, "a batch has %d items at most", LIMIT_BATCH_ITEMS);
+        return err_set(err, ERR_MALFORMED, "a batch may have at most %d items", LIMIT_BATCH_ITEMS);
     }
     return OK;
 }
@@ -496,7 +496,7 @@ enum errc inbound_prepare(const struct inbound_context *context, const char *pee
         return err_default(err, ERR_SEALED);
     }
     if (len > LIMIT_PEER_BODY) {
-        return err_set(err, ERR_MALFORMED, "the batch is over the limit");
+        return err_set(err, ERR_MALFORMED, "the batch exceeds the size limit");
     }
     wire_memory_init(&work.memory, LIMIT_PEER_DECODE);
     code = prepare(&work, peer_region, data, len, ret, &cause);

@@ -78,21 +78,23 @@ enum errc outgoing_take_answer(struct outgoing_list *list, const char *to, const
     wire_memory_init(&memory, LIMIT_PEER_DECODE);
     code = wire_read_verdicts(&memory, data, len, &answer);
     if (code != OK) {
-        return err_set(err, code, "the answer cannot be decoded");
+        return err_set(err, code, "the response cannot be decoded");
     }
     if (answer->region == NULL || strcmp(answer->region, to) != 0 ||
         answer->n_verdicts != list->n) {
-        code = err_set(err, ERR_MALFORMED, "the answer is not to this batch");
+        code = err_set(err, ERR_MALFORMED, "the response does not match the batch");
         goto out;
     }
     list->takes_parts = answer->level >= WIRE_LEVEL_OF_PARTS;
     if (!list->takes_parts && has_parts(list)) {
-        code = err_set(err, ERR_LEVEL, "the region does not take a secret in parts yet");
+        code =
+            err_set(err, ERR_LEVEL, "the region's level is too low to receive a secret in parts");
         goto out;
     }
     for (size_t i = 0; i < list->n; i++) {
         if (!verdict_is_known(answer->verdicts[i])) {
-            code = err_set(err, ERR_MALFORMED, "the answer holds a verdict of another release");
+            code = err_set(err, ERR_MALFORMED,
+                           "the response contains a verdict that this release does not know");
             goto out;
         }
     }

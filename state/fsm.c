@@ -54,17 +54,16 @@ enum errc fsm_check_level(const struct view *view, struct err *err) {
     redoubt__region__free_unpacked(record, NULL);
     if (level > command_levels.newest) {
         return err_set(err, ERR_LEVEL,
-                       "the data folder is of a region at level %u, this release of Redoubt knows "
-                       "levels up to %u: nothing was changed, start the newer release",
+                       "the data folder is at level %u, but this release of Redoubt supports "
+                       "levels up to %u. Nothing was changed. Start the newer release",
                        level, command_levels.newest);
     }
     if (level < command_levels.oldest) {
-        return err_set(
-            err, ERR_LEVEL,
-            "the data folder is of a region at level %u, this release of Redoubt takes "
-            "levels from %u on: nothing was changed. Start release %s on all nodes of the "
-            "region, run `redoubt node raise-level` there, then start this release",
-            level, command_levels.oldest, command_levels.raised_by);
+        return err_set(err, ERR_LEVEL,
+                       "the data folder is at level %u, but this release of Redoubt needs at least "
+                       "level %u. Nothing was changed. Start release %s on all nodes of the "
+                       "region, run `redoubt node raise-level`, then start this release",
+                       level, command_levels.oldest, command_levels.raised_by);
     }
     return OK;
 }
@@ -101,7 +100,7 @@ static enum errc fsm_load(struct fsm *fsm, struct err *err) {
         if (strcmp(fsm->region, fsm->own_region) != 0) {
             return err_set(
                 err, ERR_INVALID_PARAMETER,
-                "the data folder belongs to region '%s', this node is configured for '%s'",
+                "the data folder belongs to region '%s', but this node is configured for '%s'",
                 fsm->region, fsm->own_region);
         }
     }
@@ -178,12 +177,11 @@ static void keep_dirty(void *arg, const char *region) {
 /* A command that this release cannot apply: going on would make this node's state differ from its
  * peers'. */
 static void stop_before_fork(enum errc code, uint64_t index, unsigned place) {
-    LOG_ERROR(
-        "fsm.cannot_apply", F_U64("index", index), F_U64("place", place),
-        F_STR("reason",
-              code == ERR_LEVEL
-                  ? "the log holds a command of another release; install the one that wrote it"
-                  : "a committed command does not match its checksum or format"));
+    LOG_ERROR("fsm.cannot_apply", F_U64("index", index), F_U64("place", place),
+              F_STR("reason", code == ERR_LEVEL
+                                  ? "the log holds a command that this release does not support. "
+                                    "Install the release that wrote the log"
+                                  : "a committed command does not match its checksum or format"));
     abort();
 }
 

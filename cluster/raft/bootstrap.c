@@ -44,7 +44,7 @@ static enum errc must_be_empty(struct engine *engine, struct err *err) {
 
     if (code == OK && !is_empty) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "the data folder holds a member of a group already");
+                       "the data folder is already initialized as a member of a region");
     }
     return code;
 }
@@ -58,7 +58,7 @@ static int by_id(const void *left, const void *right) {
 
 static enum errc check_voters(const struct core_server *voters, size_t n, struct err *err) {
     if (n == 0 || n > LIMIT_PEERS) {
-        return err_set(err, ERR_INVALID_PARAMETER, "a group has 1 to %d first members",
+        return err_set(err, ERR_INVALID_PARAMETER, "a region needs 1 to %d initial members",
                        LIMIT_PEERS);
     }
     for (size_t i = 0; i < n; i++) {
@@ -68,8 +68,8 @@ static enum errc check_voters(const struct core_server *voters, size_t n, struct
                                voters[i].id);
             }
             if (strcmp(voters[i].address, voters[j].address) == 0) {
-                return err_set(err, ERR_INVALID_PARAMETER, "two first members have the address %s",
-                               voters[i].address);
+                return err_set(err, ERR_INVALID_PARAMETER,
+                               "two initial members have the same address %s", voters[i].address);
             }
         }
     }
@@ -87,7 +87,7 @@ static enum errc encode_sorted(const struct core_server *voters, size_t n, uint8
     qsort(sorted, n, sizeof(sorted[0]), by_id);
     code = core_configuration_encode(sorted, n, ret, ret_len);
     if (code == ERR_INVALID_PARAMETER) {
-        return err_set(err, code, "a first member has no id, or an address that is none");
+        return err_set(err, code, "an initial member has no id or an invalid address");
     }
     return code == OK ? OK : err_default(err, code);
 }
@@ -156,7 +156,7 @@ enum errc node_bootstrap(struct engine *engine, const struct core_server *voters
     }
     if (code == OK && !is_repeated && origin != LOG_ORIGIN_NONE) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "the data folder waits to be filled by the group that it joined");
+                       "this node has already joined a region and is waiting for its data");
     }
     if (code == OK && !is_repeated) {
         code = write_beginning(engine, 1, &entry, 0, LOG_ORIGIN_FIRST, err);
@@ -267,7 +267,7 @@ enum errc node_force_single(struct engine *engine, uint64_t id, const char *addr
     }
     /* A node that was never sent anything has nothing to lead. */
     if (image->n_entries == 0 && image->snapshot.index == 0) {
-        code = err_set(err, ERR_INVALID_PARAMETER, "the data folder holds no log");
+        code = err_set(err, ERR_INVALID_PARAMETER, "the data folder holds no Raft log");
     } else {
         code = encode_sorted(&self, 1, &configuration, &entry.len, err);
     }

@@ -227,8 +227,9 @@ static enum outcome take_answer(struct installer *installer, struct incoming *in
         return NO_WORD;
     }
     if (call->status != 200) {
-        (void)err_set(&err, ERR_UNAVAILABLE, "the node answered %d: %.*s", call->status,
-                      call->response.len < 100 ? (int)call->response.len : 100,
+        (void)err_set(&err, ERR_UNAVAILABLE,
+                      "the node that holds the snapshot returned HTTP status %d: %.*s",
+                      call->status, call->response.len < 100 ? (int)call->response.len : 100,
                       call->response.len > 0 ? (const char *)call->response.data : "");
         note_error(installer, err.message);
         return call->status == 404 ? GONE : NO_WORD;
@@ -270,7 +271,7 @@ static enum outcome fetch_piece(struct installer *installer, uint64_t number, co
     if (code != OK) {
         fetch_free(fetch);
         note_error(installer, code == ERR_INVALID_PARAMETER
-                                  ? "the node that holds the snapshot is not known here"
+                                  ? "the address of the node that holds the snapshot is unknown"
                                   : errc_sentence(code));
         return code == ERR_INVALID_PARAMETER ? NO_WORD : AGAIN;
     }
@@ -446,7 +447,8 @@ enum errc installer_new(const struct installer_options *options, struct installe
     failed = installer->data == NULL ? ENOMEM : start_thread(installer);
     if (failed != 0) {
         installer_free(installer);
-        return err_set(err, ERR_UNAVAILABLE, "no thread to fetch snapshots: %s", strerror(failed));
+        return err_set(err, ERR_UNAVAILABLE, "cannot start the thread that fetches snapshots: %s",
+                       strerror(failed));
     }
     *ret = installer;
     return OK;

@@ -88,7 +88,8 @@ static enum errc perform(CURL *easy, struct join_call *call, struct err *err) {
         connect_to = curl_slist_append(NULL, place);
     }
     if (headers == NULL || connect_to == NULL || !set_up(easy, call, connect_to, headers, error)) {
-        errc = err_set(err, ERR_INVALID_PARAMETER, "%s: cannot be called", call->address);
+        errc = err_set(err, ERR_INVALID_PARAMETER, "%s: cannot set up a request to this address",
+                       call->address);
     } else {
         const struct curl_wait wait = {.place = call->address,
                                        .timeout_ms = call->timeout_ms,

@@ -93,7 +93,7 @@ enum errc log_writer_start(struct engine *engine, struct log_writer **ret, struc
     writer->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     if (writer->fd < 0) {
         free(writer);
-        return err_set(err, ERR_IO, "cannot make an eventfd for the log writer");
+        return err_set(err, ERR_IO, "cannot create an eventfd for the log writer");
     }
     CHECK(pthread_mutex_init(&writer->lock, NULL) == 0);
     CHECK(pthread_cond_init(&writer->changed, NULL) == 0);

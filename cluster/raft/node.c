@@ -397,9 +397,9 @@ static enum errc load(struct node *node, struct log_image **ret, struct err *err
     if (!has_beginning) {
         /* No word of how a region begins: who has mistyped a path would get a second one. */
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s/store is empty. If this node has run before, its data lie elsewhere: "
-                       "look at [node] data in the configuration, and whether the disk is mounted. "
-                       "For a new node see `redoubt help node`",
+                       "%s/store is empty. If this node has run before, its data is elsewhere: "
+                       "check [node] data in the configuration, and that the disk is mounted. For "
+                       "a new node, see `redoubt help node`",
                        node->options.data != NULL ? node->options.data : ".");
     }
     code = log_store_origin(node->options.engine, &origin, err);
@@ -446,7 +446,7 @@ static enum errc start_core(struct node *node, const struct log_image *image, st
     code = core_start(node->core, node_now(node), &persisted);
     free(entries);
     if (code != OK) {
-        return err_set(err, code, "the stored log does not hang together: %s", errc_sentence(code));
+        return err_set(err, code, "the stored Raft log is inconsistent: %s", errc_sentence(code));
     }
     node_turn(node, "start", OK);
     return OK;

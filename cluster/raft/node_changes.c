@@ -53,11 +53,12 @@ static enum errc core_change_explained(struct node *node, struct node_change *ch
 
     if (code == ERR_NO_QUORUM) {
         return because(change, code,
-                       "too few of the voters that would be left can be reached; bring them back "
-                       "first, or the region would stop");
+                       "the region would lose its quorum, because too few of the remaining voters "
+                       "are reachable. Bring them back first");
     }
     if (code == ERR_INVALID_PARAMETER) {
-        return because(change, code, "no such change of this node is possible now");
+        return because(change, code,
+                       "this membership change is not possible in the node's current state");
     }
     return code;
 }
@@ -86,7 +87,7 @@ static enum errc begin_promote(struct node *node, struct node_change *change) {
     char text[LIMIT_ADDRESS + 1];
 
     if (!node_member_find(node, change->id, &member)) {
-        return because(change, ERR_INVALID_PARAMETER, "no such node is a member of this region");
+        return because(change, ERR_INVALID_PARAMETER, "the node is not a member of this region");
     }
     if (member.role == CORE_VOTER) {
         return OK;
@@ -116,7 +117,8 @@ static enum errc begin_remove(struct node *node, struct node_change *change) {
         /* A leader cannot take its own vote. It hands over, and the next one is asked. */
         enum errc code = node_transfer(node, 0);
         return code == ERR_UNAVAILABLE
-                   ? because(change, code, "this node leads and nobody can take over from it")
+                   ? because(change, code,
+                             "the node is the leader, and no other voter can take over")
                    : code;
     }
     return core_change_explained(node, change, CORE_REMOVE, NULL);
@@ -130,10 +132,10 @@ static enum errc begin_transfer(struct node *node, struct node_change *change) {
     }
     code = node_transfer(node, change->id);
     if (code == ERR_INVALID_PARAMETER) {
-        return because(change, code, "no such node votes in this region");
+        return because(change, code, "the node is not a voter in this region");
     }
     if (code == ERR_UNAVAILABLE) {
-        return because(change, code, "no other voter that can take over is reached");
+        return because(change, code, "no other voter is reachable to take over the leadership");
     }
     return code;
 }
@@ -179,14 +181,14 @@ static enum errc begin_raise(struct node *node, struct node_change *change) {
 
     if (levels.lowest <= fsm_level(node->fsm) && levels.highest > levels.lowest) {
         return because(change, ERR_LEVEL,
-                       "node %016" PRIx64 " runs a release that knows levels up to %u, and the "
-                       "region is at level %u; install the newer release there first",
+                       "node %016" PRIx64 " runs a release that supports levels up to %u, and the "
+                                          "region is at level %u. Upgrade that node first",
                        levels.lowest_id, levels.lowest, fsm_level(node->fsm));
     }
     if (levels.silent_id != 0) {
         return because(change, ERR_UNAVAILABLE,
-                       "node %016" PRIx64 " is a member and does not answer: which levels its "
-                       "release knows cannot be told",
+                       "node %016" PRIx64 " does not answer, so the levels that it supports are "
+                                          "unknown. Start or remove that node first",
                        levels.silent_id);
     }
     node->change.level = levels.lowest;
@@ -288,7 +290,8 @@ static void continue_running(struct node *node) {
         return;
     }
     if (node->change.is_begun && change->kind == NODE_TRANSFER) {
-        (void)because(change, ERR_UNAVAILABLE, "the other node did not take over in time");
+        (void)because(change, ERR_UNAVAILABLE,
+                      "the other node did not take over the leadership in time");
         answer(node, change, ERR_UNAVAILABLE);
         return;
     }

@@ -51,11 +51,12 @@ static void look_at_promises(struct node *node, const struct transport_hello *he
     if (standing->is_new || !promise_exceeds(&before, &standing->begun)) {
         return;
     }
-    LOG_ERROR("node.outdated", F_NODE("told_by", hello->node), F_U64("promised_term", before.term),
-              F_U64("promised_index", before.index), F_U64("stored_term", standing->begun.term),
-              F_U64("stored_index", standing->begun.index),
-              F_STR("detail", "this node's store is an older copy: it lacks what the node has "
-                              "acknowledged. It neither votes nor serves until it is rebuilt"));
+    LOG_ERROR(
+        "node.outdated", F_NODE("told_by", hello->node), F_U64("promised_term", before.term),
+        F_U64("promised_index", before.index), F_U64("stored_term", standing->begun.term),
+        F_U64("stored_index", standing->begun.index),
+        F_STR("detail", "this node's store is an older copy: it lacks writes that the node has "
+                        "acknowledged. The node neither votes nor serves until it is rebuilt"));
     stand_aside(node);
 }
 
@@ -66,8 +67,8 @@ static void look_at_twin(struct node *node, const struct transport_hello *hello)
     }
     LOG_ERROR("node.twin", F_STR("address", node->address), F_STR("other", hello->twin),
               F_NODE("told_by", hello->node),
-              F_STR("detail", "another process runs with this node's identity, as after the clone "
-                              "of a machine: stop one of them. Until then neither votes"));
+              F_STR("detail", "another process runs with this node's identity, for example on a "
+                              "cloned machine. Neither process votes until you stop one of them"));
     stand_aside(node);
 }
 
@@ -160,8 +161,8 @@ static void look_at_past(struct node *node) {
     } else if (node_now(node) - standing->blocked_ms >= patience_ms) {
         LOG_ERROR("node.past_lost", F_U64("last_index", core_last_index(node->core)),
                   F_STR("detail",
-                        "another node has told of acknowledged writes that this one lacks, "
-                        "and does not lead. The region goes on without them"));
+                        "another node reported committed writes that this node lacks, but no "
+                        "leader was elected in time. The region continues without those writes"));
         core_forget_past(node->core);
     }
 }
@@ -169,9 +170,10 @@ static void look_at_past(struct node *node) {
 void node_standing_parted(struct node *node, uint64_t leader) {
     LOG_ERROR(
         "node.parted", F_NODE("leader", leader), F_U64("applied", core_applied_index(node->core)),
-        F_STR("detail", "the region was restored from older copies and went on without writes "
-                        "that this node has. It neither votes nor serves until it is "
-                        "rebuilt; its store is kept beside the new one"));
+        F_STR(
+            "detail",
+            "the region was restored from older copies and continued without writes that this node "
+            "has. The node neither votes nor serves until it is rebuilt. Its old store is kept"));
     stand_aside(node);
 }
 

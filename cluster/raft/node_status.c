@@ -52,7 +52,7 @@ void node_disk_check(struct node *node) {
         LOG_ERROR("node.disk_full", F_U64("free_bytes", node->disk_free),
                   F_U64("reserve_bytes", needed),
                   F_STR("disk", disk_mount_point(node->data, mount)),
-                  F_STR("detail", "no writes are taken until there is room"));
+                  F_STR("detail", "writes are refused until disk space is freed"));
     } else {
         LOG_INFO("node.disk_room", F_U64("free_bytes", node->disk_free));
     }

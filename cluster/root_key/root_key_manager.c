@@ -89,10 +89,10 @@ static enum errc find_by_use(const struct root_key_manager *manager, const struc
     if (code != OK) {
         return err_default(err, code);
     }
-    return sample.opens < keys->n
-               ? OK
-               : err_set(err, ERR_CRYPTO,
-                         "that is not the region's root key: its keys do not open");
+    return sample.opens < keys->n ? OK
+                                  : err_set(err, ERR_CRYPTO,
+                                            "that is not the region's root key: it does not "
+                                            "decrypt the region's KMS keys");
 }
 
 static enum errc find_by_id(const Redoubt__Root *root, const struct root_keys *keys, size_t *ret,
@@ -110,8 +110,9 @@ static enum errc find_by_id(const Redoubt__Root *root, const struct root_keys *k
     }
     hex_encode(root->id.data, root->id.len, wanted);
     hex_encode(id, sizeof(id), given);
-    return err_set(err, ERR_CRYPTO, "that is not the region's root key: it is %s, the region's %s",
-                   given, wanted);
+    return err_set(err, ERR_CRYPTO,
+                   "that is not the region's root key: its id is %s, but the region uses %s", given,
+                   wanted);
 }
 
 /* Unseals the keyring if `keys` includes the region's root key. Otherwise nothing changes. */
@@ -134,7 +135,8 @@ static enum errc unseal_with(const struct root_key_manager *manager, const struc
                               root != NULL ? root->origin.data : NULL,
                               root != NULL ? root->origin.len : 0);
         if (code != OK) {
-            (void)err_set(err, code, "what the region keeps under its root key does not open");
+            (void)err_set(err, code,
+                          "the root key does not decrypt the region's stored key material");
         }
     }
     redoubt__root__free_unpacked(root, NULL);
@@ -228,7 +230,8 @@ static void keep_needed(const struct root_key_manager *manager, struct root_keys
         *keys = *held;
     }
     LOG_WARN("root.still_needed", F_U64("keys", behind),
-             F_STR("detail", "a root key was taken away under which keys still lie"));
+             F_STR("detail", "a root key was removed from its source, but it still encrypts some "
+                             "keys. Put it back until they are re-encrypted"));
 }
 
 /* Fetches the source's root keys, and caches them if they include the region's root key. */
@@ -317,7 +320,8 @@ static enum errc unseal(struct root_key_manager *manager, const char *typed, str
         add_held(manager, keys);
         code = !has_all(keys, &cache->keys) && count_behind(manager) > 0
                    ? err_set(err, ERR_INVALID_REQUEST,
-                             "a third root key has to wait: keys still lie under a former one")
+                             "cannot add a third root key while a previous root key still encrypts "
+                             "some keys. Wait until they are re-encrypted")
                    : unseal_with(manager, keys, err);
     }
     if (code == OK) {

@@ -147,7 +147,7 @@ void root_own_count(const struct root_key_manager_options *options, const struct
     for (size_t i = 0; i < ARRAY_LEN(with_secrets); i++) {
         CHECK(directory_prefix(&prefix, with_secrets[i], ""));
         if (view_each_directory_entry(view, prefix.text, "", count_entry, &count) != OK) {
-            LOG_ERROR("root.count", F_STR("error", "the directory cannot be read"));
+            LOG_ERROR("root.count", F_STR("error", "the identity directory cannot be read"));
         }
     }
 }

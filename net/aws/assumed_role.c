@@ -35,9 +35,10 @@ static char *copy_element(const struct buf *xml, const char *name) {
 static enum errc take_key(const struct buf *xml, struct aws_key *ret, struct err *err) {
     char *id = copy_element(xml, "AccessKeyId"), *secret = copy_element(xml, "SecretAccessKey");
     char *token = copy_element(xml, "SessionToken"), *expiration = copy_element(xml, "Expiration");
-    const enum errc code = id != NULL && id[0] != '\0' && secret != NULL && token != NULL
-                               ? aws_key_set(ret, id, secret, token, expiration, "its answer", err)
-                               : err_set(err, ERR_ACCESS_DENIED, "its answer has no credentials");
+    const enum errc code =
+        id != NULL && id[0] != '\0' && secret != NULL && token != NULL
+            ? aws_key_set(ret, id, secret, token, expiration, "its answer", err)
+            : err_set(err, ERR_ACCESS_DENIED, "the response contains no credentials");
 
     wipe_free(id);
     wipe_free(secret);

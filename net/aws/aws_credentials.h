@@ -10,7 +10,7 @@
 #include "net/aws/credential_fetch.h"
 
 #define AWS_CREDENTIALS_EXPIRED                                                                    \
-    "the credentials have expired, or were never valid there: renew them where they come from"
+    "the credentials have expired or are not valid for this service. Renew them at their source"
 
 struct aws_credentials;
 

@@ -93,7 +93,8 @@ static enum errc check_sign_on(const struct credential_chain *chain, const char 
     for (size_t i = 0; i < n; i++) {
         if (aws_sections_get(sections, keys[i]) != NULL) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "the profile %s has %s, and Redoubt cannot sign on. " EXPORT_ADVICE,
+                           "the profile %s has %s, but Redoubt does not support single "
+                           "sign-on. " EXPORT_ADVICE,
                            name, keys[i]);
         }
     }
@@ -186,8 +187,8 @@ static enum errc take_credential_source(struct credential_chain *chain, const ch
     return strcasecmp(source, "Environment") == 0
                ? take_environment(chain, err)
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "the profile %s has credential_source = %s. Redoubt asks no metadata "
-                         "service, and supports only Environment. " EXPORT_ADVICE,
+                         "the profile %s has credential_source = %s. Redoubt does not query "
+                         "metadata services, and supports only Environment. " EXPORT_ADVICE,
                          name, source);
 }
 

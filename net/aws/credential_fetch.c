@@ -122,8 +122,8 @@ static enum errc check_token_destination(const struct fetching *fetching, struct
                    fetching->service == NULL
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "%.300s is not AWS, so it is unknown which STS takes the web identity "
-                         "token. Set AWS_ENDPOINT_URL_STS, or endpoint_url in the profile",
+                         "%.300s is not AWS, so the STS endpoint for the web identity token is "
+                         "unknown. Set AWS_ENDPOINT_URL_STS, or endpoint_url in the profile",
                          fetching->service);
 }
 

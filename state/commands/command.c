@@ -219,7 +219,7 @@ enum errc command_apply(struct txn *txn, const struct apply_context *context, co
     if (message == NULL || raises_past_envelope(&envelope, message)) {
         refuse_malformed(result);
     } else if (context->region[0] == '\0' && kind->type != COMMAND_REGION_INIT) {
-        refuse(result, ERR_UNAVAILABLE, "The region has no name yet. Try again.");
+        refuse(result, ERR_UNAVAILABLE, "The region is not initialized yet. Try again.");
     } else {
         struct apply_context dated = *context;
         dated.now_ms = command_time(message);

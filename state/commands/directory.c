@@ -292,7 +292,8 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
     }
     directory = state_directory(txn, context);
     if (strcmp(directory->home, context->region) != 0) {
-        refuse(result, ERR_UNAVAILABLE, "Identities change in the region %s.", directory->home);
+        refuse(result, ERR_UNAVAILABLE, "Identities can be changed only in their home region, %s.",
+               directory->home);
         return;
     }
     for (size_t i = 0; i < change->n_expected; i++) {

@@ -219,7 +219,9 @@ void inbound_batch_apply(struct txn *txn, const struct apply_context *context,
     }
     if (!contact_hear(txn, context, batch->from_region, batch->standing)) {
         if (batch->n_items > 0) { /* else the answer is what this region says of itself */
-            refuse(result, ERR_UNAVAILABLE, "The region has begun another life since.");
+            refuse(
+                result, ERR_UNAVAILABLE,
+                "The sending region may have been restarted or restored since it sent the batch.");
         }
         return;
     }

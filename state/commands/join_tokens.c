@@ -67,12 +67,13 @@ void join_token_set_apply(struct txn *txn, const struct apply_context *context,
     tokens = state_join_tokens(txn);
     prune(tokens, set->now_ms);
     if (join_token_find(tokens, &set->digest) != NULL) {
-        refuse(result, ERR_RESOURCE_EXISTS, "This join token was made before.");
+        refuse(result, ERR_RESOURCE_EXISTS, "This join token already exists.");
         return;
     }
     if (tokens->n_tokens >= LIMIT_JOIN_TOKENS) {
         refuse(result, ERR_LIMIT_EXCEEDED,
-               "The region has %d join tokens that have not expired; wait until one has.",
+               "The region has %d join tokens that have not expired, which is the limit. Wait "
+               "until one expires.",
                LIMIT_JOIN_TOKENS);
         return;
     }
@@ -105,7 +106,7 @@ void join_token_use_apply(struct txn *txn, const struct apply_context *context,
     token = join_token_find(tokens, &use->digest);
     if (token == NULL) {
         refuse(result, ERR_ACCESS_DENIED,
-               "The join token is not known here: it has expired, or belongs to another region.");
+               "The join token is unknown: it has expired, or belongs to another region.");
     } else if (token->expires_ms <= use->now_ms) {
         refuse(result, ERR_ACCESS_DENIED, "The join token has expired.");
     } else if (token->has_used_by && token->used_by != use->node) {

@@ -16,7 +16,7 @@ static const struct {
 };
 
 /* A verdict of a later release. */
-static const char unknown[] = "Replication failed: Region {region} does not take the secret.";
+static const char unknown[] = "Replication failed: Region {region} did not accept the secret.";
 
 static const char *text_of(uint32_t failure) {
     for (size_t i = 0; i < ARRAY_LEN(messages); i++) {

@@ -278,7 +278,8 @@ void outcome_batch_apply(struct txn *txn, const struct apply_context *context,
     }
     if (!contact_answered(txn, context, batch->region, batch->standing)) {
         if (batch->n_items > 0) {
-            refuse(result, ERR_UNAVAILABLE, "The region has begun another life since.");
+            refuse(result, ERR_UNAVAILABLE,
+                   "The other region may have been restarted or restored since it responded.");
         }
         return;
     }

@@ -95,8 +95,8 @@ static bool refuse_bound(struct txn *txn, const char *account, const Redoubt__Se
     } else {
         return false;
     }
-    refuse(result, ERR_INVALID_REQUEST, "The secret that has the name %s now %s first.",
-           present->name, why);
+    refuse(result, ERR_INVALID_REQUEST, "The current secret named %s %s first.", present->name,
+           why);
     return true;
 }
 

@@ -39,7 +39,7 @@ static Redoubt__Peer *peer_find_or_new(struct txn *txn, const char *name, Redoub
     }
     if (state_peer_count(txn) >= LIMIT_PEERS) {
         refuse(result, ERR_LIMIT_EXCEEDED,
-               "The region knows of %d others already, those that were removed among them.",
+               "This region has reached the limit of %d peer regions, including removed peers.",
                LIMIT_PEERS);
         return NULL;
     }

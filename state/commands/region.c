@@ -58,7 +58,8 @@ void set_level_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     if (set->level < region->level) {
-        refuse(result, ERR_INVALID_REQUEST, "The region is at level %u already; it never falls.",
+        refuse(result, ERR_INVALID_REQUEST,
+               "The region is already at level %u, and its level cannot be lowered.",
                region->level);
     } else if (set->level > region->level) {
         region->has_level = true;

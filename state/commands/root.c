@@ -36,7 +36,7 @@ void root_set_apply(struct txn *txn, const struct apply_context *context,
     }
     if ((present != NULL) != (set->has_was != 0) ||
         (present != NULL && !root_is(present, &set->was))) {
-        refuse(result, ERR_INVALID_REQUEST, "Another root key is the region's by now.");
+        refuse(result, ERR_INVALID_REQUEST, "The region's root key has changed in the meantime.");
         return;
     }
     record.has_id = true;

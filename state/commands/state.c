@@ -114,8 +114,8 @@ size_t state_peer_count(struct txn *txn) {
 Redoubt__Watermark *state_watermark(struct txn *txn, const char *region) {
     Redoubt__Watermark *watermark = NULL;
 
-    must_read(view_watermark(txn_view(txn), region, &watermark), "what was heard of a region",
-              region, "");
+    must_read(view_watermark(txn_view(txn), region, &watermark), "replication watermark", region,
+              "");
     return watermark;
 }
 

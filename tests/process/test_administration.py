@@ -107,7 +107,7 @@ def test_the_command_line_from_anywhere(running):
         2, "redoubt: --config or --endpoint is missing, and this machine has no /etc/redoubt/redoubt.conf. To set up a node, run `redoubt init`\n"
         "usage: redoubt node list (--config FILE | --endpoint URL) [--json]\n")
     assert "there is no access key" in cli(running, "node", "list", *endpoint, AWS_ACCESS_KEY_ID="")[1]
-    assert "nobody answers at its address" in cli(running, "node", "list", "--endpoint", "http://127.0.0.1:1")[1]
+    assert "cannot connect to the server" in cli(running, "node", "list", "--endpoint", "http://127.0.0.1:1")[1]
 
 
 def test_status(running, root):

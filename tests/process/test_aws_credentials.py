@@ -144,7 +144,7 @@ REFUSED = {
     "empty source": (D + role("r", "a") + A, "", ON_EKS, "the source profile a has no credentials"),
     "loop": (D + role("r", "a") + keys("K") + A + role("s", "default"), "", {}, "form a loop"),
     "own source without keys": (D + role("r", "default"), "", {}, "form a loop"),
-    "metadata service": (D + f"role_arn = {ARN}r\ncredential_source = Ec2InstanceMetadata\n" + keys("K"), "", {}, "asks no metadata service"),
+    "metadata service": (D + f"role_arn = {ARN}r\ncredential_source = Ec2InstanceMetadata\n" + keys("K"), "", {}, "does not query metadata services"),
     "half a key in the environment": ("", D + keys("K"), {"AWS_ACCESS_KEY_ID": "ENV"}, "needs both"),
     "half a key in a file": ("", D + "aws_access_key_id = K\n", {}, "no aws_secret_access_key"),
     "token without a role": ("", D + keys("K"), {"AWS_WEB_IDENTITY_TOKEN_FILE": "@HOME/token"}, "set AWS_ROLE_ARN"),
@@ -153,7 +153,7 @@ REFUSED = {
     "helper that fails": (D + "credential_process = false\n" + keys("K"), "", {}, "failed with status 1"),
     "helper of another version": (D + """credential_process = echo '{"Version": 2, "AccessKeyId": "K", "SecretAccessKey": "secret/K"}'\n""", "", {},
                                   '"Version": 1'),
-    "sign-on beside a long-term key": (D + "sso_account_id = 1\n", D + keys("K"), {}, "cannot sign on"),
+    "sign-on beside a long-term key": (D + "sso_account_id = 1\n", D + keys("K"), {}, "does not support single sign-on"),
     "nothing": ("", "", {}, "there is no access key"),
 }
 # botocore refuses these or finds an unusable key, but release 0.2.0 accepted them.

@@ -110,7 +110,7 @@ def test_all_problems_at_once(config):
     assert_found(warnings, r"^\[peer\] ca_key: ", r"^\[backup\] credentials: is not set")
 
 
-@pytest.mark.parametrize("text, why", [(None, "cannot read .*No such file"), ("[node\nregion = x\n", ":1: the section's name does not end"),
+@pytest.mark.parametrize("text, why", [(None, "cannot read .*No such file"), ("[node\nregion = x\n", ":1: the section name does not end"),
                                        ("", r"\[node\] region: is not set.*Also missing: \[node\] data")])
 def test_files_that_are_no_configuration(tmp_path, text, why):
     if text is not None:

@@ -192,14 +192,14 @@ CLIENT = {"VAULT_CLIENT_CERT": "@/client.pem", "VAULT_CLIENT_KEY": "@/client.key
     ({"VAULT_CACERT": "@/server.pem", **NAMED}, False, None),
     ({"VAULT_CACERT": "@/server.pem", "VAULT_TLS_SERVER_NAME": "another.test"}, False, "for another name"),
     ({"VAULT_CAPATH": "@/authorities", **NAMED}, False, None),
-    ({"VAULT_CAPATH": "@/authorities", "VAULT_CACERT": "@/client.pem", **NAMED}, False, "of no authority"),
+    ({"VAULT_CAPATH": "@/authorities", "VAULT_CACERT": "@/client.pem", **NAMED}, False, "not from a trusted CA"),
     ({"VAULT_CAPATH": "@/empty", **NAMED}, False, "VAULT_CAPATH has no certificate"),
     ({"BAO_CACERT_BYTES": "PEM", "VAULT_CAPATH": "@/empty", **NAMED}, False, None),
     ({"VAULT_CACERT": "@/server.pem", **NAMED, **CLIENT}, True, None),
     ({"VAULT_CACERT": "@/server.pem", **NAMED}, True, "at https://127.0.0.1"),
     ({"VAULT_CLIENT_CERT": "@/client.pem"}, True, "needs both"),
     ({"VAULT_SKIP_VERIFY": "true"}, False, None),
-    ({"VAULT_SKIP_VERIFY": "False"}, False, "of no authority"),
+    ({"VAULT_SKIP_VERIFY": "False"}, False, "not from a trusted CA"),
     ({"VAULT_SKIP_VERIFY": "perhaps"}, False, "must be true or false"),
 ])
 def test_vaults_tls_variables(region, certificates, tmp_path, variables, wants_client, refusal):

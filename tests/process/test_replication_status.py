@@ -70,7 +70,7 @@ def test_a_key_that_is_missing_there(running):
     east = running.client("us-east-1")
     east.create_secret(Name="m/key", SecretString="x", AddReplicaRegions=[{"Region": "us-west-2", "KmsKeyId": "alias/none"}])
     expect_failed(east, "m/key", "us-west-2", "Replication failed: KMS key alias/none of region us-west-2 does not exist, is disabled or "
-                                              "is to be deleted.")
+                                              "is pending deletion.")
     replicate(east, "m/key", "us-west-2")  # with the default key
     wait_in_sync(east, "m/key", ["us-west-2"])
 

@@ -24,7 +24,7 @@ from runbook import members
 
 REGION = "us-east-1"
 PASSPHRASE = "a passphrase, as long as it should be"
-SEALED = "This node has no root key and cannot open or seal secrets."
+SEALED = "This node has no root key and cannot encrypt or decrypt secrets."
 ACCOUNTS = 200  # each has a KMS key of its own; more than fit a command
 
 

@@ -100,9 +100,9 @@ def times_out(rotation):
 # With "loses its answer" a step has done its work, and is done again.
 FAULTS = {
     "raises": (raises, "the function failed with KeyError"),
-    "answers garbage": (lambda rotation: "garbage", "its answer is not HTTP"),
-    "hangs up": (lambda rotation: "hang up", "it hung up without an answer"),
-    "loses its answer": (lambda rotation: "lose", "it hung up without an answer"),
+    "answers garbage": (lambda rotation: "garbage", "the response is not HTTP"),
+    "hangs up": (lambda rotation: "hang up", "the server closed the connection without a response"),
+    "loses its answer": (lambda rotation: "lose", "the server closed the connection without a response"),
     "refuses": (lambda rotation: "refuse", "HTTP status 503"),
     "times out": (times_out, "no answer in time"),
     "is slow": (lambda rotation: 0.5, None),
@@ -343,5 +343,5 @@ def test_an_endpoint_is_gone_for_a_day():
         assert region.next_date(arn) > due + 24 * HOUR
         names = [event["eventName"] for event in events()]
         assert names == ["RotationStarted", "RotationSucceeded", "RotationStarted", *["RotationFailed"] * (len(names) - 4), "RotationSucceeded"]
-        assert {event["additionalEventData"].get("Reason") for event in events()} == {None, "createSecret: nobody answers at its address"}
+        assert {event["additionalEventData"].get("Reason") for event in events()} == {None, "createSecret: cannot connect to the server"}
         eventually(lambda: sorted(region.told(arn)) == sorted(names), what="the webhook's events")

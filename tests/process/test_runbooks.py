@@ -86,7 +86,7 @@ def test_members_come_and_go(three):
         assert "does not match the fingerprint" in reason and not (three.node_folder(fourth) / "ca.crt").exists(), reason
         wrong = token[:-1] + ("0" if token[-1] != "0" else "1")
         reason = join(three, fourth, follower, wrong, ca, fails=True)
-        assert "token is not known" in reason and len(members(three, follower)) == 3, reason
+        assert "token is unknown" in reason and len(members(three, follower)) == 3, reason
         join(three, fourth, follower, token, ca)
         three.start(fourth, wait=False)
         wait_voter(three, follower, fourth)
@@ -117,7 +117,7 @@ def test_members_come_and_go(three):
     three.kill(silent)
     eventually(lambda: not members(three, leader)[three.node_id(silent)]["live"], what="the silence")
     reason = three.node_command(leader, "remove", three.node_id(live), fails=True)
-    assert "too few of the voters" in reason, reason
+    assert "too few of the remaining voters" in reason, reason
     assert len(members(three, leader)) == 3
     three.client(REGION, via=live).put_secret_value(SecretId="some/0", SecretString="still written")
     three.node_command(live, "remove", three.node_id(silent))  # the silent one may go

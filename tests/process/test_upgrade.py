@@ -53,9 +53,9 @@ def start_by_itself(cluster, load, node, data):
     others = [n for n in cluster.nodes_of(REGION) if n != node]
     shutil.copytree(data, cluster.node_data(node))
     cluster.start(node, wait=False)
-    eventually(lambda: f"this release is too old for it: it needs level {LEVEL + 1}" in cluster.tail(node), what="its own word")
+    eventually(lambda: f"too old: the other node requires level {LEVEL + 1}" in cluster.tail(node), what="its own word")
     leader = cluster.wait_leader(REGION)
-    refusal = re.compile(f'from="{cluster.node_id(node)}".* reason="its release is too old: it knows levels up to {LEVEL}')
+    refusal = re.compile(f'from="{cluster.node_id(node)}".* reason=".* release is too old: it supports levels up to {LEVEL}')
     eventually(lambda: any(refusal.search(cluster.tail(n)) for n in others), what="its peers' word")
     eventually(lambda: levels(cluster, leader)[1][cluster.nodes_of(REGION).index(node)] == LEVEL, what="its level in the list")
     load.go_on(20)
@@ -103,7 +103,7 @@ def test_nodes_change_back_and_forth_until_the_level_is_raised():
                 load.go_on(20)
                 if node != last:
                     reason = refused(three, choice.choice(nodes), "raise-level")
-                    assert f"knows levels up to {LEVEL}, and the region is at level {LEVEL}" in reason, reason
+                    assert f"supports levels up to {LEVEL}, and the region is at level {LEVEL}" in reason, reason
                     assert any(three.node_id(n) in reason for n in (followers + [last])[i + 1:]), reason
             assert levels(three, nodes[0]) == (LEVEL, [LEVEL + 1] * 3)
             # What the next release brings is off until then, so that each can go back.
@@ -111,12 +111,12 @@ def test_nodes_change_back_and_forth_until_the_level_is_raised():
             node = followers[0]
             change(three, node, BINARY)
             load.go_on(20)
-            assert f"knows levels up to {LEVEL}" in refused(three, node, "raise-level")
+            assert f"supports levels up to {LEVEL}" in refused(three, node, "raise-level")
             # The last word of one that is silent counts.
             three.stop(node)
             older, kept = three.folder / "older", three.folder / "kept"
             shutil.copytree(three.node_data(node), older)
-            assert f"{three.node_id(node)} runs a release that knows levels up to {LEVEL}" in refused(three, last, "raise-level")
+            assert f"{three.node_id(node)} runs a release that supports levels up to {LEVEL}" in refused(three, last, "raise-level")
             three.binaries[node] = NEXT
             three.start(node)
             wait_voter(three, three.wait_leader(REGION), node)
@@ -130,16 +130,16 @@ def test_nodes_change_back_and_forth_until_the_level_is_raised():
             load.clients[:] = [three.client(REGION, via=n) for n in nodes if n != node]
             three.kill(node)
             eventually(lambda: not members(three, last)[three.node_id(node)]["live"], what="the silence")
-            assert f"{three.node_id(node)} is a member and does not answer" in refused(three, last, "raise-level")
+            assert f"{three.node_id(node)} does not answer" in refused(three, last, "raise-level")
             said = fails_to_start(three, node, BINARY)
-            assert f"region at level {LEVEL + 1}, this release of Redoubt knows levels up to {LEVEL}" in said, said
+            assert f"is at level {LEVEL + 1}, but this release of Redoubt supports levels up to {LEVEL}" in said, said
             assert f"levels up to {LEVEL}" in refused(three, node, "recover", "--force-single", "yes-i-lose-what-others-have")
             # and is refused with older ones, before it is told anything that it would misread.
             three.node_data(node).rename(kept)
             start_by_itself(three, load, node, older)
             # The release after the next takes no region of this level, but one of the next.
             said = fails_to_start(three, node, AFTER_NEXT)
-            assert f"region at level {LEVEL}, this release of Redoubt takes levels from {LEVEL + 1} on" in said, said
+            assert f"is at level {LEVEL}, but this release of Redoubt needs at least level {LEVEL + 1}" in said, said
             shutil.rmtree(three.node_data(node))
             kept.rename(three.node_data(node))
             three.start(node)

@@ -46,12 +46,12 @@ enum errc transport_identity_load(const struct tls_files *files, const char *reg
         errc = err_set(err, ERR_INVALID_PARAMETER, "%s: the certificate names no region", path);
     } else if (strcmp(name.region, region) != 0) {
         errc = err_set(err, ERR_INVALID_PARAMETER,
-                       "%s: the certificate is of region %s, and this node of %s", path,
+                       "%s: the certificate is for region %s, but this node is in %s", path,
                        name.region, region);
     } else if (name.node != node) {
         errc = err_set(err, ERR_INVALID_PARAMETER,
-                       "%s: the certificate names %s node. Make one for this node, with `redoubt "
-                       "region cert --node %s`",
+                       "%s: the certificate names %s node. Create a certificate for this node with "
+                       "`redoubt region cert --node %s`",
                        path, name.node == 0 ? "no" : "another", self);
     }
     if (errc == OK) {
@@ -88,7 +88,7 @@ static void on_connection(uv_stream_t *listener, int status) {
 
 static enum errc listen_at(const char *address, struct listening *ret, struct err *err) {
     char host[LIMIT_ADDRESS + 1], port[6];
-    struct err why = {.message = "an address is host:port"};
+    struct err why = {.message = "the address must be host:port"};
     enum errc code = ERR_INVALID_PARAMETER;
 
     if (member_address_split(address, host, port)) {
@@ -247,7 +247,7 @@ void transport_close(struct transport *transport, void (*closed_cb)(void *arg)) 
     }
     transport->n_peers = 0;
     while (transport->streams != NULL) {
-        stream_close(transport->streams, "this node stops");
+        stream_close(transport->streams, "this node is stopping");
     }
     for (size_t i = 0; i < transport->n_listeners; i++) {
         uv_close((uv_handle_t *)&transport->listeners[i], on_own_closed);

@@ -181,7 +181,7 @@ static void on_timer_closed(uv_handle_t *handle) {
 void peer_remove(struct peer *peer) {
     peer->is_removed = true;
     if (peer->stream != NULL) {
-        stream_close(peer->stream, "no member any more");
+        stream_close(peer->stream, "the node is no longer a member");
     }
     uv_close((uv_handle_t *)&peer->timer, on_timer_closed);
 }

@@ -315,16 +315,16 @@ static const char *judge_hello(const struct stream *stream, const struct frame_h
     const struct transport *transport = stream->transport;
 
     if (hello->version_min > FRAME_VERSION_NEWEST || hello->version_max < FRAME_VERSION) {
-        return "its version of this protocol is another one";
+        return "the other node uses an incompatible protocol version";
     }
     if (strcmp(hello->region, transport->region) != 0) {
-        return "it says that it is of another region";
+        return "the other node reports a different region";
     }
     if (hello->node != stream->node) {
-        return "it says that it is another node than its certificate names";
+        return "the other node's id does not match its certificate";
     }
     if (hello->target != transport->options.self) {
-        return "it looks for another node";
+        return "the other node expected a different node at this address";
     }
     return NULL;
 }
@@ -337,16 +337,17 @@ static const char *judge_levels(const struct transport *transport, const struct 
     const struct transport_options *ours = &transport->options;
 
     if (hello->level_max < ours->level_min) {
-        (void)snprintf(out, REASON,
-                       "its release is too old: it knows levels up to %u, %u is needed here",
-                       hello->level_max, ours->level_min);
+        (void)snprintf(
+            out, REASON,
+            "the other node's release is too old: it supports levels up to %u, but %u is required",
+            hello->level_max, ours->level_min);
         return out;
     }
     if (ours->level_max < hello->level_min) {
-        (void)snprintf(
-            out, REASON,
-            "this release is too old for it: it needs level %u, this node knows up to %u",
-            hello->level_min, ours->level_max);
+        (void)snprintf(out, REASON,
+                       "this release is too old: the other node requires level %u, but this node "
+                       "supports up to %u",
+                       hello->level_min, ours->level_max);
         return out;
     }
     return NULL;
@@ -390,8 +391,9 @@ static void refuse_levels(struct stream *stream, const struct frame_hello *hello
 static void on_hello(struct stream *stream, struct core_bytes payload) {
     struct transport *transport = stream->transport;
     struct frame_hello hello;
-    const char *fault = frame_hello_decode(payload, &hello) != OK ? "its hello is malformed"
-                                                                  : judge_hello(stream, &hello);
+    const char *fault = frame_hello_decode(payload, &hello) != OK
+                            ? "the other node's hello is malformed"
+                            : judge_hello(stream, &hello);
     char node[TRANSPORT_NODE_TEXT], text[REASON];
 
     if (fault != NULL) {
@@ -432,15 +434,15 @@ static void on_identified(struct stream *stream) {
     struct tls_name name;
 
     if (!tls_stream_peer(stream->tls, &name)) {
-        stream_close(stream, "its certificate names no region");
+        stream_close(stream, "the other node's certificate names no region");
     } else if (strcmp(name.region, transport->region) != 0) {
-        stream_close(stream, "its certificate is another region's");
+        stream_close(stream, "the other node's certificate is for a different region");
     } else if (name.node == 0) {
-        stream_close(stream, "its certificate names no node");
+        stream_close(stream, "the other node's certificate has no node id");
     } else if (name.node == transport->options.self) {
-        stream_close(stream, "its certificate is this node's own");
+        stream_close(stream, "the other node's certificate has this node's id");
     } else if (stream->peer != NULL && name.node != stream->node) {
-        stream_close(stream, "its certificate is another node's");
+        stream_close(stream, "the certificate at this address belongs to a different node");
     } else {
         stream->node = name.node;
         enter(stream, STREAM_HELLO);
@@ -457,7 +459,7 @@ static void on_report(struct stream *stream, struct core_bytes payload) {
     struct frame_report report;
 
     if (frame_report_decode(payload, &report) != OK) {
-        stream_close(stream, "a report is malformed");
+        stream_close(stream, "a status report is malformed");
     } else if (options->report_cb != NULL) {
         options->report_cb(options->arg, stream->node, &report);
     }
@@ -476,7 +478,7 @@ static void on_frame(struct stream *stream, enum frame_kind kind, struct core_by
     } else if (kind == FRAME_REPORT) {
         on_report(stream, payload);
     } else if (frame_place_decode(payload, &place) != OK) {
-        stream_close(stream, "a place is malformed");
+        stream_close(stream, "an address announcement is malformed");
     } else if (options->place_cb != NULL) {
         options->place_cb(options->arg, place.node, place.address);
     }
@@ -492,8 +494,8 @@ static void take_frames(struct stream *stream) {
         size_t size = 0;
         if (frame_peek(in->data + at, in->len - at, is_open ? FRAME_MESSAGE : FRAME_HELLO, &size) !=
             OK) {
-            stream_close(stream,
-                         is_open ? "a frame is malformed" : "it does not begin with a hello");
+            stream_close(stream, is_open ? "a frame is malformed"
+                                         : "the stream does not begin with a hello");
             return;
         }
         if (in->len - at < size) {
@@ -505,7 +507,7 @@ static void take_frames(struct stream *stream) {
         if (!is_open) {
             on_hello(stream, payload);
         } else if (stream->peer != NULL) {
-            stream_close(stream, "the side that was dialled sent a message");
+            stream_close(stream, "the other node sent a message on a one-way stream");
         } else {
             on_frame(stream, kind, payload);
         }
@@ -737,11 +739,11 @@ void stream_tick(struct stream *stream) {
 
     if (stream->phase < STREAM_OPEN && now - stream->since_ms >= begin_deadline_ms(stream)) {
         stream_close(stream,
-                     stream->phase == STREAM_CONNECTING ? "no answer" : "no handshake in time");
+                     stream->phase == STREAM_CONNECTING ? "no answer" : "the handshake timed out");
         return;
     }
     if (stream->phase != STREAM_CONNECTING && is_unheard(stream, now)) {
-        stream_close(stream, "the other machine is silent");
+        stream_close(stream, "the other machine stopped responding");
         return;
     }
     if (stream->phase < STREAM_OPEN) {
@@ -757,7 +759,7 @@ void stream_tick(struct stream *stream) {
             stream->left_bytes = left;
             stream->left_ms = now;
         } else if (now - stream->left_ms >= LIMIT_TRANSPORT_STALL_MS) {
-            stream_close(stream, "it takes nothing any more");
+            stream_close(stream, "the other node stopped reading from the stream");
             return;
         }
     }

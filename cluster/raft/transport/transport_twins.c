@@ -47,8 +47,8 @@ static void tell(const struct twins *twins) {
     transport_node_text(twins->node, node);
     LOG_WARN("transport.twins", F_STR("node", node), F_STR("address", twins->runs[0].address),
              F_STR("other", twins->runs[1].address),
-             F_STR("detail", "two processes run with this node's identity: neither is listened to "
-                             "until one of them is stopped"));
+             F_STR("detail", "two processes run with this node's identity. Both are ignored until "
+                             "you stop one of them"));
 }
 
 /* Records the twins and closes both streams. Each process learns of the other when it

@@ -59,7 +59,7 @@ static void test_input_output_and_end(void **state) {
     assert_string_equal(printed, "two words");
     run.output_max = 8;
     assert_int_equal(shell("cat", run), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "printed too much");
+    assert_string_equal(err.message, "printed too much output");
     assert_int_equal(shell("yes", run), ERR_UNAVAILABLE);
     assert_int_equal(shell("cat; exit 3", speaks), ERR_INVALID_REQUEST);
     assert_string_equal(err.message, "failed with status 3");
@@ -165,7 +165,7 @@ static void test_time(void **state) {
     int64_t before = now_ms();
 
     assert_int_equal(shell("sleep 1000", run), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "took too long");
+    assert_string_equal(err.message, "timed out");
     assert_int_equal(shell("trap '' TERM INT HUP; while :; do sleep 1; done", run),
                      ERR_UNAVAILABLE);
     assert_int_equal(shell("exec >&-; sleep 1000", run), ERR_UNAVAILABLE);

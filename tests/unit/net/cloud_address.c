@@ -74,9 +74,9 @@ static void test_whose_lists_are_behind(void **state) {
 
 static void test_what_is_wrong_is_named(void **state) {
     expect_refused("host:7500", "must be aws:");
-    expect_refused("aws:,host:7500", "no other address");
-    expect_refused("aws:sm.example.org", "sm.example.org is no URL");
-    expect_refused("aws:?names=app/*", "names is none of name, region");
+    expect_refused("aws:,host:7500", "only address");
+    expect_refused("aws:sm.example.org", "sm.example.org is not a URL");
+    expect_refused("aws:?names=app/*", "unknown parameter names: use name, region");
     expect_refused("aws:?name=", "name has no value");
     expect_refused("aws:?name", "name has no value");
     expect_refused("aws:?interval=0", "interval must be a number from 1 to 86400");

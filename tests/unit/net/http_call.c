@@ -77,7 +77,7 @@ static void test_an_answer_without_end(void **state) {
     assert_int_equal(post((struct http_call){.len = 0}, 4), OK);
     plain_answer(server, longer);
     assert_int_equal(post((struct http_call){.len = 0}, 4), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "its answer is too long");
+    assert_string_equal(err.message, "the response is too long");
     plain_stop(server); /* it may still be sending */
     server = plain_start();
     free(longer);
@@ -190,9 +190,9 @@ static void test_a_crowded_door(void **state) {
 static void test_why_there_is_none(void **state) {
     plain_answer(server, "no HTTP\r\n\r\n");
     assert_int_equal(post((struct http_call){.len = 0}, 0), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "its answer is not HTTP");
+    assert_string_equal(err.message, "the response is not HTTP");
     assert_int_equal(post((struct http_call){.url = "http://127.0.0.1:1/"}, 0), ERR_UNAVAILABLE);
-    assert_string_equal(err.message, "nobody answers at its address");
+    assert_string_equal(err.message, "cannot connect to the server");
 }
 
 /* --- URLs --- */

@@ -93,7 +93,7 @@ static void test_what_it_refuses(void **state) {
     expect_refused(faults, many, LIMIT_PEERS + 1, "at most");
     expect_refused(faults, bad, 2, "twice");
     bad[0].region[0] = '\0';
-    expect_refused(faults, bad, 1, "to a region or to a node");
+    expect_refused(faults, bad, 1, "either a region or a node");
     bad[1].to.delay_ms = LINK_DELAY_MS_MAX + 1;
     expect_refused(faults, bad + 1, 1, "delay");
     bad[1].to.delay_ms = LINK_DELAY_MS_MAX;

@@ -163,7 +163,7 @@ static void test_lists_that_are_none(void **state) {
         }
     }
     assert_int_equal(outbound_check("10.0.0.0/8, all", &err), ERR_INVALID_PARAMETER);
-    assert_memory_equal(err.message, "all is no network", 17);
+    assert_memory_equal(err.message, "all is not a network", 20);
 }
 
 static void test_names(void **state) {

@@ -299,9 +299,9 @@ static void test_what_goes_wrong(void **state) {
     uint64_t before_ms;
     struct peer_call *call;
 
-    assert_unreachable(client, "/declared", "over the limit");
-    assert_unreachable(client, "/endless", "over the limit");
-    assert_unreachable(client, "/head", "over the limit");
+    assert_unreachable(client, "/declared", "too large");
+    assert_unreachable(client, "/endless", "too large");
+    assert_unreachable(client, "/head", "too large");
     assert_unreachable(client, "/garbage", NULL);
     assert_unreachable(client, "/drop", NULL);
 

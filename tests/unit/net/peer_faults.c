@@ -119,7 +119,7 @@ static uint64_t end(struct asked *asked, enum errc code, bool is_unsent) {
         assert_int_equal(asked->call->response.len, 5);
     } else {
         assert_int_equal(asked->call->response.len, 0);
-        assert_non_null(strstr(asked->call->error, "on purpose"));
+        assert_non_null(strstr(asked->call->error, "injected fault"));
     }
     peer_call_free(asked->call);
     return asked->end_ms - asked->begin_ms;

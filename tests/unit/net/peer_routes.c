@@ -340,7 +340,7 @@ static void test_a_region_that_moves(void **state) {
     (void)pthread_mutex_unlock(&lock);
     assert_int_equal(call->code, ERR_REGION_UNREACHABLE);
     assert_true(call->is_unsent);
-    assert_string_equal(call->error, "the region is no peer any more");
+    assert_string_equal(call->error, "the region is no longer a peer");
     peer_call_free(call);
     peer_client_stop(client);
     assert_int_equal(atomic_load(&before->n_requests), 2);
@@ -501,7 +501,7 @@ static void test_another_regions_certificate(void **state) {
     struct err err;
 
     assert_int_equal(peer_client_new(&options, &client, &err), ERR_INVALID_PARAMETER);
-    assert_non_null(strstr(err.message, "is of region us-west-2, and this node of us-east-1"));
+    assert_non_null(strstr(err.message, "is for region us-west-2, but this node is in us-east-1"));
 }
 
 int main(void) {

@@ -77,8 +77,8 @@ static void assert_fetch_fails(const char *url, bool is_public, const char *word
 }
 
 static void test_identity_providers(void **state) {
-    assert_fetch_fails("https://here.test/", true, "no public network");
-    assert_fetch_fails("https://10.0.0.1/", true, "no public network");
+    assert_fetch_fails("https://here.test/", true, "is not public");
+    assert_fetch_fails("https://10.0.0.1/", true, "is not public");
     assert_fetch_fails("https://gone.test/", true, "cannot resolve its host");
     assert_fetch_fails("https://gone.test/", false, "refused the call (HTTP status 403)");
     assert_request(1, "CONNECT gone.test:443 ");

@@ -44,7 +44,7 @@ static void test_no_private_address(void **state) {
     place.url = url;
     buf_init(&out, 64);
     assert_int_equal(web_fetch(&place, NULL, &out, &err), ERR_UNAVAILABLE);
-    assert_non_null(strstr(err.message, "no public network"));
+    assert_non_null(strstr(err.message, "is not public"));
     assert_false(somebody_came(listener));
     place.is_public = false;
     assert_int_equal(web_fetch(&place, &is_cancelled, &out, &err), ERR_UNAVAILABLE);

@@ -351,7 +351,7 @@ static void test_a_copy_changes_nothing_itself(void **state) {
 
     make_home(&pair->copy, EAST, false);
     expect_refusal(change(&pair->copy, "user/" ACCOUNT "/u0001", NULL), ERR_UNAVAILABLE,
-                   "Identities change in the region us-east-1.");
+                   "Identities can be changed only in their home region, us-east-1.");
 }
 
 /* More deletions than the home remembers: the copy gets everything again, and loses the rest. */

@@ -397,7 +397,7 @@ static void test_who_holds_it(void **state) {
     struct server *right = start_node(NODE_ONE);
 
     fetch(manifest);
-    wait_error("not known");
+    wait_error("is unknown");
     point_to(0x11, wrong);
     wait_error("0000000000000011.us-east-1.redoubt");
     assert_int_equal(atomic_load(&wrong->n_requests), 0);

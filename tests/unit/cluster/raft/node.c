@@ -311,7 +311,7 @@ static void test_data_of_a_level_that_is_not_known_are_refused(void **state) {
         uint64_t hash;
         set_level(levels[i]);
         assert_int_equal(start_as("us-east-1", &err), ERR_LEVEL);
-        assert_non_null(strstr(err.message, "nothing was changed"));
+        assert_non_null(strstr(err.message, "Nothing was changed"));
         hash = state_hash();
         assert_int_equal(node_force_single(engine, 7, "self", &err), ERR_LEVEL);
         assert_int_equal(state_hash(), hash);

@@ -209,7 +209,7 @@ static void test_a_third_that_is_typed_waits(void **state) {
 
     rotate();
     status = ask_for(ROOT_UNSEAL, root_text(C), ERR_INVALID_REQUEST);
-    assert_non_null(strstr(status->why, "a third root key has to wait"));
+    assert_non_null(strstr(status->why, "cannot add a third root key"));
     expect_held(status, A, B);
 }
 

@@ -116,7 +116,8 @@ static void test_profiles(void **state) {
                      0);
     assert_reads("P k p t us-west-2 https://all");
     assert_int_equal(setenv("AWS_PROFILE", "sso", 1), 0);
-    assert_reads("the profile sso has sso_session, and Redoubt cannot sign on. Run eval \"$(aws "
+    assert_reads("the profile sso has sso_session, but Redoubt does not support single sign-on. "
+                 "Run eval \"$(aws "
                  "configure export-credentials --format env)\" first, or name that command with "
                  "--format process as the credential_process of another profile");
 }

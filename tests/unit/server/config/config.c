@@ -157,9 +157,9 @@ static void test_refusals_name_the_line(void **state) {
                    "as 10.0.0.0/8");
     expect_refused("[node]\nregion = us-west-2\n", "[node] region: is given twice");
     expect_refused("[node]\nnonsense\n", "not a setting: key = value is expected");
-    expect_refused("[raft]\nmembers = \"a\n", "[raft] members: the quote has no end");
+    expect_refused("[raft]\nmembers = \"a\n", "[raft] members: the closing quote is missing");
     expect_refused("[raft]\nmembers = \"a\" b\n",
-                   "[raft] members: there is more behind the quotes");
+                   "[raft] members: unexpected text after the closing quote");
     expect_refused("[api]\ntls_client_ca = ; nobody\n",
                    "[api] tls_client_ca: has no value: give one, or leave the line out");
 }
@@ -299,7 +299,7 @@ static void test_comments_behind_paths(void **state) {
     config_free(config);
     assert_int_equal(rmdir(folder), 0);
     assert_int_equal(load(text, &config, &err), ERR_INVALID_PARAMETER);
-    (void)snprintf(message, sizeof(message), "%s:%d: [audit] file: does a comment begin", path,
+    (void)snprintf(message, sizeof(message), "%s:%d: [audit] file: the ; or # is ambiguous", path,
                    NEEDED_LINES + 2);
     assert_memory_equal(err.message, message, strlen(message));
     config = must_load(NEEDED "[audit]\nfile = /tmp ;where it has to be\n");

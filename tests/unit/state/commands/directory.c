@@ -152,7 +152,8 @@ static void test_only_the_home_changes_it(void **state) {
     expect_ok(change(&m, &create));
     (void)snprintf(m.region, sizeof(m.region), "%s", WEST);
     expect_refusal(change(&m, &(struct change){.expected = {BOB}, .puts = {"bob"}}),
-                   ERR_UNAVAILABLE, "Identities change in the region " EAST ".");
+                   ERR_UNAVAILABLE,
+                   "Identities can be changed only in their home region, " EAST ".");
     machine_fini(&m);
 }
 

@@ -43,7 +43,7 @@ static void test_a_level_only_rises(void **state) {
     assert_int_equal(level_of(m), 7);
     expect_ok(set_level(m, 7));
     expect_refusal(set_level(m, 6), ERR_INVALID_REQUEST,
-                   "The region is at level 7 already; it never falls.");
+                   "The region is already at level 7, and its level cannot be lowered.");
     expect_refusal(set_level(m, 0), ERR_MALFORMED, NULL);
     assert_int_equal(level_of(m), 7);
 }

@@ -121,7 +121,7 @@ static void test_a_secret_with_replicas_is_not_replaced(void **state) {
     expect_ok(do_add(&r->east, &(struct call){.name = "a", .targets = {SOUTH}}));
     const uint64_t before = machine_hash(&r->east);
     expect_refusal(restore(&r->east, newest_id(&r->east)), ERR_INVALID_REQUEST,
-                   "The secret that has the name a now has replicas. Call "
+                   "The current secret named a has replicas. Call "
                    "RemoveRegionsFromReplication first.");
     assert_int_equal(machine_hash(&r->east), before);
 }

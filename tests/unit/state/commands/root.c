@@ -59,7 +59,7 @@ static void test_one_root_key_follows_another(void **state) {
     expect_root(m, 1, false);
     expect_ok(root_set(m, 0, 1)); /* another leader says the same */
     expect_refusal(root_set(m, 0, 2), ERR_INVALID_REQUEST,
-                   "Another root key is the region's by now.");
+                   "The region's root key has changed in the meantime.");
     expect_ok(root_set(m, 1, 2));
     expect_root(m, 2, true);
     expect_refusal(root_set(m, 1, 3), ERR_INVALID_REQUEST, NULL);

@@ -288,18 +288,18 @@ static void test_sentences_of_the_other_failures(void **state) {
         const char *message;
     } rows[] = {
         {V(KEY_UNUSABLE), "Replication failed: KMS key alias/aws/secretsmanager of region "
-                          "eu-west-1 does not exist, is disabled or is to be deleted."},
+                          "eu-west-1 does not exist, is disabled or is pending deletion."},
         {V(VALUE_UNREADABLE),
-         "Replication failed: A version of the secret cannot be decrypted in its own region. Look "
-         "at the KMS key there, and at the version with AWSPREVIOUS or a label of your own."},
+         "Replication failed: A version of the secret cannot be decrypted in the primary region. "
+         "Check the secret's KMS key, and the keys of older versions such as AWSPREVIOUS."},
         {V(UNKNOWN_REGION), "Replication failed: Region eu-west-1 is not part of this deployment."},
         {V(REFUSED),
          "Replication failed: Region eu-west-1 does not accept the secret as this release sends "
          "it. Run the same release in both regions, then replicate again."},
         {V(TOO_LARGE),
          "Replication failed: The versions of the secret are too large together for region "
-         "eu-west-1. Remove staging labels from those that are not needed."},
-        {(Redoubt__Verdict)99, "Replication failed: Region eu-west-1 does not take the secret."},
+         "eu-west-1. Remove the staging labels from versions that are not needed."},
+        {(Redoubt__Verdict)99, "Replication failed: Region eu-west-1 did not accept the secret."},
     };
     struct regions *r = *state;
 
@@ -422,7 +422,7 @@ static void test_an_answer_follows_an_unknown_region(void **state) {
     settle(&r->east, answer);
     expect_link(&r->east, WEST, LINK_FAILED,
                 "Replication failed: KMS key alias/aws/secretsmanager of region eu-west-1 does not "
-                "exist, is disabled or is to be deleted.");
+                "exist, is disabled or is pending deletion.");
     redoubt__outcome_batch__free_unpacked(answer, NULL);
     shipment_free(&again);
 }
@@ -450,10 +450,11 @@ static void test_a_replica_that_knows_more_is_no_success(void **state) {
 
     r->east.level = LEVEL_OF_LIVES - 1;
     meet_a_later_link(r);
-    expect_link(&r->east, WEST, LINK_FAILED,
-                "Replication failed: Region eu-west-1 has a newer state of the secret than this "
-                "region, or has deleted it for good. Remove the region from replication, then add "
-                "it again.");
+    expect_link(
+        &r->east, WEST, LINK_FAILED,
+        "Replication failed: Region eu-west-1 has a newer state of the secret than this "
+        "region, or has deleted it permanently. Remove the region from replication, then add "
+        "it again.");
 }
 
 /* Nothing but the link was lost. */

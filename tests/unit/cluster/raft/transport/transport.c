@@ -219,8 +219,9 @@ static void test_nodes_without_a_common_level_refuse_each_other(void **state) {
         assert_int_equal(nodes[0].hello.level_min, 5);
         assert_int_equal(nodes[1].hello.level_max, 4);
         assert_non_null(strstr(rig_peer(from, to->id).error,
-                               dialler == 0 ? "this release is too old for it: it needs level 5"
-                                            : "its release is too old: it knows levels up to 4"));
+                               dialler == 0
+                                   ? "this release is too old: the other node requires level 5"
+                                   : "node's release is too old: it supports levels up to 4"));
         assert_false(rig_is_connected(from, to->id));
         assert_false(rig_say(from, to->id, "hear me"));
         transport_set_members(from->transport, NULL, 0);
@@ -654,8 +655,9 @@ static void test_certificates_are_read_again(void **state) {
     copy_file(rig_cert[NODE_2], cert);
     copy_file(rig_key[NODE_2], key);
     assert_int_equal(transport_reload(node.transport, &options.tls, &err), ERR_INVALID_PARAMETER);
-    assert_non_null(strstr(err.message, "names another node. Make one for this node, with `redoubt "
-                                        "region cert --node 0000000000000001`"));
+    assert_non_null(strstr(err.message,
+                           "names another node. Create a certificate for this node with `redoubt "
+                           "region cert --node 0000000000000001`"));
     next = raw_connect(&node, NODE_2);
     RIG_UNTIL(raw_is_open(&next));
     raw_close(&next);

@@ -34,7 +34,7 @@ static void test_a_node_is_what_its_certificate_says(void **state) {
     options = rig_options(&other, NODE_2);
     options.listen = node.listener;
     assert_int_equal(transport_new(&options, &transport, &err), ERR_IO);
-    assert_non_null(strstr(err.message, "another process listens there"));
+    assert_non_null(strstr(err.message, "another process is already listening"));
     options.listen = "nowhere";
     assert_int_equal(transport_new(&options, &transport, &err), ERR_INVALID_PARAMETER);
     options.listen = "nowhere.invalid:7600";
@@ -323,7 +323,7 @@ static void test_garbage_and_silence(void **state) {
     (void)snprintf(address, sizeof(address), "127.0.0.1:%u,127.0.0.1:1", port);
     transport_set_members(node.transport, (const struct core_server[]){{2, address}}, 1);
     RIG_UNTIL(rig_peer(&node, 2).error[0] != '\0');
-    assert_string_equal(rig_peer(&node, 2).error, "no handshake in time");
+    assert_string_equal(rig_peer(&node, 2).error, "the handshake timed out");
     (void)close(listener);
     rig_stop(&node);
     rig_close();
