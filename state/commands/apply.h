@@ -4,7 +4,9 @@
 
 #include "state/commands/command.h"
 
-#define X(number, symbol, type, level, sentence) command_apply_fn type##_apply;
+#define X(number, symbol, message, level, type)                                                    \
+    void message##_apply(struct txn *txn, const struct apply_context *context,                     \
+                         const Redoubt__##type *command, Redoubt__Result *result);
 #include "state/commands/command.def"
 #undef X
 

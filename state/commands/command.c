@@ -30,14 +30,22 @@ const struct command_levels command_levels = {
 #define LEVEL_OF(number, required)                                                                 \
     (AHEAD > 0 && (number) == COMMAND_JOIN_TOKEN_SET ? NEWEST + 1 : (required))
 
+/* Each apply function takes its own message type, so the table holds adapters that cast to it. */
+#define X(number, symbol, message, required, message_type)                                         \
+    static void message##_dispatch(struct txn *txn, const struct apply_context *context,           \
+                                   const ProtobufCMessage *command, Redoubt__Result *result) {     \
+        message##_apply(txn, context, (const Redoubt__##message_type *)command, result);           \
+    }
+#include "state/commands/command.def"
+#undef X
+
 const struct command_kind command_kinds[] = {
-#define X(number, symbol, message, required, text)                                                 \
+#define X(number, symbol, message, required, message_type)                                         \
     {.type = (number),                                                                             \
      .level = LEVEL_OF(number, required),                                                          \
      .name = #symbol,                                                                              \
-     .sentence = (text),                                                                           \
      .descriptor = &redoubt__##message##__descriptor,                                              \
-     .apply = message##_apply},
+     .apply = message##_dispatch},
 #include "state/commands/command.def"
 #undef X
 };

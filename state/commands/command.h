@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 enum command_type {
-#define X(number, symbol, type, level, sentence) COMMAND_##symbol = (number),
+#define X(number, symbol, message, level, type) COMMAND_##symbol = (number),
 #include "state/commands/command.def"
 #undef X
 };
@@ -43,7 +43,6 @@ struct command_kind {
     uint16_t type;
     uint16_t level;
     const char *name;
-    const char *sentence;
     const ProtobufCMessageDescriptor *descriptor;
     command_apply_fn *apply;
 };

@@ -5,17 +5,12 @@
 
 #include <stdlib.h>
 
-static void contact_release(Redoubt__Contact **contact) {
-    redoubt__contact__free_unpacked(*contact, NULL);
-}
-
 static Redoubt__Contact *state_contact(struct txn *txn, const char *region) {
     Redoubt__Contact *contact = NULL;
 
     CHECK(view_contact(txn_view(txn), region, &contact) == OK);
     if (contact == NULL) {
-        contact = must_calloc(1, sizeof(*contact));
-        redoubt__contact__init(contact);
+        contact = message_new(&redoubt__contact__descriptor);
         text_set(&contact->region, region);
     }
     return contact;
@@ -88,8 +83,7 @@ static bool moments_are_equal(const Redoubt__Moment *a, const Redoubt__Moment *b
 
 static void moment_set(Redoubt__Moment **field, uint64_t life, uint64_t index) {
     if (*field == NULL) {
-        *field = must_calloc(1, sizeof(**field));
-        redoubt__moment__init(*field);
+        *field = message_new(&redoubt__moment__descriptor);
     }
     (*field)->has_life = true;
     (*field)->life = life;

@@ -36,15 +36,14 @@ static bool create_is_valid(const Redoubt__CopyCreate *copy) {
 }
 
 void copy_create_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__CopyCreate *copy = (const Redoubt__CopyCreate *)command;
+                       const Redoubt__CopyCreate *copy, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!create_is_valid(copy)) {
         refuse_malformed(result);
         return;
     }
-    secret_create_apply(txn, context, &copy->create->base, result);
+    secret_create_apply(txn, context, copy->create, result);
     if (result->code != OK) {
         return;
     }
@@ -81,9 +80,8 @@ static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *res
 
 static void link_new(const struct apply_context *context, const Redoubt__CopyLink *add,
                      Redoubt__Secret *secret, Redoubt__Secret *copy) {
-    Redoubt__AccountLink *link = must_calloc(1, sizeof(*link));
+    Redoubt__AccountLink *link = message_new(&redoubt__account_link__descriptor);
 
-    redoubt__account_link__init(link);
     text_set(&link->account, add->copy->account);
     text_set(&link->name, copy->name);
     text_set(&link->suffix, copy->suffix);
@@ -107,8 +105,7 @@ static void link_try(struct txn *txn, const Redoubt__CopyLink *add, Redoubt__Sec
 }
 
 void copy_link_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__CopyLink *add = (const Redoubt__CopyLink *)command;
+                     const Redoubt__CopyLink *add, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     AUTO(secret_release) Redoubt__Secret *copy = NULL;
 
@@ -151,8 +148,7 @@ void copy_link_apply(struct txn *txn, const struct apply_context *context,
 }
 
 void copy_unlink_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__CopyUnlink *remove = (const Redoubt__CopyUnlink *)command;
+                       const Redoubt__CopyUnlink *remove, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!ref_is_valid(remove->ref) || !whole_ref_is_valid(remove->copy) ||
@@ -240,8 +236,7 @@ static void note_failure(struct txn *txn, const Redoubt__CopyPut *put, Redoubt__
 }
 
 void copy_put_apply(struct txn *txn, const struct apply_context *context,
-                    const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__CopyPut *put = (const Redoubt__CopyPut *)command;
+                    const Redoubt__CopyPut *put, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *primary = NULL;
     AUTO(secret_release) Redoubt__Secret *copy = NULL;
     Redoubt__AccountLink *link;

@@ -11,14 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void directory_release(Redoubt__Directory **directory) {
-    redoubt__directory__free_unpacked(*directory, NULL);
-}
-
-static void directory_entry_release(Redoubt__DirectoryEntry **entry) {
-    redoubt__directory_entry__free_unpacked(*entry, NULL);
-}
-
 /* Sets the first revision of a new directory. Other regions may hold copies of an earlier store's
  * directory, so revisions begin at the start time of this store's first incarnation. If that
  * incarnation has ended, changes may have been lost with it, so a revision gap is recorded. */
@@ -44,8 +36,7 @@ static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_c
 
     CHECK(view_directory(txn_view(txn), &directory) == OK);
     if (directory == NULL) {
-        directory = must_calloc(1, sizeof(*directory));
-        redoubt__directory__init(directory);
+        directory = message_new(&redoubt__directory__descriptor);
         text_set(&directory->home, context->region);
         directory->has_epoch = true;
         directory->epoch = 1;
@@ -282,8 +273,7 @@ static void count_members(struct txn *txn, Redoubt__Directory *directory,
 }
 
 void directory_change_apply(struct txn *txn, const struct apply_context *context,
-                            const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__DirectoryChange *change = (const Redoubt__DirectoryChange *)command;
+                            const Redoubt__DirectoryChange *change, Redoubt__Result *result) {
     AUTO(directory_release) Redoubt__Directory *directory = NULL;
 
     if (!change_is_valid(change)) {
@@ -366,8 +356,7 @@ static bool secrets_may_come(struct txn *txn, const Redoubt__DirectoryCopy *copy
 }
 
 void directory_copy_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__DirectoryCopy *copy = (const Redoubt__DirectoryCopy *)command;
+                          const Redoubt__DirectoryCopy *copy, Redoubt__Result *result) {
     AUTO(directory_release) Redoubt__Directory *directory = NULL;
 
     if (!copy_is_valid(copy)) {
@@ -405,8 +394,7 @@ static bool home_is_valid(const Redoubt__DirectoryHome *home) {
 }
 
 void directory_home_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__DirectoryHome *home = (const Redoubt__DirectoryHome *)command;
+                          const Redoubt__DirectoryHome *home, Redoubt__Result *result) {
     AUTO(directory_release) Redoubt__Directory *directory = NULL;
 
     if (!home_is_valid(home)) {
@@ -460,8 +448,7 @@ static void seal_one(struct txn *txn, const Redoubt__SealItem *item) {
 }
 
 void own_seal_apply(struct txn *txn, const struct apply_context *context,
-                    const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__OwnSeal *seal = (const Redoubt__OwnSeal *)command;
+                    const Redoubt__OwnSeal *seal, Redoubt__Result *result) {
     AUTO(root_release) Redoubt__Root *root = state_root(txn);
 
     if (!seal_is_valid(seal)) {

@@ -15,10 +15,6 @@
 
 enum { OPERATIONS_MAX = 32, OPERATION_MAX = 64, UTF8_MAX = 4 };
 
-static void grant_release(Redoubt__Grant **grant) {
-    redoubt__grant__free_unpacked(*grant, NULL);
-}
-
 static Redoubt__Grant *state_grant(struct txn *txn, const char *account, const char *key_id,
                                    const char *grant_id) {
     Redoubt__Grant *grant = NULL;
@@ -142,8 +138,7 @@ static void count(struct txn *txn, const char *account, Redoubt__Key *key, uint3
 }
 
 void grant_create_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__GrantCreate *create = (const Redoubt__GrantCreate *)command;
+                        const Redoubt__GrantCreate *create, Redoubt__Result *result) {
     AUTO(key_release) Redoubt__Key *key = NULL;
     AUTO(grant_release) Redoubt__Grant *same_id = NULL;
     struct search search;
@@ -175,8 +170,7 @@ void grant_create_apply(struct txn *txn, const struct apply_context *context,
  * prepares the command again and produces the client's error. */
 
 void grant_delete_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__GrantDelete *delete = (const Redoubt__GrantDelete *)command;
+                        const Redoubt__GrantDelete *delete, Redoubt__Result *result) {
     AUTO(key_release) Redoubt__Key *key = NULL;
     AUTO(grant_release) Redoubt__Grant *grant = NULL;
 

@@ -79,9 +79,8 @@ static bool values_are_missing(const Redoubt__InboundItem *item, const Redoubt__
 
 static void set_origin(Redoubt__Secret *secret, const char *region,
                        const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
-    Redoubt__Origin *origin = must_calloc(1, sizeof(*origin));
+    Redoubt__Origin *origin = message_new(&redoubt__origin__descriptor);
 
-    redoubt__origin__init(origin);
     text_set(&origin->region, region);
     origin->has_generation = true;
     origin->generation = item->generation;

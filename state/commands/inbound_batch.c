@@ -151,11 +151,10 @@ static Redoubt__Verdict judge(const struct inbound *in, const Redoubt__InboundIt
 /* The verdict, with what the sender's replica here is now. */
 static Redoubt__ItemVerdict *verdict_new(const struct inbound *in, const Redoubt__InboundItem *item,
                                          Redoubt__Verdict verdict) {
-    Redoubt__ItemVerdict *answer = must_calloc(1, sizeof(*answer));
+    Redoubt__ItemVerdict *answer = message_new(&redoubt__item_verdict__descriptor);
     AUTO(secret_release) Redoubt__Secret *local = NULL;
     Redoubt__ReplicaKey key;
 
-    redoubt__item_verdict__init(answer);
     answer->has_verdict = true;
     answer->verdict = verdict;
     if (!item_is_valid(item)) {
@@ -204,8 +203,7 @@ static void note_heard(struct txn *txn, const Redoubt__InboundBatch *batch) {
 }
 
 void inbound_batch_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__InboundBatch *batch = (const Redoubt__InboundBatch *)command;
+                         const Redoubt__InboundBatch *batch, Redoubt__Result *result) {
     size_t kept_bytes = 0;
     struct inbound in = {.txn = txn,
                          .context = context,

@@ -45,9 +45,8 @@ static void prune(Redoubt__JoinTokens *tokens, int64_t now_ms) {
 }
 
 static Redoubt__JoinToken *token_new(const Redoubt__JoinTokenSet *set) {
-    Redoubt__JoinToken *token = must_calloc(1, sizeof(*token));
+    Redoubt__JoinToken *token = message_new(&redoubt__join_token__descriptor);
 
-    redoubt__join_token__init(token);
     token->has_digest = true;
     bytes_set(&token->digest, &set->digest);
     token->has_expires_ms = true;
@@ -56,8 +55,7 @@ static Redoubt__JoinToken *token_new(const Redoubt__JoinTokenSet *set) {
 }
 
 void join_token_set_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__JoinTokenSet *set = (const Redoubt__JoinTokenSet *)command;
+                          const Redoubt__JoinTokenSet *set, Redoubt__Result *result) {
     AUTO(join_tokens_release) Redoubt__JoinTokens *tokens = NULL;
 
     if (!set_is_valid(set)) {
@@ -93,8 +91,7 @@ static bool use_is_valid(const Redoubt__JoinTokenUse *use) {
 }
 
 void join_token_use_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__JoinTokenUse *use = (const Redoubt__JoinTokenUse *)command;
+                          const Redoubt__JoinTokenUse *use, Redoubt__Result *result) {
     AUTO(join_tokens_release) Redoubt__JoinTokens *tokens = NULL;
     Redoubt__JoinToken *token;
 

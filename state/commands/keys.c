@@ -26,8 +26,7 @@ static bool key_is_valid(const Redoubt__Key *key) {
 }
 
 void key_create_apply(struct txn *txn, const struct apply_context *context,
-                      const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__KeyCreate *create = (const Redoubt__KeyCreate *)command;
+                      const Redoubt__KeyCreate *create, Redoubt__Result *result) {
     AUTO(text_release) char *present = NULL;
     AUTO(key_release) Redoubt__Key *same_id = NULL;
 
@@ -122,10 +121,8 @@ static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
     result->key = message_copy(&told.base);
 }
 
-void key_put_apply(struct txn *txn, const struct apply_context *context,
-                   const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__KeyPut *put = (const Redoubt__KeyPut *)command;
-
+void key_put_apply(struct txn *txn, const struct apply_context *context, const Redoubt__KeyPut *put,
+                   Redoubt__Result *result) {
     if (!account_is_valid(put->account) || !kms_key_is_valid(put->key)) {
         refuse_malformed(result);
         return;
@@ -176,8 +173,7 @@ static bool is_due(const Redoubt__KeyPurge *purge, const Redoubt__Key *key) {
 }
 
 void key_purge_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__KeyPurge *purge = (const Redoubt__KeyPurge *)command;
+                     const Redoubt__KeyPurge *purge, Redoubt__Result *result) {
     AUTO(key_release) Redoubt__Key *key = NULL;
 
     if (!account_is_valid(purge->account) || !kms_name_is_valid(purge->key_id) ||
@@ -211,8 +207,7 @@ static bool has_room(struct txn *txn, const char *account) {
 }
 
 void alias_put_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__AliasPut *put = (const Redoubt__AliasPut *)command;
+                     const Redoubt__AliasPut *put, Redoubt__Result *result) {
     AUTO(text_release) char *present = NULL;
     AUTO(key_release) Redoubt__Key *key = NULL;
 
@@ -240,8 +235,7 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
  * result is ERR_OUTDATED; the proposer then retries and produces the client's error. */
 
 void alias_delete_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__AliasDelete *alias = (const Redoubt__AliasDelete *)command;
+                        const Redoubt__AliasDelete *alias, Redoubt__Result *result) {
     AUTO(text_release) char *present = NULL;
 
     if (!account_is_valid(alias->account) || !kms_name_is_valid(alias->alias)) {

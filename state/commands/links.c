@@ -143,9 +143,8 @@ void link_put_dirty(struct txn *txn, const struct apply_context *context, const 
 void link_create(struct txn *txn, const struct apply_context *context, const char *account,
                  const Redoubt__Secret *secret, const Redoubt__ReplicaTarget *target, size_t place,
                  bool force) {
-    Redoubt__Link *link = must_calloc(1, sizeof(*link));
+    Redoubt__Link *link = message_new(&redoubt__link__descriptor);
 
-    redoubt__link__init(link);
     text_set(&link->region, target->region);
     link->has_generation = true;
     link->generation = (context->seq << LINK_PLACE_BITS | place) + context->generations;
@@ -325,10 +324,9 @@ void secret_put_changed(struct txn *txn, const struct apply_context *context, co
 static Redoubt__LinkStatus *status_of(struct txn *txn, const Redoubt__Secret *secret,
                                       const Redoubt__Link *link) {
     char failure[LINK_MESSAGE + 1];
-    Redoubt__LinkStatus *status = must_calloc(1, sizeof(*status));
+    Redoubt__LinkStatus *status = message_new(&redoubt__link_status__descriptor);
     enum link_status state = view_link_status(txn_view(txn), secret, link);
 
-    redoubt__link_status__init(status);
     text_set(&status->region, link->region);
     text_set(&status->kms_key_id, link_key_name(link));
     status->has_status = true;

@@ -89,8 +89,7 @@ static bool add_links(struct txn *txn, const struct apply_context *context,
 }
 
 void links_add_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__LinksAdd *add = (const Redoubt__LinksAdd *)command;
+                     const Redoubt__LinksAdd *add, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     struct view_links links;
     const char *account;

@@ -43,8 +43,7 @@ void link_bury(struct txn *txn, const struct apply_context *context, const char 
 }
 
 void links_remove_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__LinksRemove *remove = (const Redoubt__LinksRemove *)command;
+                        const Redoubt__LinksRemove *remove, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const char *account;
 

@@ -62,9 +62,7 @@ static void remove_orphan(struct txn *txn, const struct apply_context *context, 
 }
 
 void links_renew_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__LinksRenew *renew = (const Redoubt__LinksRenew *)command;
-
+                       const Redoubt__LinksRenew *renew, Redoubt__Result *result) {
     if (!renew_is_valid(context, renew)) {
         refuse_malformed(result);
         return;
@@ -107,9 +105,7 @@ static void judge_link(struct txn *txn, const struct apply_context *context, con
 }
 
 void region_compared_apply(struct txn *txn, const struct apply_context *context,
-                           const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RegionCompared *compared = (const Redoubt__RegionCompared *)command;
-
+                           const Redoubt__RegionCompared *compared, Redoubt__Result *result) {
     if (!compared_is_valid(compared)) {
         refuse_malformed(result);
         return;

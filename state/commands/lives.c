@@ -17,10 +17,6 @@ static const int64_t revision_max = INT64_C(1) << 53;      /* exact in every JSO
 static const uint64_t life_of_unknown_length = 3600 * 1000;
 enum { HOURS_APART = 4096 };
 
-void lives_release(Redoubt__Lives **lives) {
-    redoubt__lives__free_unpacked(*lives, NULL);
-}
-
 Redoubt__Lives *state_lives(struct txn *txn) {
     Redoubt__Lives *lives = NULL;
 
@@ -29,9 +25,8 @@ Redoubt__Lives *state_lives(struct txn *txn) {
 }
 
 Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since) {
-    Redoubt__Life *life = must_calloc(1, sizeof(*life));
+    Redoubt__Life *life = message_new(&redoubt__life__descriptor);
 
-    redoubt__life__init(life);
     life->has_id = true;
     life->id = id;
     life->has_since = true;
@@ -60,9 +55,8 @@ static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) 
 
 /* Appends a gap. If there are already GAPS_MAX gaps, the two oldest are merged. */
 static void add_gap(Redoubt__Gap ***items, size_t *n, uint64_t after, uint64_t before) {
-    Redoubt__Gap *gap = must_calloc(1, sizeof(*gap));
+    Redoubt__Gap *gap = message_new(&redoubt__gap__descriptor);
 
-    redoubt__gap__init(gap);
     gap->has_after = true;
     gap->after = after;
     gap->has_before = true;
@@ -105,8 +99,7 @@ void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun) 
     Redoubt__Life *life;
 
     if (lives == NULL) {
-        lives = must_calloc(1, sizeof(*lives));
-        redoubt__lives__init(lives);
+        lives = message_new(&redoubt__lives__descriptor);
         (void)lives_add(lives, 0, 0);
     }
     life = lives->items[lives->n_items - 1];
@@ -126,10 +119,6 @@ void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun) 
     raise_directory(txn, revisions);
 }
 
-static void gaps_release(Redoubt__Gaps **gaps) {
-    redoubt__gaps__free_unpacked(*gaps, NULL);
-}
-
 void secret_raise_revision(struct txn *txn, const struct apply_context *context,
                            const char *account, Redoubt__Secret *secret) {
     AUTO(gaps_release) Redoubt__Gaps *gaps = NULL;
@@ -142,8 +131,7 @@ void secret_raise_revision(struct txn *txn, const struct apply_context *context,
     }
     CHECK(view_gaps(txn_view(txn), account, secret->name, &gaps) == OK);
     if (gaps == NULL) {
-        gaps = must_calloc(1, sizeof(*gaps));
-        redoubt__gaps__init(gaps);
+        gaps = message_new(&redoubt__gaps__descriptor);
     }
     add_gap(&gaps->items, &gaps->n_items, former, secret->revision);
     txn_put_gaps(txn, account, secret->name, gaps);
@@ -163,8 +151,7 @@ static Redoubt__Discard *discard_of(Redoubt__Gaps *gaps, const char *region) {
         memmove(gaps->discards, gaps->discards + 1,
                 gaps->n_discards * sizeof(struct Redoubt__Discard *));
     }
-    discard = must_calloc(1, sizeof(*discard));
-    redoubt__discard__init(discard);
+    discard = message_new(&redoubt__discard__descriptor);
     text_set(&discard->region, region);
     gaps->discards =
         must_realloc(gaps->discards, gaps->n_discards + 1, sizeof(struct Redoubt__Discard *));

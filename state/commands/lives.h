@@ -18,7 +18,6 @@ void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun);
 Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since);
 /* Returns owned, or NULL if no incarnation has been recorded yet. */
 Redoubt__Lives *state_lives(struct txn *txn);
-void lives_release(Redoubt__Lives **lives);
 
 /* Assigns the revision of the secret's next change. If an incarnation has begun since the last
  * change, the skipped revisions are recorded as a gap. */

@@ -269,9 +269,7 @@ static void outcome_read(struct txn *txn, const struct apply_context *context, c
 }
 
 void outcome_batch_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__OutcomeBatch *batch = (const Redoubt__OutcomeBatch *)command;
-
+                         const Redoubt__OutcomeBatch *batch, Redoubt__Result *result) {
     if (!batch_is_valid(batch)) {
         refuse_malformed(result);
         return;

@@ -112,7 +112,7 @@ static void promote_replica(struct txn *txn, const struct apply_context *context
     promote.ref = &ref;
     promote.has_now_ms = true;
     promote.now_ms = context->now_ms;
-    secret_promote_apply(txn, context, &promote.base, result);
+    secret_promote_apply(txn, context, &promote, result);
     promoted = state_secret(txn, account, ref.name);
     secret_release(present);
     *present = promoted;
@@ -184,8 +184,8 @@ static void put_restored(struct txn *txn, const struct apply_context *context,
 }
 
 void overwritten_restore_apply(struct txn *txn, const struct apply_context *context,
-                               const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__OverwrittenRestore *restore = (const Redoubt__OverwrittenRestore *)command;
+                               const Redoubt__OverwrittenRestore *restore,
+                               Redoubt__Result *result) {
     AUTO(overwritten_release) Redoubt__Overwritten *entry = NULL;
     AUTO(secret_release) Redoubt__Secret *present = NULL;
 
@@ -224,8 +224,7 @@ void overwritten_restore_apply(struct txn *txn, const struct apply_context *cont
 /* OVERWRITTEN_PURGE deletes a saved secret. The result names the secret if it was deleted. */
 
 void overwritten_purge_apply(struct txn *txn, const struct apply_context *context,
-                             const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__OverwrittenPurge *purge = (const Redoubt__OverwrittenPurge *)command;
+                             const Redoubt__OverwrittenPurge *purge, Redoubt__Result *result) {
     AUTO(overwritten_release) Redoubt__Overwritten *entry = NULL;
 
     if (!purge->has_id || !time_is_valid(purge->has_now_ms, purge->now_ms)) {

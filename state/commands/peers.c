@@ -23,9 +23,8 @@ static bool peer_is_valid(const Redoubt__Peer *peer) {
 }
 
 static Redoubt__Peer *peer_new(const char *name) {
-    Redoubt__Peer *peer = must_calloc(1, sizeof(*peer));
+    Redoubt__Peer *peer = message_new(&redoubt__peer__descriptor);
 
-    redoubt__peer__init(peer);
     text_set(&peer->name, name);
     return peer;
 }
@@ -47,8 +46,8 @@ static Redoubt__Peer *peer_find_or_new(struct txn *txn, const char *name, Redoub
 }
 
 void peer_set_apply(struct txn *txn, const struct apply_context *context,
-                    const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__Peer *given = ((const Redoubt__PeerSet *)command)->peer;
+                    const Redoubt__PeerSet *set, Redoubt__Result *result) {
+    const Redoubt__Peer *given = set->peer;
     AUTO(peer_release) Redoubt__Peer *peer = NULL;
 
     if (!peer_is_valid(given)) {
@@ -124,9 +123,7 @@ static bool forget_peer(struct txn *txn, const struct apply_context *context,
 }
 
 void peer_remove_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__PeerRemove *remove = (const Redoubt__PeerRemove *)command;
-
+                       const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
     if (!remove_is_valid(remove)) {
         refuse_malformed(result);
         return;

@@ -15,8 +15,7 @@ static bool set_is_valid(const Redoubt__PolicySet *set) {
 }
 
 void policy_set_apply(struct txn *txn, const struct apply_context *context,
-                      const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__PolicySet *set = (const Redoubt__PolicySet *)command;
+                      const Redoubt__PolicySet *set, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!set_is_valid(set)) {

@@ -206,8 +206,7 @@ static void successors_forget(struct txn *txn, const char *account, Redoubt__Sec
  * down. See docs/reference/aws.md 4.6 and replication/PROTOCOL.md. */
 
 void secret_promote_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretPromote *promote = (const Redoubt__SecretPromote *)command;
+                          const Redoubt__SecretPromote *promote, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!ref_is_valid(promote->ref) || !time_is_valid(promote->has_now_ms, promote->now_ms)) {
@@ -261,10 +260,9 @@ static bool promote_is_valid(const struct apply_context *context,
 
 static Redoubt__ItemVerdict *promote_one(struct txn *txn, const Redoubt__SecretsPromote *promote,
                                          const Redoubt__SecretRef *ref, Redoubt__Result *result) {
-    Redoubt__ItemVerdict *verdict = must_calloc(1, sizeof(*verdict));
+    Redoubt__ItemVerdict *verdict = message_new(&redoubt__item_verdict__descriptor);
     AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, ref);
 
-    redoubt__item_verdict__init(verdict);
     verdict->has_verdict = true;
     if (secret != NULL && origin_is(secret->replica_of, promote->from_region)) {
         rotation_add_ended(result, ref->account, secret,
@@ -280,9 +278,7 @@ static Redoubt__ItemVerdict *promote_one(struct txn *txn, const Redoubt__Secrets
 }
 
 void secrets_promote_apply(struct txn *txn, const struct apply_context *context,
-                           const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretsPromote *promote = (const Redoubt__SecretsPromote *)command;
-
+                           const Redoubt__SecretsPromote *promote, Redoubt__Result *result) {
     if (!promote_is_valid(context, promote)) {
         refuse_malformed(result);
         return;
@@ -298,9 +294,7 @@ void secrets_promote_apply(struct txn *txn, const struct apply_context *context,
  * It deletes their successor records. Secrets without a successor are skipped. */
 
 void secrets_keep_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretsKeep *keep = (const Redoubt__SecretsKeep *)command;
-
+                        const Redoubt__SecretsKeep *keep, Redoubt__Result *result) {
     if (keep->n_refs == 0 || !refs_are_valid(keep->refs, keep->n_refs) ||
         !time_is_valid(keep->has_now_ms, keep->now_ms)) {
         refuse_malformed(result);

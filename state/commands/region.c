@@ -19,8 +19,7 @@ static void note_beginning(Redoubt__Region *region, protobuf_c_boolean has, int6
 /* REGION_INIT sets the region's name and first level. Repeating it changes nothing. */
 
 void region_init_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RegionInit *init = (const Redoubt__RegionInit *)command;
+                       const Redoubt__RegionInit *init, Redoubt__Result *result) {
     AUTO(region_release) Redoubt__Region *present = NULL;
     Redoubt__Region record = REDOUBT__REGION__INIT;
 
@@ -44,8 +43,7 @@ void region_init_apply(struct txn *txn, const struct apply_context *context,
  * never falls, because the log, the state and snapshots may already use its features. */
 
 void set_level_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SetLevel *set = (const Redoubt__SetLevel *)command;
+                     const Redoubt__SetLevel *set, Redoubt__Result *result) {
     AUTO(region_release) Redoubt__Region *region = NULL;
 
     if (!level_is_valid(set->has_level, set->level)) {

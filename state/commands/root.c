@@ -21,8 +21,7 @@ static bool set_is_valid(const Redoubt__RootSet *set) {
 }
 
 void root_set_apply(struct txn *txn, const struct apply_context *context,
-                    const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RootSet *set = (const Redoubt__RootSet *)command;
+                    const Redoubt__RootSet *set, Redoubt__Result *result) {
     AUTO(root_release) Redoubt__Root *present = NULL;
     Redoubt__Root record = REDOUBT__ROOT__INIT;
 
@@ -85,8 +84,7 @@ static void wrap_one(struct txn *txn, const Redoubt__WrapItem *item,
 }
 
 void keys_wrap_apply(struct txn *txn, const struct apply_context *context,
-                     const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__KeysWrap *wrap = (const Redoubt__KeysWrap *)command;
+                     const Redoubt__KeysWrap *wrap, Redoubt__Result *result) {
     AUTO(root_release) Redoubt__Root *root = state_root(txn);
 
     if (!wrap_is_valid(wrap)) {

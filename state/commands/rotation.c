@@ -91,8 +91,7 @@ static bool next_moment(const Redoubt__Secret *secret, int64_t now_ms, int64_t *
 
 Redoubt__RotationWork *rotation_work_of(Redoubt__Secret *secret) {
     if (secret->rotation_work == NULL) {
-        secret->rotation_work = must_calloc(1, sizeof(*secret->rotation_work));
-        redoubt__rotation_work__init(secret->rotation_work);
+        secret->rotation_work = message_new(&redoubt__rotation_work__descriptor);
     }
     return secret->rotation_work;
 }

@@ -54,8 +54,7 @@ static void begin_new(struct txn *txn, const struct apply_context *context,
 }
 
 void rotation_begin_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RotationBegin *begin = (const Redoubt__RotationBegin *)command;
+                          const Redoubt__RotationBegin *begin, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     int64_t due_ms = 0;
 

@@ -10,8 +10,7 @@
 #include "state/commands/valid.h"
 
 void rotation_cancel_apply(struct txn *txn, const struct apply_context *context,
-                           const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RotationCancel *cancel = (const Redoubt__RotationCancel *)command;
+                           const Redoubt__RotationCancel *cancel, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const Redoubt__Version *unfinished;
 

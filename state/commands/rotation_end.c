@@ -41,8 +41,7 @@ static void note_failure(struct txn *txn, const Redoubt__RotationEnd *end,
 }
 
 void rotation_end_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RotationEnd *end = (const Redoubt__RotationEnd *)command;
+                        const Redoubt__RotationEnd *end, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const Redoubt__RotationRun *run;
     const char *account;

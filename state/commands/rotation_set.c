@@ -119,8 +119,7 @@ static void configure(const Redoubt__RotationSet *set, Redoubt__Secret *secret) 
     Redoubt__Rotation *rotation = secret->rotation;
 
     if (rotation == NULL) {
-        rotation = must_calloc(1, sizeof(*rotation));
-        redoubt__rotation__init(rotation);
+        rotation = message_new(&redoubt__rotation__descriptor);
         secret->rotation = rotation;
     }
     if (set->function_arn != NULL) {
@@ -180,8 +179,7 @@ static bool begin(struct txn *txn, const Redoubt__RotationSet *set, Redoubt__Sec
 }
 
 void rotation_set_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__RotationSet *set = (const Redoubt__RotationSet *)command;
+                        const Redoubt__RotationSet *set, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     bool begins;
 

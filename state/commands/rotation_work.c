@@ -44,10 +44,9 @@ bool rotation_add_version(struct txn *txn, const struct rotation_version *new,
 
 void rotation_work_begin(Redoubt__Secret *secret, const char *token, bool is_test, int64_t now_ms) {
     Redoubt__RotationWork *work = rotation_work_of(secret);
-    Redoubt__RotationRun *run = must_calloc(1, sizeof(*run));
+    Redoubt__RotationRun *run = message_new(&redoubt__rotation_run__descriptor);
 
     CHECK(work->run == NULL);
-    redoubt__rotation_run__init(run);
     text_set(&run->token, token);
     run->has_is_test = is_test;
     run->is_test = is_test;
@@ -185,8 +184,7 @@ void rotation_add_ended(Redoubt__Result *result, const char *account, const Redo
     if (run == NULL) {
         return;
     }
-    ended = must_calloc(1, sizeof(*ended));
-    redoubt__ended_rotation__init(ended);
+    ended = message_new(&redoubt__ended_rotation__descriptor);
     text_set(&ended->account, account);
     text_set(&ended->name, secret->name);
     text_set(&ended->suffix, secret->suffix);

@@ -79,9 +79,8 @@ static int64_t created_ms_of(const struct apply_context *context,
 
 static Redoubt__Secret *secret_new(const struct apply_context *context,
                                    const Redoubt__SecretCreate *create) {
-    Redoubt__Secret *secret = must_calloc(1, sizeof(*secret));
+    Redoubt__Secret *secret = message_new(&redoubt__secret__descriptor);
 
-    redoubt__secret__init(secret);
     text_set(&secret->name, create->ref->name);
     text_set(&secret->suffix, create->ref->suffix);
     if (create->description != NULL && create->description[0] != '\0') {
@@ -104,8 +103,7 @@ static Redoubt__Secret *secret_new(const struct apply_context *context,
 }
 
 void secret_create_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretCreate *create = (const Redoubt__SecretCreate *)command;
+                         const Redoubt__SecretCreate *create, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const char *account;
 

@@ -76,8 +76,7 @@ static bool replicas_refuse(struct txn *txn, const struct apply_context *context
 }
 
 void secret_delete_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretDelete *delete = (const Redoubt__SecretDelete *)command;
+                         const Redoubt__SecretDelete *delete, Redoubt__Result *result) {
     bool force = delete->has_force && delete->force;
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const char *account;
@@ -128,8 +127,7 @@ void secret_delete_apply(struct txn *txn, const struct apply_context *context,
  * this. A secret that is not scheduled stays as it is. */
 
 void secret_restore_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretRestore *restore = (const Redoubt__SecretRestore *)command;
+                          const Redoubt__SecretRestore *restore, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!ref_is_valid(restore->ref) || !time_is_valid(restore->has_now_ms, restore->now_ms)) {
@@ -171,8 +169,7 @@ static bool is_due(const Redoubt__SecretPurge *purge, const Redoubt__Secret *sec
 }
 
 void secret_purge_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretPurge *purge = (const Redoubt__SecretPurge *)command;
+                        const Redoubt__SecretPurge *purge, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!purge_is_valid(purge)) {

@@ -139,8 +139,7 @@ static bool is_outdated(const Redoubt__SecretImport *import, const Redoubt__Secr
 }
 
 void secret_import_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretImport *import = (const Redoubt__SecretImport *)command;
+                         const Redoubt__SecretImport *import, Redoubt__Result *result) {
     const char *account;
     AUTO(secret_release) Redoubt__Secret *present = NULL;
     AUTO(secret_release) Redoubt__Secret *secret = NULL;

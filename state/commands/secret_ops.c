@@ -111,9 +111,8 @@ Redoubt__Version *version_find(const Redoubt__Secret *secret, const char *id) {
 }
 
 Redoubt__Version *version_add(Redoubt__Secret *secret, const char *id, int64_t now_ms) {
-    Redoubt__Version *version = must_calloc(1, sizeof(*version));
+    Redoubt__Version *version = message_new(&redoubt__version__descriptor);
 
-    redoubt__version__init(version);
     version->id = text_dup(id);
     version->has_created_ms = true;
     version->created_ms = now_ms;

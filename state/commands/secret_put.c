@@ -44,8 +44,7 @@ static size_t labels_of_call(const Redoubt__SecretPut *put, bool is_first,
 }
 
 void secret_put_apply(struct txn *txn, const struct apply_context *context,
-                      const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretPut *put = (const Redoubt__SecretPut *)command;
+                      const Redoubt__SecretPut *put, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const char *labels[LIMIT_STAGES_MOST + 1];
     struct version_put version;

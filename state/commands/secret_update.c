@@ -165,8 +165,7 @@ static void update_primary(struct txn *txn, const struct apply_context *context,
 }
 
 void secret_update_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretUpdate *update = (const Redoubt__SecretUpdate *)command;
+                         const Redoubt__SecretUpdate *update, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
 
     if (!update_is_valid(update)) {

@@ -46,8 +46,7 @@ static bool current_is_refused(const Redoubt__Secret *secret, const Redoubt__Sta
 }
 
 void stage_update_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__StageUpdate *update = (const Redoubt__StageUpdate *)command;
+                        const Redoubt__StageUpdate *update, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     struct stages stages;
     struct quotas quotas;

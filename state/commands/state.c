@@ -152,8 +152,7 @@ Redoubt__JoinTokens *state_join_tokens(struct txn *txn) {
 
     must_read(view_join_tokens(txn_view(txn), &tokens), "join tokens", "", "");
     if (tokens == NULL) {
-        tokens = must_calloc(1, sizeof(*tokens));
-        redoubt__join_tokens__init(tokens);
+        tokens = message_new(&redoubt__join_tokens__descriptor);
     }
     return tokens;
 }
@@ -172,46 +171,6 @@ struct view_links state_links(struct txn *txn, const char *account, const char *
     return links;
 }
 
-void secret_release(Redoubt__Secret **secret) {
-    redoubt__secret__free_unpacked(*secret, NULL);
-}
-
-void sealed_release(Redoubt__Sealed **sealed) {
-    redoubt__sealed__free_unpacked(*sealed, NULL);
-}
-
-void link_release(Redoubt__Link **link) {
-    redoubt__link__free_unpacked(*link, NULL);
-}
-
-void outbox_release(Redoubt__Outbox **entry) {
-    redoubt__outbox__free_unpacked(*entry, NULL);
-}
-
-void tombstone_release(Redoubt__Tombstone **tombstone) {
-    redoubt__tombstone__free_unpacked(*tombstone, NULL);
-}
-
-void key_release(Redoubt__Key **key) {
-    redoubt__key__free_unpacked(*key, NULL);
-}
-
-void region_release(Redoubt__Region **region) {
-    redoubt__region__free_unpacked(*region, NULL);
-}
-
-void root_release(Redoubt__Root **root) {
-    redoubt__root__free_unpacked(*root, NULL);
-}
-
-void peer_release(Redoubt__Peer **peer) {
-    redoubt__peer__free_unpacked(*peer, NULL);
-}
-
-void join_tokens_release(Redoubt__JoinTokens **tokens) {
-    redoubt__join_tokens__free_unpacked(*tokens, NULL);
-}
-
 void text_release(char **text) {
     free(*text);
 }
@@ -228,6 +187,13 @@ void *must_realloc(void *ptr, size_t count, size_t size) {
 
     CHECK(moved != NULL);
     return moved;
+}
+
+void *message_new(const ProtobufCMessageDescriptor *descriptor) {
+    void *message = must_calloc(1, descriptor->sizeof_message);
+
+    protobuf_c_message_init(descriptor, message);
+    return message;
 }
 
 char *text_dup(const char *text) {

@@ -47,22 +47,36 @@ uint64_t state_secret_count(struct txn *txn, const char *account);
 /* Owned by the caller: view_links_free. */
 struct view_links state_links(struct txn *txn, const char *account, const char *name);
 
-/* For AUTO(): each frees what it points to; NULL is fine. */
-void secret_release(Redoubt__Secret **secret);
-void sealed_release(Redoubt__Sealed **sealed);
-void link_release(Redoubt__Link **link);
-void outbox_release(Redoubt__Outbox **entry);
-void tombstone_release(Redoubt__Tombstone **tombstone);
-void key_release(Redoubt__Key **key);
-void region_release(Redoubt__Region **region);
-void root_release(Redoubt__Root **root);
-void peer_release(Redoubt__Peer **peer);
-void join_tokens_release(Redoubt__JoinTokens **tokens);
+/* Defines NAME_release, such as secret_release, which frees a record for AUTO(). It accepts NULL.
+ */
+#define DEFINE_RELEASE(name, type)                                                                 \
+    static inline void name##_release(Redoubt__##type **record) {                                  \
+        redoubt__##name##__free_unpacked(*record, NULL);                                           \
+    }
+DEFINE_RELEASE(contact, Contact)
+DEFINE_RELEASE(directory, Directory)
+DEFINE_RELEASE(directory_entry, DirectoryEntry)
+DEFINE_RELEASE(gaps, Gaps)
+DEFINE_RELEASE(grant, Grant)
+DEFINE_RELEASE(join_tokens, JoinTokens)
+DEFINE_RELEASE(key, Key)
+DEFINE_RELEASE(link, Link)
+DEFINE_RELEASE(lives, Lives)
+DEFINE_RELEASE(outbox, Outbox)
+DEFINE_RELEASE(peer, Peer)
+DEFINE_RELEASE(region, Region)
+DEFINE_RELEASE(root, Root)
+DEFINE_RELEASE(sealed, Sealed)
+DEFINE_RELEASE(secret, Secret)
+DEFINE_RELEASE(tombstone, Tombstone)
+#undef DEFINE_RELEASE
 void text_release(char **text);
 
 /* malloc's family, aborting without memory. */
 void *must_calloc(size_t count, size_t size);
 void *must_realloc(void *ptr, size_t count, size_t size);
+/* Returns an owned, empty message of the given type. */
+void *message_new(const ProtobufCMessageDescriptor *descriptor);
 char *text_dup(const char *text);
 /* Replace an owned string field by a copy; NULL empties it. */
 void text_set(char **field, const char *text);

@@ -39,8 +39,7 @@ static void tag_put(Redoubt__Secret *secret, const Redoubt__Tag *tag) {
 }
 
 void tags_set_apply(struct txn *txn, const struct apply_context *context,
-                    const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__TagsSet *set = (const Redoubt__TagsSet *)command;
+                    const Redoubt__TagsSet *set, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     struct quotas quotas;
     size_t before;
@@ -91,8 +90,7 @@ static bool is_named(const Redoubt__TagsRemove *remove, const Redoubt__Tag *tag)
 }
 
 void tags_remove_apply(struct txn *txn, const struct apply_context *context,
-                       const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__TagsRemove *remove = (const Redoubt__TagsRemove *)command;
+                       const Redoubt__TagsRemove *remove, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     size_t kept = 0;
     size_t before;

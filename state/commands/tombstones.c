@@ -43,9 +43,8 @@ static void tombstone_set(Redoubt__Tombstone *tombstone, uint64_t generation, bo
 }
 
 static Redoubt__Tombstone *tombstone_new(const char *region) {
-    Redoubt__Tombstone *tombstone = must_calloc(1, sizeof(*tombstone));
+    Redoubt__Tombstone *tombstone = message_new(&redoubt__tombstone__descriptor);
 
-    redoubt__tombstone__init(tombstone);
     text_set(&tombstone->region, region);
     return tombstone;
 }

@@ -39,9 +39,7 @@ static void touch_note(struct txn *txn, const Redoubt__SecretTouch *touch) {
 }
 
 void secret_touch_apply(struct txn *txn, const struct apply_context *context,
-                        const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretTouch *touch = (const Redoubt__SecretTouch *)command;
-
+                        const Redoubt__SecretTouch *touch, Redoubt__Result *result) {
     if (!touch_is_valid(touch)) {
         refuse_malformed(result);
         return;
@@ -64,9 +62,7 @@ static bool touches_are_valid(const Redoubt__SecretsTouch *touches) {
 }
 
 void secrets_touch_apply(struct txn *txn, const struct apply_context *context,
-                         const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__SecretsTouch *touches = (const Redoubt__SecretsTouch *)command;
-
+                         const Redoubt__SecretsTouch *touches, Redoubt__Result *result) {
     if (!touches_are_valid(touches)) {
         refuse_malformed(result);
         return;

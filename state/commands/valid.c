@@ -27,6 +27,15 @@ bool text_is_at_most(const char *text, size_t max) {
     return text == NULL || text_is_within(text, 0, max);
 }
 
+static bool texts_are_within(char *const *texts, size_t n, size_t max) {
+    for (size_t i = 0; i < n; i++) {
+        if (!text_is_within(texts[i], 1, max)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool time_is_valid(protobuf_c_boolean has, int64_t ms) {
     return has && ms >= 0 && ms <= TIME_MAX_MS;
 }
@@ -114,15 +123,7 @@ bool tags_are_valid(Redoubt__Tag *const *tags, size_t n) {
 }
 
 bool tag_keys_are_valid(char *const *keys, size_t n) {
-    if (n > LIMIT_LIST_ELEMENTS) {
-        return false;
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (!text_is_within(keys[i], 1, UTF8_MAX * LIMIT_TAG_KEY)) {
-            return false;
-        }
-    }
-    return true;
+    return n <= LIMIT_LIST_ELEMENTS && texts_are_within(keys, n, UTF8_MAX * LIMIT_TAG_KEY);
 }
 
 bool policy_is_valid(const char *policy) {
@@ -130,15 +131,7 @@ bool policy_is_valid(const char *policy) {
 }
 
 bool labels_are_valid(char *const *labels, size_t n) {
-    if (n > LIMIT_STAGES_MOST) {
-        return false;
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (!text_is_within(labels[i], 1, UTF8_MAX * LIMIT_STAGE)) {
-            return false;
-        }
-    }
-    return true;
+    return n <= LIMIT_STAGES_MOST && texts_are_within(labels, n, UTF8_MAX * LIMIT_STAGE);
 }
 
 bool external_metadata_is_valid(Redoubt__Tag *const *items, size_t n) {

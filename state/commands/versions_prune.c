@@ -17,8 +17,7 @@ static bool prune_is_valid(const Redoubt__VersionsPrune *prune) {
 }
 
 void versions_prune_apply(struct txn *txn, const struct apply_context *context,
-                          const ProtobufCMessage *command, Redoubt__Result *result) {
-    const Redoubt__VersionsPrune *prune = (const Redoubt__VersionsPrune *)command;
+                          const Redoubt__VersionsPrune *prune, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     struct quotas quotas;
     size_t before;
