@@ -74,7 +74,7 @@ def test_reads_and_deletions_go_on(one):
     wait_held(one, EMERGENCY)
     fill(one)
     eventually(lambda: one.metric(REGION, "redoubt_disk_full") == 1)
-    with pytest.raises(botocore.exceptions.ClientError, match="too little room"):
+    with pytest.raises(botocore.exceptions.ClientError, match="not enough disk space"):
         client.put_secret_value(SecretId="kept", SecretString="refused")
     take_preallocation(one.node_data(REGION) / "store")
     for name in ("old", "older"):

@@ -149,7 +149,7 @@ def test_credentials_that_nobody_renews_are_told(place):
     place.proxy.rule = lambda call: "ExpiredTokenException" if call.key == place.service.key[0] and call.number > 2 else None
     process = start(place, "expired/*")
     printed = process.communicate(timeout=60)[0]
-    assert process.returncode == 1 and "the credentials have expired" in printed and "renew them where they come from" in printed, printed
+    assert process.returncode == 1 and "the credentials have expired" in printed and "Renew them at their source" in printed, printed
     place.service.write_key(place.service.next_key)
     assert sum(run(place, "expired/*")[0][:3]) == 3
 

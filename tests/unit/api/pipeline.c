@@ -376,8 +376,7 @@ static void test_outdated(void **state) {
     assert_int_equal(fake.prepared, LIMIT_OUTDATED + 1);
     answered(503, "ServiceUnavailable",
              UNAVAILABLE
-             "What the request changes was changed by others at the same time, again and "
-             "again. Try again.\"}");
+             "The request repeatedly conflicted with concurrent changes. Try again.\"}");
 }
 
 /* The deadline answers; what comes back later answers nothing and goes on with nothing. */
@@ -425,7 +424,7 @@ static void test_forward(void **state) {
 
 static void test_unreachable_region(void **state) {
     static const char body[] =
-        UNAVAILABLE "The region of this request cannot be reached from here. Try again.\"}";
+        UNAVAILABLE "The region of this request cannot be reached from this region. Try again.\"}";
 
     handle("GetSecretValue", "eu-west-1", "", "{}");
     call_back(ERR_REGION_UNREACHABLE, false, 0, "");
@@ -445,7 +444,7 @@ static void test_unreachable_region(void **state) {
 /* A write that may have reached the other region may have been done there. */
 static void test_write_in_an_unreachable_region(void **state) {
     static const char unreachable[] =
-        UNAVAILABLE "The region of this request cannot be reached from here. Try again.\"}";
+        UNAVAILABLE "The region of this request cannot be reached from this region. Try again.\"}";
     static const struct {
         enum errc code;
         bool is_unsent;

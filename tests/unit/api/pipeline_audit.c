@@ -15,8 +15,8 @@
 
 #define UNRECORDED                                                                                 \
     UNAVAILABLE                                                                                    \
-    "The audit trail takes no records at the moment, and no request is served without "            \
-    "one. Try again.\"}"
+    "The audit trail cannot be written at the moment, and requests are not served without "        \
+    "an audit record. Try again.\"}"
 
 static void test_before_the_answer(void **state) {
     ask("GetSecretValue");

@@ -399,7 +399,7 @@ static void test_full_disks(void **state) {
     ask("PutSecretValue");
     commit(ERR_DISK_FULL, -1, NULL);
     answered(503, "ServiceUnavailable",
-             UNAVAILABLE "There is too little room on disk for writes.\"}");
+             UNAVAILABLE "There is not enough disk space for writes.\"}");
     assert_int_equal(fake.asked, 0);
 }
 

@@ -481,7 +481,7 @@ static void test_an_invented_token_reaches_no_log(void **state) {
 
     knock("", 0, "POST", "/v1/join", body);
     leader_is(OK, SELF);
-    expect(403, "is not known here");
+    expect(403, "join token is unknown");
     assert_null(fake.proposal);
 }
 

@@ -89,7 +89,7 @@ static void test_a_node_that_joins(void **state) {
         if (i > 0) {
             leader_is(OK, SELF);
         }
-        expect(i == 0 ? 400 : 403, i == 0 ? "id" : "not known here");
+        expect(i == 0 ? 400 : 403, i == 0 ? "id" : "join token is unknown");
         assert_int_equal(audit.submitted, 0);
         assert_int_equal(audit_setup(NULL), 0);
     }
@@ -143,7 +143,7 @@ static void test_no_identities_without_a_sink(void **state) {
     ask("POST", "/v1/identities/call", "{\"how\":\"CreateAccessKey\"}");
     leader_is(OK, SELF);
     recorded(ERR_UNRECORDED);
-    expect(503, "The audit trail takes no records");
+    expect(503, "The audit trail cannot be written");
 }
 
 /* The deadline is over, the record under way, and then the change comes back. */
