@@ -27,5 +27,7 @@ MUSTCHECK enum errc syslog_place_check(const char *place, struct err *err);
 
 /* POST of application/x-ndjson, many records a call; any 2xx takes them. */
 struct sink *http_sink_new(const char *url, const struct sink_owner *owner, struct err *err);
+/* Checks that http_sink_new would accept the URL. Sends nothing. */
+MUSTCHECK enum errc http_sink_check(const char *url, struct err *err);
 
 #endif

@@ -51,6 +51,15 @@ MUSTCHECK bool hex_decode(const char *text, size_t text_len, uint8_t *out, size_
 /* CRC-32C (Castagnoli). `crc` is 0 for the first piece, the previous result for the next. */
 uint32_t crc32c(uint32_t crc, const void *data, size_t len);
 
+/* The 64-bit FNV-1a hash. `hash` is FNV1A_START, or the result for the preceding bytes. */
+#define FNV1A_START UINT64_C(0xcbf29ce484222325)
+static inline uint64_t fnv1a(uint64_t hash, const void *data, size_t len) {
+    for (size_t i = 0; i < len; i++) {
+        hash = (hash ^ ((const uint8_t *)data)[i]) * UINT64_C(0x100000001b3);
+    }
+    return hash;
+}
+
 /* For texts that are read eight bytes at a time: is any byte of the word less than `least` (at most
  * 128), is any this one? */
 static inline bool word_has_less(uint64_t word, uint8_t least) {

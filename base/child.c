@@ -1,5 +1,6 @@
 #include "base/child.h"
 
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/world.h"
 
@@ -253,14 +254,11 @@ static const char *attend(const struct child_run *run, pid_t child, int end, int
     }
 }
 
-/* FNV-1a over the path and the arguments. */
 static uint64_t hash_command(char *const *arguments) {
-    uint64_t hash = 14695981039346656037U;
+    uint64_t hash = FNV1A_START;
 
     for (; *arguments != NULL; arguments++) {
-        for (size_t i = 0; i <= strlen(*arguments); i++) {
-            hash = (hash ^ (uint8_t)(*arguments)[i]) * 1099511628211U;
-        }
+        hash = fnv1a(hash, *arguments, strlen(*arguments) + 1);
     }
     return hash;
 }

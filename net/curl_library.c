@@ -41,6 +41,18 @@ bool curl_library_set_up_call(CURL *easy, const char *url) {
                CURLE_OK;
 }
 
+static size_t collect(char *data, size_t size, size_t n, void *arg) {
+    struct buf *out = arg;
+
+    buf_append(out, data, size * n);
+    return out->failed ? 0 : size * n;
+}
+
+bool curl_library_collect(CURL *easy, struct buf *out) {
+    return curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, collect) == CURLE_OK &&
+           curl_easy_setopt(easy, CURLOPT_WRITEDATA, out) == CURLE_OK;
+}
+
 bool curl_library_set_blob(CURL *easy, CURLoption option, const struct buf *bytes) {
     struct curl_blob blob = {.data = bytes->data, .len = bytes->len, .flags = CURL_BLOB_COPY};
 

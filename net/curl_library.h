@@ -20,6 +20,8 @@ MUSTCHECK CURLcode curl_library_setup(void);
  * false if libcurl refuses the URL or an option. */
 MUSTCHECK bool curl_library_set_up_call(CURL *easy, const char *url);
 
+/* Makes the handle append the response body to `out`. The call fails if the body does not fit. */
+MUSTCHECK bool curl_library_collect(CURL *easy, struct buf *out);
 /* Sets a CURLOPT_..._BLOB option to a copy of `bytes`. */
 MUSTCHECK bool curl_library_set_blob(CURL *easy, CURLoption option, const struct buf *bytes);
 /* Reads a certificate or key file with tls_file_read and sets it as a blob option. libcurl's own

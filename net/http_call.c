@@ -13,7 +13,7 @@
 
 /* --- URLs --- */
 
-/* False where there is none, or it does not fit. */
+/* Returns false if the URL lacks the part, or the part does not fit. */
 static bool get_part(CURLU *parts, CURLUPart part, char *out, size_t room) {
     char *text = NULL;
     const bool is_there = curl_url_get(parts, part, &text, 0) == CURLUE_OK;
@@ -96,7 +96,7 @@ enum { CA_KEPT_MS = 60 * 1000 };
 
 struct http_connections {
     CURLM *multi; /* owned */
-    /* The authorities that the last call believed: to read a bundle takes longer than a call. */
+    /* The last CA file, cached because reading a bundle takes longer than a call. */
     struct buf ca;
     char ca_path[PATH_MAX];
     uint64_t ca_read_ms;
@@ -148,14 +148,14 @@ static enum errc set_authorities(CURL *easy, struct http_connections *kept, cons
 struct calling {
     const struct http_call *call;
     struct http_answer *answer;
-    const struct proxy *proxy;     /* NULL: none */
+    const struct proxy *proxy;     /* NULL: no proxy */
     struct curl_slist *connect_to; /* owned */
-    bool is_own_address;           /* the URL's */
-    bool is_refused;               /* an address was */
-    size_t came;                   /* of the body */
+    bool is_own_address;           /* the URL names its address, so the address is not checked */
+    bool is_refused;               /* an address was refused */
+    size_t came;                   /* bytes of the response body received so far */
 };
 
-/* curl goes on to the next address where there is one. */
+/* Refuses addresses that may not be called. libcurl then tries the host's next address. */
 static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *address) {
     struct calling *calling = arg;
     const char *networks = calling->call->networks != NULL ? calling->call->networks : "";
@@ -168,7 +168,7 @@ static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_so
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
-/* Less than all ends the call. */
+/* Keeps as much of the body as the buffer holds. Returning 0 aborts the call. */
 static size_t take(char *data, size_t size, size_t n, void *arg) {
     struct calling *calling = arg;
     struct buf *body = &calling->answer->body;
@@ -199,7 +199,7 @@ static bool set_up(CURL *easy, struct calling *calling, struct curl_slist *heade
     const struct http_call *call = calling->call;
 
     return curl_library_set_up_call(easy, call->url) && set_request(easy, call, headers) &&
-           /* Functions are silent for minutes, which what lies between may not bear. */
+           /* A rotation function can be silent for minutes, and firewalls drop idle connections. */
            curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, calling) == CURLE_OK &&
@@ -207,7 +207,7 @@ static bool set_up(CURL *easy, struct calling *calling, struct curl_slist *heade
            curl_easy_setopt(easy, CURLOPT_WRITEDATA, calling) == CURLE_OK;
 }
 
-/* Without a question whether the body is wanted, which servers answer late or never. */
+/* Disables "Expect: 100-continue", which many servers answer late or never. */
 static struct curl_slist *make_headers(const char *const *headers) {
     struct curl_slist *all = curl_slist_append(NULL, "Expect:");
 
@@ -287,8 +287,8 @@ static void take_asked(CURL *easy, const char *name, struct http_answer *answer)
     }
 }
 
-/* For whoever reads why a rotation failed; curl's own text of a code where that is clear enough.
- * What it could tell more may quote the other side. */
+/* Returns a fixed sentence for the error. libcurl's detailed message is not used, because it may
+ * quote the server. */
 static const char *sentence_of(CURLcode code) {
     static const struct {
         CURLcode code;
@@ -316,21 +316,21 @@ static const char *sentence_of(CURLcode code) {
 
 static enum errc perform(CURL *easy, const struct calling *calling, struct err *err) {
     char error[CURL_ERROR_SIZE] = "";
-    const struct curl_wait wait = {.place = calling->call->url,
-                                   .timeout_ms = calling->call->timeout_ms,
-                                   .connect_ms = LIMIT_FUNCTION_CONNECT_MS,
-                                   .is_cancelled = calling->call->is_cancelled,
-                                   .connections = calling->call->connections != NULL
-                                                      ? calling->call->connections->multi
-                                                      : NULL,
-                                   .error = error,
-                                   .proxy = calling->proxy};
+    const struct http_call *call = calling->call;
+    const struct curl_wait wait = {
+        .place = call->url,
+        .timeout_ms = call->timeout_ms,
+        .connect_ms = call->connect_ms != 0 ? call->connect_ms : LIMIT_FUNCTION_CONNECT_MS,
+        .is_cancelled = call->is_cancelled,
+        .connections = call->connections != NULL ? call->connections->multi : NULL,
+        .error = error,
+        .proxy = calling->proxy};
     const CURLcode code =
         calling->is_refused ? CURLE_COULDNT_CONNECT : curl_library_perform(easy, &wait);
 
     if (code == CURLE_OK) {
         (void)curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &calling->answer->status);
-        take_asked(easy, calling->call->asked, calling->answer);
+        take_asked(easy, call->asked, calling->answer);
         return OK;
     }
     if (code == CURLE_COULDNT_CONNECT && calling->is_refused) {
@@ -347,9 +347,9 @@ static enum errc perform(CURL *easy, const struct calling *calling, struct err *
 
 enum errc http_call(const struct http_call *call, struct http_answer *ret, struct err *err) {
     struct calling calling = {.call = call, .answer = ret};
-    struct http_url url;
+    struct http_url url = {.is_https = false};
     struct curl_slist *headers;
-    enum errc code = http_url_read(call->url, &url, err);
+    enum errc code = call->is_url_trusted ? OK : http_url_read(call->url, &url, err);
     CURL *easy;
 
     ret->status = 0;
@@ -357,12 +357,12 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
     if (code != OK) {
         return code;
     }
-    calling.is_own_address = url.is_address;
+    calling.is_own_address = url.is_address || call->is_url_trusted;
     if (!call->is_direct) {
         calling.proxy = call->proxy != NULL ? call->proxy : proxy_for(call->url);
     }
     calling.is_refused = is_refused_before_proxy(&calling);
-    easy = curl_easy_init();
+    easy = curl_library_setup() == CURLE_OK ? curl_easy_init() : NULL;
     headers = make_headers(call->headers);
     code = easy != NULL && headers != NULL && set_up(easy, &calling, headers) &&
                    set_tls(easy, &calling, &url, headers)

@@ -1,10 +1,8 @@
-/* One request to somebody else's web server, and what it answers.
+/* A blocking HTTP client for outside services. Any thread.
  *
- * TLS by the machine's authorities, no redirections. An address is judged after its
- * name was resolved (net/outbound.h), and the very one that was judged is connected to.
- * A proxy (net/proxy.h) resolves the name again, and may know names that this node does
- * not. Any thread; it waits. For small documents there is net/web_fetch.h, for calls one
- * after another net/http_post.h. */
+ * It follows no redirects. The host's addresses are checked after name resolution (net/outbound.h),
+ * and the connection goes to an address that was checked. A proxy (net/proxy.h) resolves the name
+ * again, and may know names that this node does not. */
 #ifndef NET_HTTP_CALL_H
 #define NET_HTTP_CALL_H
 
@@ -18,29 +16,29 @@
 
 enum { HTTP_PATH = 1024 };
 
-/* What an URL says by itself. */
+/* The parts of a URL. */
 struct http_url {
     bool is_https;
-    bool is_address;  /* its host is one: no name that may stand for another */
-    bool is_loopback; /* such an address, or localhost */
+    bool is_address;  /* the host is a numeric address or localhost */
+    bool is_loopback; /* the host is a loopback address or localhost */
     bool has_query;
-    char host[LIMIT_ADDRESS + 1]; /* as the header has it, with the port where that is unusual */
-    char path[HTTP_PATH + 1];     /* without a '/' at its end; "" for the root */
+    char host[LIMIT_ADDRESS + 1]; /* for the Host header; omits a default port */
+    char path[HTTP_PATH + 1];     /* without a trailing '/'; "" for the root */
 };
-/* ERR_INVALID_PARAMETER: not http or https, no host, or a user or fragment. */
+/* ERR_INVALID_PARAMETER: the URL is not http or https, has no host, or has a user or fragment. */
 MUSTCHECK enum errc http_url_read(const char *url, struct http_url *ret, struct err *err);
 
 /* Connections that stay open for the next call. One thread at a time. */
 struct http_connections;
 /* Returns owned; NULL without memory. */
 struct http_connections *http_connections_new(void);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void http_connections_free(struct http_connections *connections);
 
 /* TLS settings beyond a file of authorities. The buffers hold PEM. Empty members are not used. */
 struct http_tls {
-    struct buf authorities; /* replace the machine's */
-    struct buf cert, key;   /* of the client */
+    struct buf authorities; /* replace the system's CAs */
+    struct buf cert, key;   /* the client's certificate and key */
     /* Used for SNI and to check the certificate, instead of the URL's host. */
     char server_name[LIMIT_ADDRESS + 1];
     bool skips_verification;
@@ -48,20 +46,24 @@ struct http_tls {
 
 #define HTTP_ANY_NETWORK "0.0.0.0/0, ::/0"
 
-/* All borrowed. */
+/* All members are borrowed. */
 struct http_call {
     const char *method; /* NULL: POST */
     const char *url;
-    const char *const *headers; /* "Name: value" each, and a NULL; NULL: none */
-    const void *body;           /* another method than POST has none when len is 0 */
+    const char *const *headers; /* NULL-terminated list of "Name: value"; may be NULL */
+    const void *body;           /* with len 0, only the default method sends a body */
     size_t len;
-    /* That may be called besides public addresses, and the one that the URL itself is of. */
+    /* Networks that may be called in addition to public addresses and a numeric host in the URL. */
     const char *networks;
-    const char *ca; /* file of the authorities that are believed; NULL: the machine's */
+    const char *ca; /* file of trusted CA certificates; NULL: the system's CAs */
     unsigned timeout_ms;
-    const atomic_bool *is_cancelled; /* ends the call soon; NULL: it never is */
-    const char *asked;               /* name of a header of the answer that is wanted; NULL: none */
-    struct http_connections *connections; /* NULL: the call has one of its own */
+    unsigned connect_ms; /* 0: LIMIT_FUNCTION_CONNECT_MS */
+    /* The URL goes to libcurl unchecked, so it may contain USER:PASSWORD@ and name any address.
+     * `networks`, `ca` and `tls` are then ignored. Only for URLs from the configuration. */
+    bool is_url_trusted;
+    const atomic_bool *is_cancelled;      /* may be NULL */
+    const char *asked;                    /* name of a response header to return; may be NULL */
+    struct http_connections *connections; /* NULL: the connection is not kept */
     const struct http_tls *tls;           /* may be NULL */
     const struct proxy *proxy;            /* NULL: the process's proxy for the URL, if it has one */
     bool is_direct;                       /* no proxy is used, whatever the process has */
@@ -70,13 +72,13 @@ struct http_call {
 enum { HTTP_ASKED = 128 };
 struct http_answer {
     long status;
-    char asked[HTTP_ASKED]; /* its value, cut; "" without one */
-    struct buf body;        /* the caller's, with its cap: the beginning of what came */
+    char asked[HTTP_ASKED]; /* the requested header's value, truncated, or "" */
+    struct buf body;        /* initialized by the caller; a longer body is cut at its cap */
 };
 
-/* OK for any answer. ERR_ACCESS_DENIED: none of the addresses may be called. ERR_UNAVAILABLE: no
- * answer, none in time, one beyond LIMIT_FUNCTION_ANSWER, or cancelled. `err` says which in a few
- * words of our own. */
+/* Returns OK for any HTTP status. ERR_ACCESS_DENIED: none of the host's addresses may be called.
+ * ERR_UNAVAILABLE: the call failed, timed out or was cancelled, or the response exceeds
+ * LIMIT_FUNCTION_ANSWER. `err` says which, and never quotes the server. */
 MUSTCHECK enum errc http_call(const struct http_call *call, struct http_answer *ret,
                               struct err *err);
 

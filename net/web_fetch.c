@@ -9,13 +9,6 @@
 #include <strings.h>
 #include <sys/socket.h>
 
-static size_t take(char *data, size_t size, size_t n, void *arg) {
-    struct buf *out = arg;
-
-    buf_append(out, data, size * n);
-    return out->failed ? 0 : size * n;
-}
-
 struct fetching {
     const struct web_place *place;
     const struct proxy *proxy; /* NULL: no proxy */
@@ -124,8 +117,7 @@ static enum errc get(const struct web_place *place, const struct buf *anchor,
     long status = 0;
     enum errc code;
 
-    if (easy == NULL || curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take) != CURLE_OK ||
-        curl_easy_setopt(easy, CURLOPT_WRITEDATA, out) != CURLE_OK ||
+    if (easy == NULL || !curl_library_collect(easy, out) ||
         !set_bearer_token(easy, place->bearer_token)) {
         curl_easy_cleanup(easy);
         return err_default(err, ERR_NO_MEMORY);

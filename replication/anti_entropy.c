@@ -24,7 +24,7 @@ enum {
     CONTACTS_MS = 250,      /* interval for checking whether a region was restored */
     TOLD = 100,             /* most differences per round that are logged individually */
     REQUEST_MS = 1000,      /* minimum time between rounds that `redoubt status` requests */
-    REQUEST_REST = 10,      /* that minimum grows by this multiple of a round's duration */
+    REQUEST_REST = 10,      /* plus this multiple of the last round's duration */
 };
 
 enum state {
@@ -49,7 +49,7 @@ struct round {
     bool has_result;          /* a round has ended since this node became leader */
     bool has_open;            /* the last round found differences that need a decision */
     bool is_requested;        /* `redoubt status` wants a new result */
-    bool is_repeat;           /* this round only checks whether those differences remain */
+    bool is_repeat;           /* this round only checks whether known differences remain */
     uint64_t request_from_ms; /* no request starts a round before this time */
 };
 
@@ -66,8 +66,8 @@ struct anti_entropy {
     struct round *round;
     struct compare_range range;
     struct differences found;
-    struct peer_call *call;    /* owned except in ASKED */
-    struct proposal *proposal; /* owned except in PROPOSED and CONCLUDED */
+    struct peer_call *call;    /* owned, except while the state is ASKED */
+    struct proposal *proposal; /* owned, except while it is pending at the node */
     unsigned n_renewed;
     struct mailbox *recorded; /* receives the completed proposal */
 };
@@ -343,7 +343,7 @@ static void gather(struct anti_entropy *anti_entropy) {
     const struct compare_eyes eyes = {
         .region = anti_entropy->options.region, .other = round->region, .view = view};
     enum errc code = view == NULL ? ERR_NO_MEMORY : OK;
-    struct err err = {.message = "no memory"};
+    struct err err = {.message = "out of memory"};
 
     if (code == OK && peer_client_is_paused(anti_entropy->options.client, round->region)) {
         code = err_set(&err, ERR_UNAVAILABLE, "replication to the region is paused");

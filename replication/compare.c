@@ -99,8 +99,6 @@ static enum errc write_ask(const struct compare_eyes *eyes, struct compare_range
     Redoubt__CompareAsk ask = REDOUBT__COMPARE_ASK__INIT;
     uint8_t digest[DIGEST_SIZE];
     char from[LIMIT_REGION_NAME + 1], to[LIMIT_REGION_NAME + 1];
-    size_t size;
-    uint8_t *at;
 
     CHECK(strlen(eyes->region) < sizeof(from) && strlen(eyes->other) < sizeof(to));
     memcpy(from, eyes->region, strlen(eyes->region) + 1);
@@ -118,13 +116,7 @@ static enum errc write_ask(const struct compare_eyes *eyes, struct compare_range
     ask.digest = (ProtobufCBinaryData){.len = sizeof(digest), .data = digest};
     ask.has_salt = range->has_salt;
     ask.salt = (ProtobufCBinaryData){.len = sizeof(range->salt), .data = range->salt};
-    size = redoubt__compare_ask__get_packed_size(&ask);
-    at = buf_reserve(&range->body, size);
-    if (at == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    range->body.len += redoubt__compare_ask__pack(&ask, at);
-    return OK;
+    return wire_append(&range->body, &ask.base) ? OK : ERR_NO_MEMORY;
 }
 
 bool compare_range_init(struct compare_range *ret, const struct name_place *after,

@@ -194,7 +194,6 @@ void compare_listing_write(struct compare_listing *listing, const char *region, 
     Redoubt__CompareItem *items = calloc(listing->n + 1, sizeof(*items));
     Redoubt__CompareItem **ptrs = calloc(listing->n + 1, sizeof(*ptrs));
     char own[LIMIT_REGION_NAME + 1];
-    uint8_t *at;
 
     CHECK(strlen(region) < sizeof(own));
     memcpy(own, region, strlen(region) + 1);
@@ -217,10 +216,7 @@ void compare_listing_write(struct compare_listing *listing, const char *region, 
         answer.last_account = last->place.account;
         answer.last_name = last->place.name;
     }
-    at = buf_reserve(out, redoubt__compare_answer__get_packed_size(&answer));
-    if (at != NULL) {
-        out->len += redoubt__compare_answer__pack(&answer, at);
-    }
+    (void)wire_append(out, &answer.base);
     free(items);
     free(ptrs);
 }

@@ -1,6 +1,7 @@
 /* The digest of a secret: its metadata as they travel, and for each version whether its value is
  * there; with a salt also what the value opens to. */
 #include "replication/compare_inner.h"
+#include "replication/wire.h"
 
 #include "base/bytes.h"
 #include "base/limits.h"
@@ -71,17 +72,11 @@ static enum errc add_value(struct compare_work *work, const struct name_place *p
 
 static bool add_metadata(struct compare_work *work, const Redoubt__Secret *secret) {
     struct replicated_fields replicated_fields = {.versions = NULL};
-    uint8_t *at = NULL;
+    const bool is_added = replicated_fields_init(&replicated_fields, secret) &&
+                          wire_append(&work->bytes, &replicated_fields.secret.base);
 
-    if (replicated_fields_init(&replicated_fields, secret)) {
-        size_t size = redoubt__secret__get_packed_size(&replicated_fields.secret);
-        at = buf_reserve(&work->bytes, size);
-        if (at != NULL) {
-            work->bytes.len += redoubt__secret__pack(&replicated_fields.secret, at);
-        }
-    }
     replicated_fields_fini(&replicated_fields);
-    return at != NULL;
+    return is_added;
 }
 
 enum errc compare_check(struct compare_work *work, const struct name_place *place,

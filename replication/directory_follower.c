@@ -37,8 +37,8 @@ struct directory_follower {
     unsigned level;  /* this region's level */
     bool is_leading;
     char asked[LIMIT_REGION_NAME + 1]; /* the queried region, in ASKED and ANSWERED */
-    struct peer_call *call;            /* owned except in ASKED */
-    struct proposal *proposal;         /* owned except in PROPOSED */
+    struct peer_call *call;            /* owned, except while the state is ASKED */
+    struct proposal *proposal;         /* owned, except while the state is PROPOSED */
     struct mailbox *recorded;          /* receives the completed proposal */
     uint64_t away_since_ms;            /* since when the home is unreachable; 0: it is reachable */
     uint64_t current_ms;               /* when the copy was last up to date; 0: never */

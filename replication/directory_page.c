@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "replication/wire.h"
 #include "storage/directory_seal.h"
 #include "storage/lives.h"
 
@@ -66,15 +67,6 @@ struct answering {
     bool is_full;
 };
 
-static void write_part(struct buf *out, const Redoubt__DirectoryPage *part) {
-    size_t size = redoubt__directory_page__get_packed_size(part);
-    uint8_t *at = size > 0 ? buf_reserve(out, size) : NULL;
-
-    if (at != NULL) {
-        out->len += redoubt__directory_page__pack(part, at);
-    }
-}
-
 /* An entry that borrows all but what a page has otherwise. */
 struct loan {
     Redoubt__DirectoryEntry entry;
@@ -128,7 +120,7 @@ static enum errc write_entry(const struct directory_eyes *eyes,
     if (code == OK) {
         part.puts = &put;
         part.n_puts = 1;
-        write_part(out, &part);
+        (void)wire_append(out, &part.base);
     }
     secret_fini(&secret);
     return code;
@@ -214,7 +206,7 @@ static enum errc answer_deletions(struct answering *answering) {
         if (entry == NULL) {
             part.deletes = &name;
             part.n_deletes = 1;
-            write_part(answering->out, &part);
+            (void)wire_append(answering->out, &part.base);
         }
         redoubt__directory_entry__free_unpacked(entry, NULL);
     }
@@ -304,7 +296,7 @@ static enum errc answer_page(const struct directory_eyes *eyes, const Redoubt__D
     end->anew = is_anew;
     end->has_went_back = end->went_back = went_back_behind(head, place);
     end->to = &to;
-    write_part(out, end);
+    (void)wire_append(out, &end->base);
     return OK;
 }
 
@@ -334,7 +326,7 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     if (strcmp(head->home, region) == 0 || head->handed_over) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {
-        write_part(out, &end);
+        (void)wire_append(out, &end.base);
     }
     redoubt__directory__free_unpacked(head, NULL);
     return code == OK && out->failed ? ERR_NO_MEMORY : code;
@@ -363,8 +355,6 @@ void directory_ask_write(struct buf *out, const char *to, const Redoubt__Directo
     Redoubt__DirectoryAsk ask = REDOUBT__DIRECTORY_ASK__INIT;
     Redoubt__DirectoryPlace copy = REDOUBT__DIRECTORY_PLACE__INIT;
     char region[LIMIT_REGION_NAME + 1];
-    size_t size;
-    uint8_t *at;
 
     (void)snprintf(region, sizeof(region), "%s", to);
     ask.to_region = region;
@@ -374,11 +364,7 @@ void directory_ask_write(struct buf *out, const char *to, const Redoubt__Directo
         copy = *place;
         ask.place = &copy;
     }
-    size = redoubt__directory_ask__get_packed_size(&ask);
-    at = buf_reserve(out, size);
-    if (at != NULL) {
-        out->len += redoubt__directory_ask__pack(&ask, at);
-    }
+    (void)wire_append(out, &ask.base);
 }
 
 static bool page_is_whole(const Redoubt__DirectoryPage *page, const char *from) {

@@ -138,27 +138,6 @@ static void drop_text(struct work *work, char **text) {
     }
 }
 
-static void drop_origin(struct work *work, Redoubt__Origin **origin) {
-    if (*origin != NULL) {
-        redoubt__origin__free_unpacked(*origin, &work->memory.allocator);
-        *origin = NULL;
-    }
-}
-
-static void drop_successor(struct work *work, Redoubt__Successor **successor) {
-    if (*successor != NULL) {
-        redoubt__successor__free_unpacked(*successor, &work->memory.allocator);
-        *successor = NULL;
-    }
-}
-
-static void drop_rotation_work(struct work *work, Redoubt__RotationWork **rotation) {
-    if (*rotation != NULL) {
-        redoubt__rotation_work__free_unpacked(*rotation, &work->memory.allocator);
-        *rotation = NULL;
-    }
-}
-
 static void clean_rotation(struct work *work, Redoubt__Rotation *rotation) {
     if (rotation == NULL) {
         return;
@@ -173,10 +152,14 @@ static void clean_secret(struct work *work, Redoubt__Secret *secret) {
     drop_unknown(work, &secret->base);
     drop_text(work, &secret->kms_key_id);
     drop_text(work, &secret->link_kms_key_id);
-    drop_origin(work, &secret->replica_of);
-    drop_origin(work, &secret->promoted_from);
-    drop_successor(work, &secret->successor);
-    drop_rotation_work(work, &secret->rotation_work);
+    redoubt__origin__free_unpacked(secret->replica_of, &work->memory.allocator);
+    redoubt__origin__free_unpacked(secret->promoted_from, &work->memory.allocator);
+    redoubt__successor__free_unpacked(secret->successor, &work->memory.allocator);
+    redoubt__rotation_work__free_unpacked(secret->rotation_work, &work->memory.allocator);
+    secret->replica_of = NULL;
+    secret->promoted_from = NULL;
+    secret->successor = NULL;
+    secret->rotation_work = NULL;
     secret->has_last_accessed_day = false;
     secret->has_created_seq = false;
     secret->has_own_kms_key = false;
@@ -521,8 +504,6 @@ enum errc inbound_answer(const struct inbound_context *context, const Redoubt__R
     char region[LIMIT_REGION_NAME + 1];
     struct view *view;
     enum errc code;
-    size_t size;
-    uint8_t *at;
 
     if (result->code != OK) {
         return errc_is_known((int)result->code) ? (enum errc)result->code : ERR_CORRUPT;
@@ -545,11 +526,7 @@ enum errc inbound_answer(const struct inbound_context *context, const Redoubt__R
         return code;
     }
     answer.has_level = true;
-    size = redoubt__wire_verdicts__get_packed_size(&answer);
-    at = buf_reserve(out, size);
-    if (at != NULL) {
-        out->len += redoubt__wire_verdicts__pack(&answer, at);
-    }
+    (void)wire_append(out, &answer.base);
     redoubt__standing__free_unpacked(answer.standing, NULL);
-    return at == NULL ? ERR_NO_MEMORY : OK;
+    return out->failed ? ERR_NO_MEMORY : OK;
 }

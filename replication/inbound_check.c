@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/print.h"
 #include "model/secret_id.h"
 
 #include <stdint.h>
@@ -12,43 +13,14 @@
 static const int64_t time_ms_max = 253402300799999;
 static const int64_t day_ms = 86400000;
 
-/* Bytes of the code point at `at`, 0 where there is none: cut short, too long a form, a surrogate,
- * above the last. */
-static size_t utf8_step(const uint8_t *at, size_t left) {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t len = at[0] < 0x80             ? 1
-                 : (at[0] & 0xe0) == 0xc0 ? 2
-                 : (at[0] & 0xf0) == 0xe0 ? 3
-                 : (at[0] & 0xf8) == 0xf0 ? 4
-                                          : 0;
-    uint32_t point;
-
-    if (len <= 1) {
-        return len;
-    }
-    if (len > left) {
-        return 0;
-    }
-    point = at[0] & (0x7fU >> len);
-    for (size_t i = 1; i < len; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-        point = point << 6 | (at[i] & 0x3fU);
-    }
-    if (point < least[len] || point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) {
-        return 0;
-    }
-    return len;
-}
-
 /* Code points of well-formed UTF-8; SIZE_MAX for anything else. */
 static size_t utf8_length(const void *data, size_t len) {
     const uint8_t *at = data;
     size_t n = 0;
 
     while (len > 0) {
-        size_t step = utf8_step(at, len);
+        uint32_t character;
+        const size_t step = *at < 0x80 ? 1 : print_decode(at, len, &character);
         if (step == 0) {
             return SIZE_MAX;
         }

@@ -156,19 +156,10 @@ static void builder_decide(struct builder *builder, struct outgoing_item *item,
  */
 static enum errc builder_append(struct builder *builder, Redoubt__WireItem *item) {
     Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
-    size_t size;
-    uint8_t *at;
 
     batch.items = &item;
     batch.n_items = 1;
-    size = redoubt__wire_batch__get_packed_size(&batch);
-    at = buf_reserve(&builder->out.body, size);
-    if (at == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    CHECK(redoubt__wire_batch__pack(&batch, at) == size);
-    builder->out.body.len += size;
-    return OK;
+    return wire_append(&builder->out.body, &batch.base) ? OK : ERR_NO_MEMORY;
 }
 
 /* The record's memory is borrowed as char *; protobuf-c has no const members. */

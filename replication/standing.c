@@ -9,15 +9,11 @@
 enum errc standing_write(const struct view *view, const char *to, struct buf *out) {
     Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT; /* protobuf merges concatenated messages */
     enum errc code = standing_load(view, to, &part.standing);
-    uint8_t *at;
 
     if (code != OK || part.standing == NULL) {
         return code;
     }
-    at = buf_reserve(out, redoubt__wire_batch__get_packed_size(&part));
-    if (at != NULL) {
-        out->len += redoubt__wire_batch__pack(&part, at);
-    }
+    (void)wire_append(out, &part.base);
     redoubt__standing__free_unpacked(part.standing, NULL);
     return OK;
 }

@@ -267,14 +267,12 @@ void watermarks_addresses(const struct node_status *status, char *out) {
 static void write_addresses(struct watermarks *watermarks, struct buf *out) {
     Redoubt__WireBatch more = REDOUBT__WIRE_BATCH__INIT;
     char addresses[LIMIT_PEER_ADDRESSES + 1];
-    uint8_t *at;
 
     node_status(*watermarks->options->node, &watermarks->status);
     watermarks_addresses(&watermarks->status, addresses);
     if (addresses[0] != '\0') {
         more.addresses = addresses;
-        at = buf_reserve(out, redoubt__wire_batch__get_packed_size(&more));
-        out->len += at != NULL ? redoubt__wire_batch__pack(&more, at) : 0;
+        (void)wire_append(out, &more.base);
     }
 }
 

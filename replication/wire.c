@@ -30,13 +30,20 @@ void wire_memory_init(struct wire_memory *memory, size_t budget) {
     memory->left = budget;
 }
 
+bool wire_append(struct buf *out, const ProtobufCMessage *message) {
+    uint8_t *at = buf_reserve(out, protobuf_c_message_get_packed_size(message));
+
+    if (at != NULL) {
+        out->len += protobuf_c_message_pack(message, at);
+    }
+    return !out->failed;
+}
+
 void wire_write_head(struct buf *out, const char *from, const char *to,
                      const struct wire_complete *complete) {
     Redoubt__WireBatch head = REDOUBT__WIRE_BATCH__INIT;
     char from_copy[LIMIT_REGION_NAME + 1]; /* protobuf-c has no const members */
     char to_copy[LIMIT_REGION_NAME + 1];
-    size_t size;
-    uint8_t *at;
 
     CHECK(strlen(from) < sizeof(from_copy) && strlen(to) < sizeof(to_copy));
     memcpy(from_copy, from, strlen(from) + 1);
@@ -51,11 +58,7 @@ void wire_write_head(struct buf *out, const char *from, const char *to,
         head.has_waiting = true;
         head.waiting = complete->waiting;
     }
-    size = redoubt__wire_batch__get_packed_size(&head);
-    at = buf_reserve(out, size);
-    if (at != NULL) {
-        out->len += redoubt__wire_batch__pack(&head, at);
-    }
+    (void)wire_append(out, &head.base);
 }
 
 enum errc wire_read_batch(struct wire_memory *memory, const uint8_t *data, size_t len,

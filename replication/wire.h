@@ -26,6 +26,9 @@ struct wire_memory {
 
 void wire_memory_init(struct wire_memory *memory, size_t budget);
 
+/* Appends the encoded message to `out`. Returns false if `out` has failed. */
+bool wire_append(struct buf *out, const ProtobufCMessage *message);
+
 /* How much of the sender's region is at the receiver. */
 struct wire_complete {
     int64_t complete_ms; /* every change made by then, by the sender's clock; 0: it is not said */

@@ -11,7 +11,6 @@
 #include "crypto/root_key/root_source.h"
 #include "net/aws/credential_fetch.h"
 #include "net/cloud_address.h"
-#include "net/http_post.h"
 #include "net/proxy.h"
 #include "server/certificate_check.h"
 #include "server/command/command.h"
@@ -158,7 +157,6 @@ static void check_rotation(const struct config *config, struct findings *finding
 }
 
 static void check_audit(const struct config *config, struct findings *findings) {
-    struct http_post *post = NULL;
     struct err err;
 
     if (!config->audit) {
@@ -173,9 +171,8 @@ static void check_audit(const struct config *config, struct findings *findings) 
                             syslog_place_check(config->audit_syslog, &err), &err);
     }
     if (is_given(config->audit_http)) {
-        (void)findings_pass(findings, "[audit] http",
-                            http_post_new(config->audit_http, &post, &err), &err);
-        http_post_free(post);
+        (void)findings_pass(findings, "[audit] http", http_sink_check(config->audit_http, &err),
+                            &err);
     }
 }
 

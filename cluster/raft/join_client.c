@@ -8,13 +8,6 @@
 
 enum { URL_MAX = 512 };
 
-static size_t take_answer(char *data, size_t size, size_t n, void *arg) {
-    struct buf *answer = arg;
-
-    buf_append(answer, data, size * n);
-    return answer->failed ? 0 : size * n;
-}
-
 static enum errc set_files(CURL *easy, const struct join_call *call, struct err *err) {
     enum errc errc = curl_library_trust_only_file(easy, call->ca_path, err);
 
@@ -39,15 +32,11 @@ static bool set_up(CURL *easy, struct join_call *call, struct curl_slist *connec
     bool fits = snprintf(url, sizeof(url), "https://%s.redoubt:443%s", call->region, call->path) <
                 (int)sizeof(url);
     bool is_set =
-        fits && set_security(easy, call) && curl_easy_setopt(easy, CURLOPT_URL, url) == CURLE_OK &&
+        fits && curl_library_set_up_call(easy, url) && set_security(easy, call) &&
         curl_easy_setopt(easy, CURLOPT_CONNECT_TO, connect_to) == CURLE_OK &&
         curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
-        curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L) == CURLE_OK &&
-        curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
-        curl_easy_setopt(easy, CURLOPT_NOPROXY, "*") == CURLE_OK &&
-        curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L) == CURLE_OK &&
         curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
-        curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_answer) == CURLE_OK &&
+        curl_library_collect(easy, &call->answer) &&
         curl_easy_setopt(easy, CURLOPT_WRITEDATA, &call->answer) == CURLE_OK &&
         curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers) == CURLE_OK &&
         curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, error) == CURLE_OK;

@@ -38,17 +38,13 @@ struct node_peer *node_peer_find(struct node *node, uint64_t id) {
 /* ---- streams and addresses ---- */
 
 static uint64_t digest_members(const struct node *node) {
-    uint64_t digest = UINT64_C(14695981039346656037);
+    uint64_t digest = FNV1A_START;
 
     for (unsigned i = 0; i < core_members_count(node->core); i++) {
         struct core_member member;
         core_member_at(node->core, i, &member);
-        for (unsigned shift = 0; shift < 64; shift += 8) {
-            digest = (digest ^ (member.id >> shift & 0xff)) * UINT64_C(1099511628211);
-        }
-        for (const char *at = member.address; *at != '\0'; at++) {
-            digest = (digest ^ (uint8_t)*at) * UINT64_C(1099511628211);
-        }
+        digest = fnv1a(digest, &member.id, sizeof(member.id));
+        digest = fnv1a(digest, member.address, strlen(member.address));
     }
     return digest;
 }

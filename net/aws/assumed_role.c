@@ -37,7 +37,7 @@ static enum errc take_key(const struct buf *xml, struct aws_key *ret, struct err
     char *token = copy_element(xml, "SessionToken"), *expiration = copy_element(xml, "Expiration");
     const enum errc code =
         id != NULL && id[0] != '\0' && secret != NULL && token != NULL
-            ? aws_key_set(ret, id, secret, token, expiration, "its answer", err)
+            ? aws_key_set(ret, id, secret, token, expiration, "the STS response", err)
             : err_set(err, ERR_ACCESS_DENIED, "the response contains no credentials");
 
     wipe_free(id);

@@ -83,6 +83,15 @@ static bool directory_secret_may_come(struct txn *txn, const Redoubt__DirectoryE
            bytes_are_equal(secret.sealed, present.sealed);
 }
 
+static bool secrets_may_come(struct txn *txn, Redoubt__DirectoryEntry *const *entries, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        if (!directory_secret_may_come(txn, entries[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 struct oldest {
     uint64_t revisions[LIMIT_DIRECTORY_COMMAND];
     size_t n;
@@ -292,13 +301,7 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
             return;
         }
     }
-    for (size_t i = 0; i < change->n_puts; i++) {
-        if (!directory_secret_may_come(txn, change->puts[i])) {
-            refuse_default(result, ERR_OUTDATED);
-            return;
-        }
-    }
-    if (!groups_are_there(txn, change)) {
+    if (!secrets_may_come(txn, change->puts, change->n_puts) || !groups_are_there(txn, change)) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
@@ -346,15 +349,6 @@ static bool copy_is_valid(const Redoubt__DirectoryCopy *copy) {
     return true;
 }
 
-static bool secrets_may_come(struct txn *txn, const Redoubt__DirectoryCopy *copy) {
-    for (size_t i = 0; i < copy->n_puts; i++) {
-        if (!directory_secret_may_come(txn, copy->puts[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
 void directory_copy_apply(struct txn *txn, const struct apply_context *context,
                           const Redoubt__DirectoryCopy *copy, Redoubt__Result *result) {
     AUTO(directory_release) Redoubt__Directory *directory = NULL;
@@ -367,7 +361,7 @@ void directory_copy_apply(struct txn *txn, const struct apply_context *context,
     if (strcmp(directory->home, copy->home) != 0 || strcmp(copy->home, context->region) == 0 ||
         !directory_places_are_equal(directory->place, copy->from) ||
         directory->revision != copy->revision || copy->to->epoch < directory->epoch ||
-        !secrets_may_come(txn, copy)) {
+        !secrets_may_come(txn, copy->puts, copy->n_puts)) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }

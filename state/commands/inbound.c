@@ -50,10 +50,6 @@ static bool keeps_overwritten(const struct inbound *in) {
     return in->context->level >= LEVEL_OF_OVERWRITTEN;
 }
 
-static const Redoubt__NewValue *value_of(const Redoubt__InboundItem *item, const char *id) {
-    return shipped_value(item->values, item->n_values, id);
-}
-
 static bool upsert_is_valid(const Redoubt__InboundItem *item) {
     const Redoubt__Secret *secret = item->secret;
 
@@ -127,7 +123,7 @@ static Redoubt__Secret *replica_record(const struct inbound *in, const Redoubt__
     secret->last_accessed_day = base != NULL ? base->last_accessed_day : 0;
     for (size_t i = 0; i < secret->n_versions; i++) {
         Redoubt__Version *version = secret->versions[i];
-        shipped_localize(version, value_of(item, version->id), base);
+        shipped_localize(version, shipped_value(item->values, item->n_values, version->id), base);
     }
     return secret;
 }

@@ -93,7 +93,7 @@ static bool may_create(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Res
     size_t keys;
     size_t aliases;
 
-    if (same_id != NULL) { /* ids are random: a replayed or forged command */
+    if (same_id != NULL) { /* ids are random, so the command is replayed or forged */
         refuse_default(result, ERR_KMS_ALREADY_EXISTS);
         return false;
     }

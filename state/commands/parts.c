@@ -21,12 +21,7 @@ bool link_lacks(const Redoubt__Link *link, const Redoubt__Version *version) {
 }
 
 static void forget_parts(Redoubt__Link *link) {
-    for (size_t i = 0; i < link->n_lacks; i++) {
-        free(link->lacks[i]);
-    }
-    free(link->lacks);
-    link->lacks = NULL;
-    link->n_lacks = 0;
+    texts_free(&link->lacks, &link->n_lacks);
     link->has_part_revision = false;
     link->part_revision = 0;
 }

@@ -1,5 +1,6 @@
 #include "state/commands/rotation.h"
 
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "model/schedule.h"
 #include "state/commands/secret_ops.h"
@@ -55,16 +56,12 @@ static void compute_dates(Redoubt__Rotation *rotation, const struct schedule *sc
     rotation->automatically_after_days = schedule_days(schedule, origin, at_ms);
 }
 
-/* Spreads secrets over a window; the same for one secret in one window. */
+/* Spreads rotations over a window. A secret always gets the same time in a given window. */
 static int64_t moment_in(const struct schedule_window *window, const Redoubt__Secret *secret) {
-    uint64_t hash = 0xcbf29ce484222325 ^ (uint64_t)window->start_ms; /* FNV-1a */
+    uint64_t hash = FNV1A_START ^ (uint64_t)window->start_ms;
 
-    for (const char *at = secret->suffix; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * 0x100000001b3;
-    }
-    for (const char *at = secret->name; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * 0x100000001b3;
-    }
+    hash = fnv1a(hash, secret->suffix, strlen(secret->suffix));
+    hash = fnv1a(hash, secret->name, strlen(secret->name));
     return schedule_moment(window, hash ^ hash >> 32);
 }
 

@@ -131,16 +131,6 @@ bool version_has_digest(const Redoubt__Version *version, const ProtobufCBinaryDa
            digest_equal(version->digest.data, digest->data, digest->len);
 }
 
-/* All of them go. */
-static void texts_free(char ***texts, size_t *n) {
-    for (size_t i = 0; i < *n; i++) {
-        free((*texts)[i]);
-    }
-    free(*texts);
-    *texts = NULL;
-    *n = 0;
-}
-
 void version_set_keys(Redoubt__Version *version, const Redoubt__Sealed *sealed) {
     text_set(&version->key_id, sealed == NULL ? NULL : sealed->key_id);
     texts_free(&version->other_key_ids, &version->n_other_key_ids);
@@ -277,10 +267,7 @@ void labels_store(Redoubt__Secret *secret, const struct stages *stages) {
     }
     for (size_t i = 0; i < secret->n_versions; i++) {
         Redoubt__Version *version = secret->versions[i];
-        for (size_t k = 0; k < version->n_stages; k++) {
-            free(version->stages[k]);
-        }
-        free(version->stages);
+        texts_free(&version->stages, &version->n_stages);
         version->stages = labels[i];
         version->n_stages = counts[i];
     }

@@ -210,6 +210,15 @@ void text_set(char **field, const char *text) {
     *field = copy;
 }
 
+void texts_free(char ***texts, size_t *n) {
+    for (size_t i = 0; i < *n; i++) {
+        free((*texts)[i]);
+    }
+    free(*texts);
+    *texts = NULL;
+    *n = 0;
+}
+
 bool texts_are_equal(const char *a, const char *b) {
     return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }

@@ -6,6 +6,7 @@
 #ifndef STATE_COMMANDS_STATE_H
 #define STATE_COMMANDS_STATE_H
 
+#include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 
 #include <stddef.h>
@@ -80,6 +81,8 @@ void *message_new(const ProtobufCMessageDescriptor *descriptor);
 char *text_dup(const char *text);
 /* Replace an owned string field by a copy; NULL empties it. */
 void text_set(char **field, const char *text);
+/* Frees a repeated string field and leaves it empty. */
+void texts_free(char ***texts, size_t *n);
 /* Two that are absent are equal. Pure. */
 bool texts_are_equal(const char *a, const char *b);
 bool bytes_are_equal(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b);

@@ -9,7 +9,6 @@
 #include "base/world.h"
 #include "cluster/raft/join_client.h"
 #include "net/http_call.h"
-#include "net/http_post.h"
 #include "net/outbound.h"
 #include "net/peer_client.h"
 
@@ -150,7 +149,6 @@ static void test_calls_that_wait(void **state) {
                              .method = "GET",
                              .path = "/",
                              .timeout_ms = TIMEOUT_MS};
-    struct http_post *post;
     const uint64_t begun_ms = now_ms();
     char address[OUTBOUND_TEXT];
     struct err err;
@@ -158,11 +156,6 @@ static void test_calls_that_wait(void **state) {
     buf_init(&taken.body, 1024);
     assert_int_equal(http_call(&call, &taken, &err), ERR_UNAVAILABLE);
     assert_string_equal(err.message, "Couldn't resolve host name");
-
-    assert_int_equal(http_post_new("https://silent.e.test/", &post, &err), OK);
-    assert_int_equal(http_post_send(post, "text/plain", "x", 1, TIMEOUT_MS, NULL, &err),
-                     ERR_UNAVAILABLE);
-    http_post_free(post);
 
     assert_int_equal(join_call_run(&join, &err), ERR_UNAVAILABLE);
     buf_fini(&join.answer);
@@ -176,7 +169,6 @@ static void test_calls_that_wait(void **state) {
 static void test_names_that_are_found(void **state) {
     struct plain_server *server = plain_start();
     struct http_answer taken = {.status = 0};
-    struct http_post *post;
     struct err err;
     char url[64], host[64], *request;
 
@@ -195,9 +187,17 @@ static void test_names_that_are_found(void **state) {
     assert_non_null(strstr(request, host));
     free(request);
 
-    assert_int_equal(http_post_new(url, &post, &err), OK);
-    assert_int_equal(http_post_send(post, "text/plain", "x", 1, 5000, NULL, &err), OK);
-    http_post_free(post);
+    /* A trusted URL needs no listed network, and its login is sent as basic authentication. */
+    (void)snprintf(url, sizeof(url), "http://a:b@here.g.test:%u/", server->port);
+    assert_int_equal(http_call(&(struct http_call){.url = url, .timeout_ms = 5000}, &taken, &err),
+                     ERR_INVALID_PARAMETER);
+    assert_int_equal(
+        http_call(&(struct http_call){.url = url, .timeout_ms = 5000, .is_url_trusted = true},
+                  &taken, &err),
+        OK);
+    request = plain_request(server, 2);
+    assert_non_null(strstr(request, "\r\nAuthorization: Basic YTpi\r\n"));
+    free(request);
     plain_stop(server);
 }
 
