@@ -37,6 +37,7 @@ foreach(source ${UNIT_SOURCES})
   endif()
   suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV full TIMEOUT 400 COST ${SUITE_FIRST} ${more})
 endforeach()
+target_link_libraries(unit_net_peer_regions PRIVATE state) # it applies the commands that change peers
 target_link_options(unit_backup_target_carriers PRIVATE -Wl,--wrap=pthread_create)
 target_link_options(unit_rotation_runner PRIVATE -Wl,--wrap=metric_clock_us)
 
