@@ -13,13 +13,7 @@ static uint64_t hash_bytes(uint64_t hash, const uint8_t *data, size_t len) {
     uint8_t length[4];
 
     put_le32(length, (uint32_t)len); /* the length fixes the boundary between key and value */
-    for (size_t i = 0; i < sizeof(length); i++) {
-        hash = (hash ^ length[i]) * 0x100000001b3U;
-    }
-    for (size_t i = 0; i < len; i++) {
-        hash = (hash ^ data[i]) * 0x100000001b3U;
-    }
-    return hash;
+    return fnv1a(fnv1a(hash, length, sizeof(length)), data, len);
 }
 
 /* The applied index is not part of the hash. */
