@@ -182,13 +182,13 @@ static enum errc begin_raise(struct node *node, struct node_change *change) {
     if (levels.lowest <= fsm_level(node->fsm) && levels.highest > levels.lowest) {
         return because(change, ERR_LEVEL,
                        "node %016" PRIx64 " runs a release that supports levels up to %u, and the "
-                                          "region is at level %u. Upgrade that node first",
+                       "region is at level %u. Upgrade that node first",
                        levels.lowest_id, levels.lowest, fsm_level(node->fsm));
     }
     if (levels.silent_id != 0) {
         return because(change, ERR_UNAVAILABLE,
                        "node %016" PRIx64 " does not answer, so the levels that it supports are "
-                                          "unknown. Start or remove that node first",
+                       "unknown. Start or remove that node first",
                        levels.silent_id);
     }
     node->change.level = levels.lowest;

@@ -51,12 +51,12 @@ static void look_at_promises(struct node *node, const struct transport_hello *he
     if (standing->is_new || !promise_exceeds(&before, &standing->begun)) {
         return;
     }
-    LOG_ERROR(
-        "node.outdated", F_NODE("told_by", hello->node), F_U64("promised_term", before.term),
-        F_U64("promised_index", before.index), F_U64("stored_term", standing->begun.term),
-        F_U64("stored_index", standing->begun.index),
-        F_STR("detail", "this node's store is an older copy: it lacks writes that the node has "
-                        "acknowledged. The node neither votes nor serves until it is rebuilt"));
+    LOG_ERROR("node.outdated", F_NODE("told_by", hello->node), F_U64("promised_term", before.term),
+              F_U64("promised_index", before.index), F_U64("stored_term", standing->begun.term),
+              F_U64("stored_index", standing->begun.index),
+              F_STR("detail",
+                    "this node's store is an older copy: it lacks writes that the node has "
+                    "acknowledged. The node neither votes nor serves until it is rebuilt"));
     stand_aside(node);
 }
 
