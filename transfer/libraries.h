@@ -1,4 +1,4 @@
-/* The versions of the libraries that this folder uses, as they are loaded. Any thread. */
+/* Reports the run-time versions of the libraries that this folder uses. Any thread. */
 #ifndef TRANSFER_LIBRARIES_H
 #define TRANSFER_LIBRARIES_H
 

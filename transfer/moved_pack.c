@@ -9,10 +9,10 @@
 
 enum { VALUE_OVERHEAD = LIMIT_TOKEN + 32, ITEM_OVERHEAD = 64 };
 
-/* Arrays are as long as the secret's values and regions. */
+/* The arrays have an element for each value or region of the secret. */
 struct packing {
     const struct moved_secret *secret;
-    Redoubt__PastSecret past; /* borrows from all below */
+    Redoubt__PastSecret past; /* points into the arrays below */
     Redoubt__WireValue *values;
     Redoubt__WireValue **value_ptrs;
     Redoubt__Link *links;
@@ -48,7 +48,7 @@ static void add_links(struct packing *packing) {
     packing->past.n_links = secret->n_regions;
 }
 
-/* From the last one on: the newest version is the current one as a rule. */
+/* Adds the newest value first, because it usually is the current one. */
 static void add_values(struct packing *packing, struct moved_place *place, size_t room) {
     const struct moved_secret *secret = packing->secret;
 
@@ -73,7 +73,7 @@ static void add_values(struct packing *packing, struct moved_place *place, size_
     packing->past.values = packing->value_ptrs;
 }
 
-/* Encoded messages end to end are one message with the repeated fields of both. */
+/* Protobuf merges concatenated messages, so appending a list of one secret extends the list. */
 static bool append(struct buf *out, Redoubt__PastSecret *past) {
     Redoubt__PastSecrets list = REDOUBT__PAST_SECRETS__INIT;
     size_t size;
@@ -126,9 +126,7 @@ bool moved_pack(const struct moved_secret *secret, const char *account, bool is_
     return is_good;
 }
 
-/* --- and back --- */
-
-/* Takes the record out of the message, whose memory is wiped. */
+/* The record must outlive the decoded message, whose memory is wiped. */
 static Redoubt__Secret *copy_record(const Redoubt__Secret *record) {
     const size_t len = redoubt__secret__get_packed_size(record);
     uint8_t *packed = malloc(len + 1);

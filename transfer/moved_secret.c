@@ -48,14 +48,12 @@ void moved_secret_free(struct moved_secret *secret) {
     free(secret);
 }
 
-/* Room for one more of `n`, behind them. NULL without memory. */
+/* Grows an array of `n` items so that one more fits. Returns NULL without memory. */
 static void *one_more(void *items, size_t n, size_t size) {
-    const bool is_full = (n & (n - 1)) == 0; /* room doubles */
+    const bool is_full = (n & (n - 1)) == 0; /* the capacity is a power of two */
 
     return is_full ? reallocarray(items, n == 0 ? 1 : 2 * n, size) : items;
 }
-
-/* --- versions --- */
 
 void moved_random_id(char out[LIMIT_TOKEN + 1]) {
     uint8_t bytes[ID_BYTES];
@@ -150,8 +148,6 @@ bool moved_secret_set_value(struct moved_secret *secret, bool is_binary, const v
     return moved_secret_add(secret, &version);
 }
 
-/* --- what is beside them --- */
-
 bool moved_secret_describe(struct moved_secret *secret, const char *description) {
     free(secret->record->description);
     secret->record->description = description[0] != '\0' ? strdup(description) : NULL;
@@ -189,8 +185,6 @@ bool moved_secret_add_region(struct moved_secret *secret, const char *region) {
     }
     return copy != NULL;
 }
-
-/* --- what is said of it --- */
 
 void moved_secret_refuse(struct moved_secret *secret, const char *fmt, ...) {
     va_list args;

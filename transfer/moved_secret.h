@@ -1,7 +1,6 @@
-/* A secret on its way from one place to another: what every source makes and every sink takes.
- *
- * Names, labels and dates are ordinary memory. Values lie in memory that is wiped, and nowhere
- * else. One thread. */
+/* A secret in transit. Every import source produces this struct, and every destination consumes it.
+ * Values are kept only in wiped memory; names, labels and dates are in ordinary memory. One
+ * thread. */
 #ifndef TRANSFER_MOVED_SECRET_H
 #define TRANSFER_MOVED_SECRET_H
 
@@ -23,52 +22,50 @@ struct moved_value {
 };
 
 struct moved_secret {
-    char account[LIMIT_ACCOUNT + 1]; /* that owns it there; "": the place has no accounts */
-    /* The place knows a name and a value, and nothing else: what a secret of that name has besides
-     * stays as it is. */
+    char account[LIMIT_ACCOUNT + 1]; /* the owner at the source; "" if it has no accounts */
+    /* The source has only a name and a value, so an existing secret keeps its other attributes. */
     bool is_plain;
-    bool is_policy_unknown;     /* the place refused to show the resource policy; `note` says why */
-    bool is_behind;             /* a part was not found, perhaps because the place's reads lag */
+    bool is_policy_unknown;     /* the source withheld the resource policy; `note` says why */
+    bool is_behind;             /* a part was not found, perhaps because the source's reads lag */
     bool lacks_pending;         /* its AWSPENDING version has no value, and is left out */
-    Redoubt__Secret *record;    /* owned; without a suffix where the place has none */
+    Redoubt__Secret *record;    /* owned; has no ARN suffix if the source has none */
     struct moved_value *values; /* owned */
     size_t n_values;
-    char **regions; /* owned: where its replicas are */
+    char **regions; /* owned; the regions of its replicas */
     size_t n_regions;
-    char problem[MOVED_NOTE]; /* why it cannot be moved, as a sentence; "": it can */
-    char note[MOVED_NOTE];    /* what somebody has to do besides, in sentences */
+    char problem[MOVED_NOTE]; /* why the secret cannot be moved; "" if it can */
+    char note[MOVED_NOTE];    /* sentences for the operator */
 };
 
-/* NULL without memory. `name` may be longer than any that Redoubt takes: then the secret has its
- * problem. */
+/* Returns NULL without memory. A name that is too long sets the secret's `problem`. */
 struct moved_secret *moved_secret_new(const char *name);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void moved_secret_free(struct moved_secret *secret);
 
-/* For a version, or a request that wants a token. */
+/* Generates a version id or a client request token. */
 void moved_random_id(char out[LIMIT_TOKEN + 1]);
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct moved_version {
-    const char *id; /* NULL: the place has none, and a random one is made */
+    const char *id; /* NULL generates a random id */
     const char *const *labels;
     size_t n_labels;
-    int64_t created_ms; /* 0: not known */
+    int64_t created_ms; /* 0 if unknown */
     bool is_binary;
-    const void *data; /* NULL: the value is not moved */
+    const void *data; /* NULL adds the version without its value */
     size_t len;
 };
-/* Behind the versions that are there: the oldest comes first. False without memory. */
+/* These functions return false without memory. Versions are added from the oldest to the newest. */
 MUSTCHECK bool moved_secret_add(struct moved_secret *secret, const struct moved_version *version);
-/* The only version, which is the current one. False without memory. */
+/* Adds the secret's only version, as AWSCURRENT. An empty value sets `problem`. */
 MUSTCHECK bool moved_secret_set_value(struct moved_secret *secret, bool is_binary, const void *data,
                                       size_t len);
 MUSTCHECK bool moved_secret_describe(struct moved_secret *secret, const char *description);
 MUSTCHECK bool moved_secret_tag(struct moved_secret *secret, const char *key, const char *value);
 MUSTCHECK bool moved_secret_add_region(struct moved_secret *secret, const char *region);
-/* The first reason counts. */
+/* Sets `problem`, unless the secret already has one. */
 void moved_secret_refuse(struct moved_secret *secret, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Sentences, one behind the other; what does not fit is left out. */
+/* Appends a sentence to `note`, if it fits. */
 void moved_secret_note(struct moved_secret *secret, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 #endif

@@ -8,21 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- characters of a string --- */
-
 enum { NO_CHARACTER = 0x110000 };
 
 static unsigned hex_digit(char c) {
     return c <= '9' ? (unsigned)(c - '0') : (unsigned)((c | 0x20) - 'a' + 10);
 }
 
-/* Of four digits that have been looked at. */
+/* The four digits must have been validated. */
 static uint32_t hex_unit(const char *digits) {
     return hex_digit(digits[0]) << 12 | hex_digit(digits[1]) << 8 | hex_digit(digits[2]) << 4 |
            hex_digit(digits[3]);
 }
 
-/* *at is behind a backslash. */
+/* *at points just after a backslash. */
 static uint32_t next_escaped(const char **at) {
     static const char letters[] = "bfnrt", meanings[] = "\b\f\n\r\t";
     const char c = *(*at)++;
@@ -41,9 +39,9 @@ static uint32_t next_escaped(const char **at) {
     return unit;
 }
 
-/* The next character of a checked string, behind its first quote; NO_CHARACTER at the last one. */
+/* Decodes the next character of a validated string. Returns NO_CHARACTER at the closing quote. */
 static uint32_t next_character(const char **at) {
-    static const uint8_t bits[] = {0, 0x7F, 0x1F, 0x0F, 0x07}; /* of the first byte, by length */
+    static const uint8_t bits[] = {0, 0x7F, 0x1F, 0x0F, 0x07}; /* the lead byte's mask, by length */
     const uint8_t lead = (uint8_t) * *at;
     const size_t n = lead < 0x80 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
     uint32_t c = lead & bits[n];
@@ -61,11 +59,11 @@ static uint32_t next_character(const char **at) {
     return c;
 }
 
-/* --- checking --- */
+/* --- validation --- */
 
 struct name {
     uint64_t hash;
-    const char *at; /* behind its first quote */
+    const char *at; /* just after the opening quote */
 };
 
 struct reader {
@@ -73,11 +71,11 @@ struct reader {
     const char *at;
     const char *end;
     unsigned depth;
-    /* Of the objects that are open, the innermost's last. Owned. */
+    /* An owned stack of the member names of all open objects. */
     struct name *names;
     size_t n_names;
     size_t room;
-    /* What is wrong, where, and where the name stands that comes again. */
+    /* The first error and its position. For a duplicate name, `first_at` is the earlier use. */
     const char *problem;
     const char *problem_at;
     const char *first_at;
@@ -97,7 +95,6 @@ static void skip_blanks(struct reader *reader) {
     }
 }
 
-/* '\0' at the end. */
 static char peek(const struct reader *reader) {
     return reader->at < reader->end ? *reader->at : '\0';
 }
@@ -109,7 +106,6 @@ static bool take(struct reader *reader, char wanted) {
     return is_next;
 }
 
-/* \\u and four digits. */
 static bool has_unit(const struct reader *reader, const char *at) {
     bool is_unit = reader->end - at >= 6 && at[0] == '\\' && at[1] == 'u';
 
@@ -119,7 +115,6 @@ static bool has_unit(const struct reader *reader, const char *at) {
     return is_unit;
 }
 
-/* At a backslash. */
 static bool check_escape(struct reader *reader) {
     const char *at = reader->at;
     uint32_t unit;
@@ -226,8 +221,6 @@ static bool check_word(struct reader *reader) {
                                          : "the text ends where a value is expected");
 }
 
-/* --- names that come twice --- */
-
 static bool add_name(struct reader *reader, const char *at) {
     uint64_t hash = 0xcbf29ce484222325; /* FNV-1a */
 
@@ -259,7 +252,7 @@ static int compare_texts(const char *a, const char *b) {
     return (c > d) - (c < d);
 }
 
-/* By what they mean, equal ones by their place. */
+/* Sorts equal names next to each other, in the order in which they appear in the text. */
 static int compare_names(const void *left, const void *right) {
     const struct name *a = left, *b = right;
     const int order = a->hash != b->hash ? 0 : compare_texts(a->at, b->at);
@@ -270,7 +263,7 @@ static int compare_names(const void *left, const void *right) {
     return order != 0 ? order : (a->at > b->at) - (a->at < b->at);
 }
 
-/* The innermost object ends; its names begin at `from`. */
+/* Pops the names of the innermost object, which begin at `from`, and refuses duplicates. */
 static bool check_names(struct reader *reader, size_t from) {
     const size_t n = reader->n_names - from;
     struct name *names;
@@ -291,11 +284,8 @@ static bool check_names(struct reader *reader, size_t from) {
     return true;
 }
 
-/* --- objects and arrays --- */
-
 static bool check_value(struct reader *reader);
 
-/* `"name":`, or what is wrong with it. */
 static bool check_name(struct reader *reader) {
     const char *at = reader->at;
 
@@ -311,7 +301,6 @@ static bool check_name(struct reader *reader) {
     return take(reader, ':') || fail(reader, reader->at, "a colon is expected here");
 }
 
-/* At its first bracket. */
 static bool check_items(struct reader *reader) {
     const char *begin = reader->at;
     const bool is_object = *begin == '{';
@@ -369,8 +358,6 @@ static bool check_value(struct reader *reader) {
         return check_word(reader);
     }
 }
-
-/* --- the whole text --- */
 
 static size_t line_of(const char *begin, const char *at, size_t *ret_column) {
     size_t line = 1;
@@ -444,7 +431,7 @@ enum errc raw_json_check(const void *text, size_t len, struct raw_json *ret, str
     return OK;
 }
 
-/* --- walking through what was checked --- */
+/* --- traversal of a validated text --- */
 
 enum raw_json_kind raw_json_kind(const struct raw_json *value) {
     switch (value->text[0]) {
@@ -514,7 +501,7 @@ bool raw_json_next(struct raw_json_items *items, struct raw_json *name, struct r
         if (name != NULL) {
             *name = (struct raw_json){.text = at, .len = (size_t)(end - at)};
         }
-        at = behind_blanks(behind_blanks(end) + 1); /* behind the colon */
+        at = behind_blanks(behind_blanks(end) + 1); /* skips the colon */
     }
     *value = (struct raw_json){.text = at, .len = (size_t)(behind_value(at) - at)};
     at = behind_blanks(at + value->len);
@@ -535,14 +522,12 @@ bool raw_json_member(const struct raw_json *object, const char *name, struct raw
     return false;
 }
 
-/* --- strings --- */
-
 bool raw_json_string(const struct raw_json *string, struct secret *ret) {
     const char *at = string->text + 1;
     struct buf out;
     bool is_good;
 
-    /* No character is longer than it was written; the quotes leave room for the zero. */
+    /* Decoding never lengthens a character, and the two quotes leave room for the NUL. */
     buf_init(&out, string->len);
     is_good = buf_reserve(&out, string->len) != NULL;
     for (uint32_t c = next_character(&at); c != NO_CHARACTER; c = next_character(&at)) {

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { AROUND_REGION = 64 }; /* in the name of a host */
+enum { AROUND_REGION = 64 }; /* a host name's length without the region */
 
 struct service {
     char endpoint[AWS_PROFILE_URL];
@@ -60,7 +60,7 @@ static enum errc open_credentials(struct service *service, const struct service_
     return code;
 }
 
-/* As AWS names them. */
+/* Resolves the region, the CA file and the endpoint from the options and the profile. */
 static enum errc place_it(struct service *service, const struct service_options *options,
                           const struct aws_profile *profile, struct err *err) {
     const char *region = options->region != NULL ? options->region : profile->region;
@@ -160,7 +160,7 @@ enum errc service_key_get(struct service *service, struct aws_key *ret, struct e
         return aws_key_copy(&service->given, ret, err);
     }
     code = aws_credentials_get(service->credentials, service->is_cancelled, ret, err);
-    /* Callers would take a refusal by STS for a refusal of the one secret that they asked for. */
+    /* Callers would mistake an STS refusal for a refusal of the one secret that they requested. */
     if (code != OK && code != ERR_UNAVAILABLE && code != ERR_NO_MEMORY) {
         err->code = code = ERR_EXPIRED_TOKEN;
     }

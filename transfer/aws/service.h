@@ -1,9 +1,7 @@
-/* A Secrets Manager elsewhere: AWS's own, or whatever speaks its API. Where it is, and who we are
- * there.
+/* The address and the credentials of AWS Secrets Manager, or of a compatible service.
  *
- * Credentials come from net/aws/aws_credentials.h. When the service says that they have
- * expired, they are read again, so that whoever renews the file renews us. Any thread; reading a
- * profile and assuming a role wait. */
+ * Credentials come from net/aws/aws_credentials.h, and are read again when the service reports that
+ * they have expired. Any thread. Reading a profile and assuming a role block. */
 #ifndef TRANSFER_AWS_SERVICE_H
 #define TRANSFER_AWS_SERVICE_H
 
@@ -15,31 +13,31 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* All borrowed until service_new returns; NULL: as AWS's tools would have it. */
+/* The pointers are borrowed until service_new returns. NULL selects the default of AWS's tools. */
 struct service_options {
-    const char *endpoint; /* NULL: the service's own of that region */
+    const char *endpoint; /* NULL selects AWS's endpoint for the region */
     const char *region;
     const char *profile;
-    const char *credentials;   /* file */
+    const char *credentials;   /* the path of a credentials file */
     const char *role;          /* ARN of a role to assume */
-    const char *role_endpoint; /* of STS; NULL: `endpoint`, where that is not AWS's */
+    const char *role_endpoint; /* STS; defaults to `endpoint`, unless that is AWS */
     const char *ca;
-    const struct sigv4_signer *signer; /* an access key, in place of all that finds one */
+    const struct sigv4_signer *signer; /* an explicit access key, which overrides all others */
     bool is_direct;                  /* the endpoint is this machine's node, so no proxy is used */
-    const atomic_bool *is_cancelled; /* for the service's life; may be NULL */
+    const atomic_bool *is_cancelled; /* must outlive the service; may be NULL */
 };
 
 struct service;
 
-/* Reads credentials. Returns owned. ERR_INVALID_PARAMETER names what is missing or wrong. */
+/* Reads the credentials. Returns owned. ERR_INVALID_PARAMETER names the missing or wrong option. */
 MUSTCHECK enum errc service_new(const struct service_options *options, struct service **ret,
                                 struct err *err);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void service_free(struct service *service);
 
 const char *service_endpoint(const struct service *service);
 const char *service_region(const struct service *service);
-const char *service_ca(const struct service *service); /* NULL: the machine's authorities */
+const char *service_ca(const struct service *service); /* NULL means the system's authorities */
 bool service_is_direct(const struct service *service);
 const atomic_bool *service_cancelled(const struct service *service);
 struct service_pace *service_pace(struct service *service);
@@ -47,8 +45,8 @@ struct service_pace *service_pace(struct service *service);
 /* Returns a copy: call aws_key_fini on *ret after any result. ERR_UNAVAILABLE: STS has not
  * answered. ERR_EXPIRED_TOKEN: the key has expired and cannot be renewed. */
 MUSTCHECK enum errc service_key_get(struct service *service, struct aws_key *ret, struct err *err);
-/* The service does not take `used` any more. OK: there is another one by now. ERR_EXPIRED_TOKEN:
- * whoever looks after the credentials has not renewed them. */
+/* Renews the credentials after the service has rejected `used`. Returns ERR_EXPIRED_TOKEN if no
+ * newer key is available. */
 MUSTCHECK enum errc service_key_renew(struct service *service, const struct aws_key *used,
                                       struct err *err);
 

@@ -12,7 +12,7 @@
 enum {
     CALL_MS = 30 * 1000,
     TRIES = 6,
-    FIRST_WAIT_MS = 100, /* doubles; half of it is random */
+    FIRST_WAIT_MS = 100, /* doubles with each attempt; half of the wait is random */
     TARGET = 128,
     SENTENCE = 600,
 };
@@ -20,7 +20,7 @@ enum {
 struct service_client {
     struct service *service;
     struct http_connections *connections; /* owned */
-    service_guard_fn *guard;              /* NULL: none */
+    service_guard_fn *guard;              /* may be NULL */
     void *guard_arg;
 };
 
@@ -54,8 +54,6 @@ const char *service_client_region(const struct service_client *client) {
     return service_region(client->service);
 }
 
-/* --- one try --- */
-
 static enum errc post(struct service_client *client, const char *operation, const char *body,
                       const struct aws_key *key, struct http_answer *answer, struct err *err) {
     const struct service *service = client->service;
@@ -77,7 +75,7 @@ static enum errc post(struct service_client *client, const char *operation, cons
     return signed_call(&call, &signer, answer, err);
 }
 
-/* "ThrottlingException" of "com.amazon.coral.availability#ThrottlingException:...". */
+/* Extracts "Name" from a __type such as "com.amazon.coral.availability#Name:...". */
 static void write_name(const json_t *body, char out[SERVICE_ERROR]) {
     const char *type = json_string_value(json_object_get(body, "__type"));
     const char *name = type != NULL && strchr(type, '#') != NULL ? strchr(type, '#') + 1 : type;
@@ -86,7 +84,7 @@ static void write_name(const json_t *body, char out[SERVICE_ERROR]) {
                    name != NULL ? name : "");
 }
 
-/* Names that other services and older releases have for the same. */
+/* Also accepts the names that other AWS services and older API versions use for the same errors. */
 static enum errc code_of(const char *name, long status) {
     static const struct {
         const char *name;
@@ -117,7 +115,7 @@ static enum errc code_of(const char *name, long status) {
                            : ERR_INVALID_REQUEST;
 }
 
-/* Messages of the service name secrets, and never have a value of one. */
+/* The service's message may be quoted, because it names secrets but never contains their values. */
 static enum errc read_refusal(const char *operation, const struct http_answer *answer,
                               const json_t *body, struct err *err) {
     const char *message = json_string_value(json_object_get(body, "Message"));
@@ -157,8 +155,6 @@ static enum errc try_once(struct service_client *client, const char *operation, 
     buf_fini(&answer.body);
     return code;
 }
-
-/* --- all of them --- */
 
 static bool may_pass(enum errc code) {
     return code == ERR_THROTTLING || code == ERR_UNAVAILABLE || code == ERR_INTERNAL_SERVICE;

@@ -11,14 +11,14 @@ uint64_t service_lag_pause_ms(uint64_t waited_ms) {
     return pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
 }
 
-/* Some services round the dates in one of the two answers to whole seconds. */
+/* Some services round the date to whole seconds in DescribeSecret, but not in ListSecrets. */
 static bool is_older(const Redoubt__Secret *read, int64_t listed_ms) {
     return read->changed_ms < listed_ms &&
            (read->changed_ms % 1000 != 0 || read->changed_ms + 1000 <= listed_ms);
 }
 
-/* Lists show a deleted secret for minutes. Only a recent change can explain a missing secret or
- * value by lag, so an old secret is not awaited for long. */
+/* Lag can explain a missing secret or value only after a recent change. ListSecrets shows a deleted
+ * secret for minutes, so a secret that changed long ago gets only the minimum wait. */
 static uint64_t timeout_ms(int64_t changed_ms) {
     const int64_t age_ms = world_wall_ms(world_system()) - changed_ms;
     const int64_t left_ms = SERVICE_LAG_MAX_MS - (age_ms > 0 ? age_ms : 0);

@@ -10,15 +10,15 @@ enum {
     /* How long we wait for a change that is known to exist to become visible. Terraform's AWS
      * provider waits equally long. */
     SERVICE_LAG_MAX_MS = 120 * 1000,
-    /* Reads of a service that claims to have no lag are still doubted for this long. */
+    /* Even a service that claims to have no lag is given this long. */
     SERVICE_LAG_MIN_MS = 3 * 1000,
 };
 
 /* Returns the pause before the next read, given how long a change has been awaited. */
 uint64_t service_lag_pause_ms(uint64_t waited_ms);
 
-/* Like service_secret_fill for all values, but reads again while the service lags. If it still lags
- * after SERVICE_LAG_MAX_MS, that becomes the secret's `problem`. The calling thread sleeps. */
+/* Calls service_secret_fill for all values, and repeats the call while the service lags. If the lag
+ * outlasts SERVICE_LAG_MAX_MS, it becomes the secret's `problem`. Blocks. */
 MUSTCHECK enum errc service_secret_await(struct service_client *client,
                                          struct moved_secret **secret, struct err *err);
 

@@ -8,7 +8,7 @@
 
 enum { SECOND_US = 1000 * 1000, MS_US = 1000, SHARE = 2 };
 
-/* Documented calls a second, of an account and region. Operations of one group share its rate. */
+/* AWS's quotas in calls a second, per account and region. A group's operations share one quota. */
 static const struct {
     const char *operation;
     unsigned group;
@@ -50,7 +50,7 @@ bool service_pace_take(struct service_pace *pace) {
     return false;
 }
 
-/* Microseconds from now on until the call may leave. */
+/* Reserves the group's next slot, and returns the microseconds until then. */
 static uint64_t take_turn(struct service_pace *pace, unsigned group, unsigned rate) {
     const uint64_t now_us = world_mono_ms(world_system()) * MS_US;
     uint64_t at_us;

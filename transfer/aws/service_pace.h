@@ -1,8 +1,7 @@
-/* How fast a service may be called, and how often it was.
+/* Counts and rate-limits the calls to a service.
  *
- * AWS documents a rate for each group of operations, which the callers of an account share: of
- * those we take a half at most. Others have none, until they say that it is too fast. Any thread;
- * a wait is slept. */
+ * AWS documents a rate for each group of operations. All callers in an account share that rate, so
+ * Redoubt uses at most half of it. Calls to other services are not delayed. Any thread. */
 #ifndef TRANSFER_AWS_SERVICE_PACE_H
 #define TRANSFER_AWS_SERVICE_PACE_H
 
@@ -18,22 +17,21 @@ enum { SERVICE_GROUPS = 16 };
 struct service_pace {
     pthread_mutex_t lock;
     bool is_aws;
-    uint64_t next_us[SERVICE_GROUPS]; /* monotonic: when the next call of the group may leave */
+    uint64_t next_us[SERVICE_GROUPS]; /* the monotonic time of each group's next call */
     atomic_uint_fast64_t calls, most;
 };
 
 void service_pace_init(struct service_pace *pace, bool is_aws);
 void service_pace_fini(struct service_pace *pace);
-/* So many calls may be made in all, with those that were: any number at first. */
+/* Limits the total number of calls, including those already made. The default is no limit. */
 void service_pace_limit(struct service_pace *pace, uint64_t most);
-/* Counts a call. False: it may not be made. */
+/* Counts a call. Returns false if the limit is reached. */
 MUSTCHECK bool service_pace_take(struct service_pace *pace);
-/* Waits for the operation's turn. False: cancelled. */
+/* Sleeps until the operation's rate allows a call. Returns false if cancelled. */
 bool service_pace_wait(struct service_pace *pace, const char *operation,
                        const atomic_bool *is_cancelled);
-/* Sleeps, but not when it is cancelled (may be NULL). False: it was. */
+/* Returns false if the sleep was cancelled. `is_cancelled` may be NULL. */
 bool service_pace_sleep(uint64_t wait_ms, const atomic_bool *is_cancelled);
-/* Calls so far. */
 uint64_t service_pace_calls(struct service_pace *pace);
 
 #endif

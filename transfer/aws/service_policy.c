@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-/* In another account, a Deny for the original's users would deny nobody, and an Allow would open
- * the copy to whoever has the original's account number in that service. */
+/* In another account, a Deny of the original's users would deny nobody. An Allow would open the
+ * copy to whoever owns the original's account number in the destination service. */
 static enum errc check_account(const struct policy_copy *copy, const char *text, const char *arn,
                                struct err *err) {
     const char *account = copy->original->account;

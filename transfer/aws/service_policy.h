@@ -1,7 +1,7 @@
-/* Gives the copy of a secret in another service the resource policy of its original.
+/* Copies a secret's resource policy to its copy in another service.
  *
  * The copy has another ARN. A statement that selects the original by its ARN is changed to select
- * the copy, because a Deny would otherwise have no effect. One thread; it waits. */
+ * the copy, because a Deny would otherwise have no effect. One thread; calls block. */
 #ifndef TRANSFER_AWS_SERVICE_POLICY_H
 #define TRANSFER_AWS_SERVICE_POLICY_H
 
@@ -10,11 +10,10 @@
 
 /* All members are borrowed. */
 struct policy_copy {
-    struct service_client *client; /* for the destination */
-    const struct moved_secret
-        *original;      /* it has a policy, and its name exists at the destination */
-    const char *region; /* of the original */
-    bool may_write;     /* false: only compare the policies */
+    struct service_client *client;       /* for the destination */
+    const struct moved_secret *original; /* must have a policy, and a namesake at the destination */
+    const char *region;                  /* the original's region */
+    bool may_write;                      /* false only compares the policies */
 };
 
 /* Sets *ret_was_same to whether the copy had the policy already. The service's errors are passed

@@ -24,8 +24,6 @@ static void set_time(const json_t *object, const char *member, protobuf_c_boolea
     *ret_has = *ret > 0;
 }
 
-/* --- what an entry says --- */
-
 static bool read_arn(const json_t *entry, struct moved_secret *secret) {
     struct secret_id id;
     struct err ignored;
@@ -47,7 +45,7 @@ static bool read_tags(const json_t *entry, struct moved_secret *secret) {
     for (size_t i = 0; is_good && i < json_array_size(tags); i++) {
         const json_t *tag = json_array_get(tags, i);
         const char *key = text_of(tag, "Key"), *value = text_of(tag, "Value");
-        if (key != NULL && strncmp(key, "aws:", 4) != 0) { /* the service's own */
+        if (key != NULL && strncmp(key, "aws:", 4) != 0) { /* AWS reserves this prefix */
             is_good = moved_secret_tag(secret, key, value != NULL ? value : "");
         }
     }
@@ -83,7 +81,8 @@ static bool read_rotation(const json_t *entry, Redoubt__Secret *record) {
            keep_text(&rotation->duration, text_of(rules, "Duration"));
 }
 
-/* "SecretVersionsToStages" of a list, "VersionIdsToStages" of a description. */
+/* DescribeSecret calls the member VersionIdsToStages; ListSecrets calls it
+ * SecretVersionsToStages. */
 static bool read_versions(const json_t *entry, struct moved_secret *secret) {
     json_t *versions = json_object_get(entry, "VersionIdsToStages");
     const char *id;
@@ -99,7 +98,7 @@ static bool read_versions(const json_t *entry, struct moved_secret *secret) {
             const char *label = json_string_value(json_array_get(stages, i));
             bool is_new = label != NULL;
             for (size_t k = 0; is_new && k < version.n_labels; k++) {
-                is_new = strcmp(labels[k], label) != 0; /* some services repeat one */
+                is_new = strcmp(labels[k], label) != 0; /* some services repeat a label */
             }
             if (is_new) {
                 labels[version.n_labels++] = label;
@@ -108,7 +107,7 @@ static bool read_versions(const json_t *entry, struct moved_secret *secret) {
         if (!moved_secret_add(secret, &version)) {
             return false;
         }
-        /* Whether it has a value, and of which kind, is known when that is read. */
+        /* The kind is unknown until the value has been read. */
         secret->record->versions[secret->record->n_versions - 1]->has_kind = false;
     }
     return true;
@@ -125,7 +124,7 @@ static bool read_entry(const json_t *entry, struct moved_secret *secret) {
         record->has_changed_ms = record->has_created_ms;
         record->changed_ms = record->created_ms;
     }
-    if (json_is_number(json_object_get(entry, "DeletedDate"))) { /* some write null */
+    if (json_is_number(json_object_get(entry, "DeletedDate"))) { /* some services send null */
         set_time(entry, "DeletedDate", &record->has_deletion_ms, &record->deletion_ms);
         moved_secret_refuse(secret, "It is scheduled for deletion there.");
     }
@@ -149,13 +148,11 @@ struct moved_secret *service_secret_read(const json_t *entry) {
     return secret;
 }
 
-/* --- what has to be asked for each --- */
-
 struct filling {
     struct service_client *client;
-    struct moved_secret *secret; /* owned: as it is now */
+    struct moved_secret *secret; /* owned; the fresh read */
     json_t *description;         /* owned */
-    const char *arn;             /* in there */
+    const char *arn;             /* points into `description` */
     service_wants_fn *wants;
     void *arg;
     struct err *err;
@@ -193,7 +190,6 @@ static bool read_regions(struct filling *filling) {
     return is_good;
 }
 
-/* The version with its value as the service gives it. */
 static enum errc add_value(struct filling *filling, struct moved_version *version,
                            const json_t *answer) {
     const json_t *string = json_object_get(answer, "SecretString");

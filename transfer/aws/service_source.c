@@ -12,16 +12,14 @@
 enum { WORKERS = 8, PAGE = 50 };
 
 struct service_source {
-    struct source source; /* the first member */
+    struct source source; /* must be the first member */
     const char *const *names;
     size_t n_names;
     struct service_client *clients[WORKERS]; /* owned */
-    json_t *page;                            /* owned: an answer of ListSecrets */
-    size_t at;                               /* in its list */
+    json_t *page;                            /* owned; a ListSecrets response */
+    size_t at;                               /* the next index in the page */
     bool is_last;
 };
-
-/* --- the list --- */
 
 static enum errc next_page(struct service_source *self, struct err *err) {
     const char *token = json_string_value(json_object_get(self->page, "NextToken"));
@@ -71,8 +69,6 @@ static enum errc next(struct source *source, struct moved_secret **ret, struct e
         }
     }
 }
-
-/* --- values --- */
 
 struct filling {
     struct service_source *self;
@@ -151,8 +147,6 @@ static enum errc fill_policies(struct source *source, struct moved_secret **secr
                                struct err *err) {
     return run_workers(source, secrets, n, true, err);
 }
-
-/* --- the whole --- */
 
 static void free_source(struct source *source) {
     struct service_source *self = (struct service_source *)source;

@@ -1,13 +1,13 @@
-/* The secrets of a Secrets Manager elsewhere, as a source (transfer/source.h): first what its lists
- * say of them, and their values for those that are wanted, several at a time. */
+/* An import source (transfer/source.h) for a Secrets Manager service. It lists the secrets first,
+ * and then reads the requested ones in parallel. */
 #ifndef TRANSFER_AWS_SERVICE_SOURCE_H
 #define TRANSFER_AWS_SERVICE_SOURCE_H
 
 #include "transfer/aws/service.h"
 #include "transfer/source.h"
 
-/* `names`: patterns with '*' of which one has to fit; none: all. All borrowed for the source's
- * life. Returns owned (source_free). */
+/* Selects the secrets that match a pattern in `names`, or all if `n_names` is 0. Borrows its
+ * arguments until source_free. Returns owned. */
 MUSTCHECK enum errc service_source_open(struct service *service, const char *const *names,
                                         size_t n_names, struct source **ret, struct err *err);
 

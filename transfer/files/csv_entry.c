@@ -41,9 +41,7 @@ static void note_damage(struct moved_secret *secret, const char *title, const ch
     }
 }
 
-/* --- tables with a column for values --- */
-
-/* "team=db, eu" or a tag a line. */
+/* Parses tags such as "team=db, eu", separated by commas, semicolons or line breaks. */
 static bool set_tags(struct moved_secret *secret, const char *field) {
     bool is_good = true;
 
@@ -94,8 +92,6 @@ static bool set_value(const struct csv_header *header, const struct csv_rows *ro
            set_tags(secret, csv_text(rows, columns[CSV_TAGS]));
 }
 
-/* --- rows that become JSON objects --- */
-
 struct object {
     struct buf json;
     bool may_repeat; /* the header does not guarantee that the keys differ */
@@ -117,7 +113,7 @@ static bool last_key_repeats(const struct object *object, size_t at) {
     return false;
 }
 
-/* A key that the object has already gets the number of its column, so that no field is lost. */
+/* A duplicate key gets its column number appended, so that no field is lost. */
 static void add_member(struct object *object, const char *key, size_t column, const char *value) {
     struct buf *json = &object->json;
     const size_t at = json->len + 1;
@@ -126,7 +122,7 @@ static void add_member(struct object *object, const char *key, size_t column, co
     if (json->failed) {
         return;
     }
-    json->len--; /* the closing quote */
+    json->len--; /* removes the closing quote */
     while (!json->failed && last_key_repeats(object, at)) {
         buf_printf(json, " (column %zu)", column + 1);
     }
@@ -135,7 +131,8 @@ static void add_member(struct object *object, const char *key, size_t column, co
     json_text_behind(json, "\":", value, strlen(value));
 }
 
-/* The key of a field. NULL: the field is the label of the next one. "": the field has no title. */
+/* Returns a field's JSON key, "" if it has no title, or NULL if it is the label of the next
+ * field. */
 static const char *key_of(const struct csv_header *header, const struct csv_rows *rows,
                           size_t column) {
     if (column < header->n_columns) {
@@ -150,8 +147,8 @@ static const char *key_of(const struct csv_header *header, const struct csv_rows
     if (header->n_columns > 1) { /* Keeper has a column for its notes. */
         return column + 1 == rows->n_fields ? "" : NULL;
     }
-    /* A spreadsheet fills short rows with empty fields, so a note need not be the last field. The
-     * label of an empty last field looks the same unless it has a star; keeping it does no harm. */
+    /* A spreadsheet pads short rows with empty fields, so a note need not be the last field. An
+     * unstarred label of an empty last field looks like a note, and is harmlessly kept as one. */
     for (size_t i = column + 1; i < rows->n_fields; i++) {
         if (*csv_text(rows, i) != '\0') {
             return NULL;
@@ -178,7 +175,7 @@ static bool set_object(const struct csv_header *header, const struct csv_rows *r
         if (key == NULL || (is_title && !keeps_title)) {
             continue;
         }
-        /* A label is part of the entry, so no message shows it. */
+        /* A label is the user's data and may be sensitive, so messages name the column instead. */
         has_title = i < header->n_columns && *key != '\0';
         if (!has_title) {
             (void)snprintf(numbered, sizeof(numbered), "column %zu", i + 1);

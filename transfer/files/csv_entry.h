@@ -1,16 +1,16 @@
-/* One row of a table as a secret: its value, and what its name is made of. */
+/* Converts one CSV row into a secret's value, and finds the fields from which its name is built. */
 #ifndef TRANSFER_FILES_CSV_ENTRY_H
 #define TRANSFER_FILES_CSV_ENTRY_H
 
 #include "transfer/files/csv_header.h"
 #include "transfer/moved_secret.h"
 
-/* The field of the last row that has this role, in a column or after a label. "": there is none.
- * Borrowed until the next row. */
+/* Returns the current row's field with this role, found by column or by label, or "". The text is
+ * borrowed until the next row is read. */
 const char *csv_entry_field(const struct csv_header *header, const struct csv_rows *rows,
                             enum csv_role role);
-/* Gives the secret the value of the last row, and its description and tags. A JSON object leaves
- * out the title unless `keeps_title`. False without memory. */
+/* Sets the secret's value, description and tags from the current row. If the value is a JSON
+ * object, it includes the entry's title only with `keeps_title`. Returns false without memory. */
 MUSTCHECK bool csv_entry_fill(const struct csv_header *header, const struct csv_rows *rows,
                               bool keeps_title, struct moved_secret *secret);
 

@@ -1,8 +1,8 @@
-/* Tables: a name and a value in each row, or the entries of a password manager.
+/* Reads CSV files that have a name and a value in each row, or the entries of a password manager.
  *
- * The rows are read twice, because a name depends on the titles of all other rows. A row that
- * cannot be read is reported by its line and does not stop the others. No field of such a row is
- * shown, because any of them may be a value. */
+ * The rows are read twice, because a name depends on the titles of all other rows. An unreadable
+ * row is reported by its line number and does not stop the others. Its fields are never shown,
+ * because any of them may be a value. */
 #include "model/json_text.h"
 #include "model/secret_id.h"
 #include "transfer/files/csv_entry.h"
@@ -20,16 +20,14 @@ struct csv_file {
     struct csv_rows rows;
     struct csv_header header;
     struct entry_names names;
-    size_t n_entries; /* that were handed out */
+    size_t n_entries; /* entries returned so far */
     bool has_begun;
 };
 
-/* --- rows --- */
-
 struct row {
-    size_t line, last_line; /* line is 0 after the last row */
-    const char *fault;      /* NULL: the row is an entry. Static */
-    char *title;            /* of an entry; owned (wipe_free) */
+    size_t line, last_line; /* `line` is 0 after the last row */
+    const char *fault;      /* a static text, or NULL if the row is a valid entry */
+    char *title;            /* owned (wipe_free); the entry's title */
 };
 
 /* Files that were joined with `cat` have a header each, perhaps after a byte order mark. */
@@ -87,7 +85,8 @@ static const char *fault_of_fields(const struct csv_header *header, const struct
     return NULL;
 }
 
-/* Reads the next row that is an entry or has a fault. False without memory. */
+/* Reads the next row, skipping empty rows, folders and repeated headers. Returns false without
+ * memory. */
 static bool read_row(const struct csv_header *header, struct csv_rows *rows, struct row *ret) {
     size_t len;
     const char *title;
@@ -115,8 +114,6 @@ static bool read_row(const struct csv_header *header, struct csv_rows *rows, str
     return ret->title != NULL;
 }
 
-/* --- names --- */
-
 static bool assign_names(struct csv_file *file) {
     const struct csv_header *header = &file->header;
     struct csv_rows rows;
@@ -139,8 +136,6 @@ static bool assign_names(struct csv_file *file) {
     csv_rows_fini(&rows);
     return is_good && entry_names_assign(&file->names);
 }
-
-/* --- secrets --- */
 
 static struct moved_secret *refuse_row(const struct row *row) {
     char name[64];

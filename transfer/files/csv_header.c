@@ -10,8 +10,6 @@
 
 static const char delimiters[] = ",;\t|";
 
-/* --- columns --- */
-
 static size_t find_title(const struct csv_header *header, const char *word) {
     for (size_t column = 0; column < header->n_columns; column++) {
         if (csv_title_is(header->titles[column], word)) {
@@ -29,7 +27,7 @@ static bool has_role(const struct csv_header *header, enum csv_role role) {
     return header->columns[role] != CSV_NO_COLUMN;
 }
 
-/* The only column with a title beside the name. */
+/* Returns the only titled column other than the name, or CSV_NO_COLUMN if there is not just one. */
 static size_t find_other(const struct csv_header *header) {
     size_t other = CSV_NO_COLUMN;
 
@@ -56,16 +54,16 @@ static size_t find_roles(struct csv_header *header, enum csv_vocabulary vocabula
     return n;
 }
 
-/* False: this is no header. */
+/* Assigns the roles to columns. Returns false if the row is not a header. */
 static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabulary) {
     const size_t n_roles = find_roles(header, vocabulary);
     size_t *value = &header->columns[CSV_VALUE];
 
-    /* One of the rarer words alone may well be the data of a file without a header. */
+    /* A single match among the rarer titles may just be data in a file without a header. */
     if (vocabulary == CSV_ALL_TITLES && n_roles < 2) {
         return false;
     }
-    if (!has_role(header, CSV_NAME)) { /* Firefox has no titles. */
+    if (!has_role(header, CSV_NAME)) { /* Firefox's entries have no name. */
         *value = CSV_NO_COLUMN;
         return vocabulary == CSV_ALL_TITLES && has_role(header, CSV_PASSWORD) &&
                (has_role(header, CSV_URL) || has_role(header, CSV_USER) ||
@@ -75,7 +73,8 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
         *value = find_other(header);
     }
     if (*value == CSV_NO_COLUMN) {
-        /* Beside a user's name a secret is a password. */
+        /* A column "secret" is the value only if the table has no other data, such as a user
+         * name. */
         const size_t known = 2U + (has_role(header, CSV_DESCRIPTION) ? 1U : 0U) +
                              (has_role(header, CSV_TAGS) ? 1U : 0U);
         *value = header->n_columns <= known ? find_title(header, "secret") : CSV_NO_COLUMN;
@@ -83,17 +82,16 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
     if (has_title(header, "title") && *value == find_title(header, "note")) {
         *value = CSV_NO_COLUMN; /* Dashlane's secure notes */
     }
-    /* A lone column of values may have any title, such as "url". It never yields a name. */
+    /* The value column may have any title, such as "url". It loses that other role, so that a value
+     * never becomes part of a name. */
     for (enum csv_role role = CSV_USER; role < CSV_ROLES; role++) {
         header->columns[role] =
             header->columns[role] == *value ? CSV_NO_COLUMN : header->columns[role];
     }
-    /* A list of names and descriptions has no values. */
+    /* A table of only names and descriptions, or names and tags, has no values. */
     return *value == CSV_NO_COLUMN ||
            (*value != header->columns[CSV_DESCRIPTION] && *value != header->columns[CSV_TAGS]);
 }
-
-/* --- reading the header --- */
 
 static bool take_titles(const struct csv_rows *rows, struct csv_header *header) {
     *header = (struct csv_header){.n_columns = 0};
@@ -113,7 +111,7 @@ static bool take_titles(const struct csv_rows *rows, struct csv_header *header) 
     return true;
 }
 
-/* `name, value` is written by hand, and so are the rows below. */
+/* A header such as `name, value` was written by hand, so the rows are probably padded too. */
 static bool is_padded(const struct csv_rows *rows) {
     for (size_t i = 0; i < rows->n_fields; i++) {
         size_t len;
@@ -125,7 +123,7 @@ static bool is_padded(const struct csv_rows *rows) {
     return false;
 }
 
-/* A row with an address is an entry, even if one of its fields is the word "account". */
+/* A row with a URL is an entry, even if one of its fields is a word such as "account". */
 static bool has_address(const struct csv_rows *rows) {
     for (size_t i = 0; i < rows->n_fields; i++) {
         const char *field = csv_text(rows, i);
@@ -136,7 +134,7 @@ static bool has_address(const struct csv_rows *rows) {
     return false;
 }
 
-/* Reads the header from the next rows. False: there is none, or memory is out (text.failed). */
+/* Returns false if the next rows have no header. Sets rows->text.failed without memory. */
 static bool read_header(struct csv_rows *rows, enum csv_vocabulary vocabulary,
                         struct csv_header *header) {
     bool is_there;
@@ -159,7 +157,7 @@ static bool read_header(struct csv_rows *rows, enum csv_vocabulary vocabulary,
     return true;
 }
 
-/* Tries each of `candidates` as the delimiter. ERR_MALFORMED, without a message: none fits. */
+/* Tries each of `candidates` as the delimiter. Returns ERR_MALFORMED if none yields a header. */
 static enum errc search(const char *text, size_t line, const char *candidates,
                         struct csv_rows *rows, struct csv_header *header) {
     for (enum csv_vocabulary words = CSV_BASIC_TITLES; words <= CSV_ALL_TITLES; words++) {
@@ -210,8 +208,8 @@ static enum errc guess(const char *text, size_t line, const char *candidates, st
         }
         header->guessed = layout->program;
         if (!layout->has_pairs) {
-            /* Five columns say little. If the guess is wrong, the user's column holds passwords,
-             * which must not become part of a name. */
+            /* Five columns are weak evidence. If the guess is wrong, the user column may hold
+             * passwords, which must not become part of a name. */
             header->columns[CSV_USER] = CSV_NO_COLUMN;
         }
         return OK;
@@ -219,7 +217,7 @@ static enum errc guess(const char *text, size_t line, const char *candidates, st
     return ERR_MALFORMED;
 }
 
-/* The delimiter between the given titles is the file's too, unless the file has a "sep=" line. */
+/* The file is read with the delimiter of `columns`, unless its "sep=" line has set `told`. */
 static enum errc use_given(const char *columns, const char *text, size_t line, char told,
                            struct csv_rows *rows, struct csv_header *header) {
     const struct csv_layout *layout = csv_layout_named(columns);
@@ -254,7 +252,7 @@ static size_t count_misfits(const struct csv_rows *from, bool has_escapes) {
 }
 
 /* KeePass quotes every field and escapes with backslashes. Other programs write KeePass's header
- * above ordinary CSV, so the dialect in which fewer rows are wrong wins. */
+ * above ordinary CSV, so the dialect that yields fewer malformed rows is chosen. */
 static void find_keepass(struct csv_rows *rows, struct csv_header *header) {
     header->is_keepass = has_title(header, "account") && has_title(header, "loginname");
     if (header->is_keepass && rows->row_at != NULL && *rows->row_at == '"') {
@@ -295,8 +293,6 @@ static void find_line_ends(const char *text, struct csv_rows *rows, struct csv_h
     csv_rows_fini(&first);
 }
 
-/* --- the whole --- */
-
 static enum errc check_titles(struct csv_header *header, size_t line, struct err *err) {
     for (size_t i = 0; i < header->n_columns; i++) {
         const char *title = header->titles[i];
@@ -320,7 +316,8 @@ static enum errc check_titles(struct csv_header *header, size_t line, struct err
     return OK;
 }
 
-/* Excel's line for itself, "sep=;". Returns the text after it, or `text` if there is none. */
+/* Reads Excel's delimiter line, such as "sep=;". Returns the text after it, or `text` if there is
+ * none. */
 static const char *read_separator_line(const char *text, char *ret) {
     const char *at = text + (*text == '"' ? 1 : 0);
     const char *end;

@@ -1,8 +1,8 @@
-/* The columns of a table, and the dialect of the program that wrote it.
+/* Finds the columns of a CSV file, and the dialect of the program that wrote it.
  *
- * The header is the first row with more than one field that is not blank: above it stand titles and
- * empty rows at most. The delimiter is the one with which the header can be read. Some password
- * managers write no header; their files are recognized by the shape of the rows. */
+ * The header is the first row with more than one non-blank field, so captions and empty rows may
+ * precede it. The delimiter is whichever yields a valid header. Some password managers write no
+ * header; their files are recognized by the shape of the rows. */
 #ifndef TRANSFER_FILES_CSV_HEADER_H
 #define TRANSFER_FILES_CSV_HEADER_H
 
@@ -12,28 +12,27 @@
 
 /* The meaning of fields after the header's last column. */
 enum csv_extra {
-    CSV_EXTRA_MISTAKE, /* a delimiter without quotes has shifted the row */
+    CSV_EXTRA_MISTAKE, /* an unquoted delimiter has shifted the row */
     CSV_EXTRA_FIELDS,  /* more fields of the entry (RoboForm, Zoho Vault) */
-    CSV_EXTRA_PAIRS,   /* labels and values in turn, and perhaps a last note (Keeper, Enpass) */
+    CSV_EXTRA_PAIRS,   /* alternating labels and values, then perhaps a note (Keeper, Enpass) */
 };
 
 struct csv_header {
     size_t n_columns;
-    char *titles[CSV_COLUMNS_MAX]; /* owned; "" where a column has none */
-    /* CSV_NO_COLUMN where there is none. Without CSV_VALUE, each row becomes a JSON object. */
+    char *titles[CSV_COLUMNS_MAX]; /* owned; "" for a column without a title */
+    /* Each role's column, or CSV_NO_COLUMN. Without CSV_VALUE, each row becomes a JSON object. */
     size_t columns[CSV_ROLES];
     enum csv_extra extra;
     bool has_repeated_titles;
     bool has_folder_rows; /* NordPass and Buttercup write a row for each folder */
     bool is_keepass;
     bool has_crlf;       /* the rows end with CR LF */
-    const char *guessed; /* the program whose columns were assumed; NULL: none. Static */
+    const char *guessed; /* the program whose layout was assumed, or NULL; static */
 };
 
-/* Finds the header of a text with a zero at its end. `columns` is the header that the user has
- * given for a file without one, or "keeper" or "enpass"; NULL: none. *rows is owned by the caller
- * (csv_rows_fini), and the first entry comes next. ERR_MALFORMED, ERR_NO_MEMORY: nothing is
- * owned. */
+/* Finds the header of a NUL-terminated text. For a file without one, `columns` may give the header
+ * or a program's name such as "keeper"; otherwise it is NULL. On success, *rows is positioned at
+ * the first entry, and the caller owns *rows and *header. Errors: ERR_MALFORMED, ERR_NO_MEMORY. */
 MUSTCHECK enum errc csv_header_find(const char *text, const char *columns, struct csv_rows *rows,
                                     struct csv_header *header, struct err *err);
 void csv_header_fini(struct csv_header *header);

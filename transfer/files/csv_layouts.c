@@ -54,7 +54,7 @@ static bool is_typical(const struct csv_layout *layout, const struct csv_rows *r
                : strstr(csv_text(rows, layout->url_column), "://") != NULL;
 }
 
-/* A header has titles in the columns where a layout has the data of an entry. */
+/* Returns true if the row looks like a header rather than an entry of this layout. */
 static bool may_be_header(const struct csv_layout *layout, const struct csv_rows *rows) {
     const size_t n_fixed = layout->has_pairs ? KEEPER_COLUMNS : PLAIN_COLUMNS;
 
@@ -70,8 +70,8 @@ static bool may_be_header(const struct csv_layout *layout, const struct csv_rows
     return false;
 }
 
-/* The first row must fit, because it would otherwise be a header with unknown titles. A few other
- * rows may be damaged. */
+/* The first row must fit, or else it may be a header with unknown titles. Up to a third of the rows
+ * may be damaged. */
 static bool fits(const struct csv_layout *layout, const struct csv_rows *from) {
     struct csv_rows rows;
     size_t n = 0, n_fitting = 0, n_typical = 0;

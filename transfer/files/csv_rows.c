@@ -91,7 +91,8 @@ static const char *read_quoted(struct csv_rows *rows, const char *at) {
     if (*quote != '\0' && ends_field(rows, *end)) {
         return end;
     }
-    /* A quote at the start of a field on a later line opens that field and closes nothing. */
+    /* A quote at the start of a field on a later line opens that field; it does not close this
+     * one. */
     while (run > at && run[-1] == '"') {
         run--;
     }

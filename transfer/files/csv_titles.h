@@ -23,9 +23,9 @@ enum csv_role {
  * first, so that the files it imported keep their names and values. */
 enum csv_vocabulary { CSV_BASIC_TITLES, CSV_ALL_TITLES };
 
-/* Compares without regard to case, blanks, - and _. `word` has none of these. */
+/* Compares a title with `word`, ignoring case and the title's blanks, hyphens and underscores. */
 bool csv_title_is(const char *title, const char *word);
-/* The index of the title that fits the role best; CSV_NO_COLUMN: none does. */
+/* Returns the index of the title that fits the role best, or CSV_NO_COLUMN. */
 size_t csv_titles_find(const char *const *titles, size_t n, enum csv_role role,
                        enum csv_vocabulary vocabulary);
 bool csv_title_has_role(const char *title, enum csv_role role);

@@ -15,20 +15,20 @@
 /* Four parts and a number leave room for a prefix of 100 characters. */
 enum { PART_MAX = 96 };
 
-/* Each candidate for a name is a piece of the text GROUP/TITLE/USER/HOST. */
+/* Each candidate name is a substring of GROUP/TITLE/USER/HOST. */
 enum candidate { TITLE, WITH_GROUP, WITH_USER, WITH_HOST };
 
 struct entry {
-    const char *text; /* set when all entries are added, because the text moves while it grows */
+    const char *text; /* set after the last entry is added, because the buffer may move */
     uint32_t at;
-    uint32_t number; /* appended to the name; 0: none */
+    uint32_t number; /* appended to the name, unless it is 0 */
     uint16_t title_at, title_end, user_end, host_end;
     uint8_t candidate;
-    uint8_t origin; /* of the candidate TITLE */
+    uint8_t origin; /* the entry_name_origin if the candidate TITLE is used */
     bool is_named;
 };
 
-/* --- the characters of names --- */
+/* --- reducing text to the characters that names allow --- */
 
 /* The base letters of U+00C0 to U+017F. */
 static const char latin[] = "AAAAAAACEEEEIIIIDNOOOOO OUUUUYTsaaaaaaaceeeeiiiidnooooo ouuuuyty"
@@ -103,13 +103,11 @@ static bool has_letter(const char *text) {
     return *text != '\0';
 }
 
-/* --- adding --- */
-
 struct parts {
     char group[PART_MAX + 1], title[PART_MAX + 1], user[PART_MAX + 1], host[PART_MAX + 1];
 };
 
-/* Fills parts->title for an entry whose title is missing or is no valid name. */
+/* Fills parts->title for an entry whose title is missing or is not a valid name. */
 static void derive_title(const char *title, struct parts *parts) {
     const size_t len = strlen(title);
     const char *scheme_end = strstr(title, "://");
@@ -128,7 +126,7 @@ static void derive_title(const char *title, struct parts *parts) {
     } else {
         reduce_text(title, len, parts->title);
     }
-    /* Nothing but digits and signs is left of a title in another script. */
+    /* A title in a non-Latin script reduces to digits and punctuation, and is not used. */
     if (parts->title[0] != '\0' &&
         (has_letter(parts->title) || json_text_characters(title, len) == (int64_t)len)) {
         return;
@@ -191,7 +189,7 @@ static struct name name_of(const struct entry *entry) {
     const size_t ends[] = {entry->title_end, entry->title_end, entry->user_end, entry->host_end};
     const size_t from = entry->candidate == TITLE ? entry->title_at : 0;
     const size_t len = ends[entry->candidate] - from;
-    /* Only a very long valid title needs to be cut, so that its number fits. */
+    /* A very long valid title is cut, so that a number can still be appended. */
     const size_t max = entry->candidate == TITLE ? LIMIT_NAME : 4 * PART_MAX + 3;
 
     return (struct name){.text = entry->text + from, .len = len < max ? len : max};
@@ -227,7 +225,7 @@ static void propose(struct entry *entries, size_t n, enum candidate candidate) {
     qsort(entries, n, sizeof(*entries), compare_entries);
 }
 
-/* The end of the run of entries that have the name of entries[from]. */
+/* Returns the end of the run of entries that have the same name as entries[from]. */
 static size_t end_of_run(const struct entry *entries, size_t n, size_t from) {
     size_t end = from + 1;
 
@@ -237,8 +235,8 @@ static size_t end_of_run(const struct entry *entries, size_t n, size_t from) {
     return end;
 }
 
-/* An entry keeps a candidate that no other has. A valid title wins against derived names, which
- * keeps the names that version 0.2.0 gave. Returns how many entries still have no name. */
+/* Names each entry whose candidate is unique. A valid title wins against derived names, which
+ * preserves the names that version 0.2.0 gave. Returns how many entries still have no name. */
 static size_t accept_unique(struct entry *entries, size_t n, enum candidate candidate) {
     size_t n_left = 0;
 

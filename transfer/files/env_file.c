@@ -1,4 +1,4 @@
-/* Files of environment variables. */
+/* Reads .env files. */
 #include "model/json_text.h"
 #include "transfer/files/env_variable.h"
 #include "transfer/files/file_reader.h"
@@ -17,11 +17,9 @@ struct env_file {
     bool has_ended;
 };
 
-/* --- faults --- */
-
 enum { FAULTS_TOLD = 8 };
 
-/* With the other lines that have the same fault, so that they are mended together. */
+/* Also lists other lines with the same fault, so that the user can fix them together. */
 static enum errc tell_faults(struct env_file *file, struct err *err) {
     struct env_variable *variable = &file->variable;
     const char *fault = variable->fault;
@@ -39,7 +37,7 @@ static enum errc tell_faults(struct env_file *file, struct err *err) {
     return err_set(err, ERR_MALFORMED, "line %zu: %s%s%s", first, fault, others, n > 0 ? ")" : "");
 }
 
-/* *ret is false behind the last one. */
+/* Sets *ret to false after the last variable. */
 static enum errc read_variable(struct env_file *file, bool *ret, struct err *err) {
     *ret = env_variable_next(&file->at, &file->line, &file->variable);
     if (file->variable.value.failed) {
@@ -48,9 +46,7 @@ static enum errc read_variable(struct env_file *file, bool *ret, struct err *err
     return *ret && file->variable.fault != NULL ? tell_faults(file, err) : OK;
 }
 
-/* --- secrets --- */
-
-/* What was decided, and could have been meant otherwise. */
+/* Adds a note for each interpretation that the user may not have intended. */
 static void note(struct moved_secret *secret, const struct env_file *file) {
     static const char pem[] = "-----BEGIN ";
     const struct env_variable *variable = &file->variable;
@@ -108,7 +104,7 @@ static enum errc next(struct file_reader *reader, struct moved_secret **ret, str
     return OK;
 }
 
-/* All variables as the members of one JSON object. */
+/* Returns one secret whose value is a JSON object of all variables. */
 static enum errc next_as_one(struct file_reader *reader, struct moved_secret **ret,
                              struct err *err) {
     struct env_file *file = CONTAINER_OF(reader, struct env_file, reader);

@@ -15,25 +15,25 @@ static bool begins(const char *at, const char *words) {
     return strncmp(at, words, strlen(words)) == 0;
 }
 
-/* A shell, or a program that fills variables in, reads more than a dollar sign here. */
+/* Returns true if a shell or an interpolating dotenv program would expand the text at `at`. */
 static bool is_expansion(const char *at) {
     return (*at == '$' && at[1] != '\0' && strchr(LETTERS "0123456789{(?$!@*#-", at[1]) != NULL) ||
            *at == '`';
 }
 
-/* The first counts. */
+/* Only the first fault is kept. */
 static void blame(struct env_variable *variable, const char *fault) {
     variable->fault = variable->fault != NULL ? variable->fault : fault;
 }
 
 /* --- values in quotes --- */
 
-/* `at` is behind the quote that ends the value. */
+/* `at` points just after the closing quote. */
 static const char *end_quoted(const char *at, struct env_variable *variable) {
     const char *end = behind(at, BLANKS);
 
     if (*end == ';') {
-        end = behind(end + 1, BLANKS); /* of a shell's command */
+        end = behind(end + 1, BLANKS); /* a shell command may end with a semicolon */
     }
     if (*end != '\0' && *end != '\n' && (*end != '#' || end == at)) {
         blame(variable, "something stands behind the quote that ends the value: put the whole "
@@ -57,7 +57,6 @@ static const char *read_single(const char *at, struct env_variable *variable) {
     return end_quoted(end + 1, variable);
 }
 
-/* At a backslash in double quotes. */
 static const char *read_escape(const char *at, struct env_variable *variable) {
     static const char letters[] = "nrt\\\"$`", meanings[] = "\n\r\t\\\"$`";
     const char *letter = at[1] != '\0' ? strchr(letters, at[1]) : NULL;
@@ -96,7 +95,7 @@ static const char *read_double(const char *at, struct env_variable *variable) {
 
 /* --- values without quotes --- */
 
-/* Another command of a shell begins in the middle of the value, or another variable. */
+/* Returns true if a shell would see another command or variable inside the value. */
 static bool is_command(const char *value, size_t len, bool is_exported) {
     const char *at = value;
 
@@ -165,7 +164,7 @@ static const char *read_plain(const char *at, bool is_exported, struct env_varia
     return at + whole;
 }
 
-/* --- base64 that was wrapped --- */
+/* --- wrapped base64 --- */
 
 /* `echo "KEY=$(openssl rand -base64 64)"` writes two lines. The second ends with the padding, so it
  * looks like a variable, and a piece of the key would become a name. Programs that read such a file
@@ -192,7 +191,7 @@ static bool has_both_cases(const char *text, size_t len) {
     return has_any(text, len, 'a', 'z') && has_any(text, len, 'A', 'Z');
 }
 
-/* Returns how many = follow the base64 that fills the line; -1: the line holds something else. */
+/* Returns the number of = signs that end a line of base64, or -1 if the line is not base64. */
 static int padding_of(const char *line, size_t *ret_len) {
     const size_t len = strspn(line, BASE64), n = strspn(line + len, "=");
     const char *end = behind(line + len + n, BLANKS);
@@ -208,7 +207,7 @@ static int padding_of(const char *line, size_t *ret_len) {
                : -1;
 }
 
-/* The value ends with a full line of one of the usual encoders, perhaps after "base64:". */
+/* Returns true if the value ends with base64 as long as a wrapped line of the usual encoders. */
 static bool fills_line(const struct buf *value) {
     size_t n = 0;
 
@@ -219,12 +218,13 @@ static bool fills_line(const struct buf *value) {
            has_both_cases((const char *)value->data + value->len - n, n);
 }
 
-/* `at` is the end of the line of a value without quotes. Returns the end of the value's lines. */
+/* `at` is the line end of an unquoted value. Returns the end of any base64 lines that continue
+ * it. */
 static const char *check_wrapping(const char *at, struct env_variable *variable) {
     size_t len;
     int padding = *at == '\n' && fills_line(&variable->value) ? padding_of(at + 1, &len) : -1;
 
-    /* TIMEOUT= is valid base64 too, but variables are named in one case. */
+    /* TIMEOUT= is valid base64 too, but a name in one letter case is probably a variable. */
     if (padding == 1 && !has_both_cases(at + 1, len) && strspn(at + 1, LETTERS) > 0 &&
         strspn(at + 1, LETTERS "0123456789") == len) {
         variable->may_continue = true;
@@ -246,7 +246,7 @@ static bool is_orphan(const char *line) {
 
 /* --- lines --- */
 
-/* Behind blank lines and comments, and the blanks before a name. */
+/* Skips blank lines, comments and indentation. */
 static const char *find_variable(const char *at, size_t *line) {
     for (;;) {
         at = behind(at, BLANKS);
@@ -309,7 +309,7 @@ bool env_variable_next(const char **text, size_t *line, struct env_variable *var
     if (variable->fault != NULL) {
         at += strcspn(at, "\n");
     } else {
-        /* "NAME = VALUE" is a habit; a blank behind the = alone may be meant. */
+        /* "NAME = VALUE" is a common style, but in "NAME= VALUE" the blank may be intended. */
         variable->has_blanks = at[-1] != ' ' && at[1] == ' ';
         at = behind(at + 1, BLANKS);
         at = *at == '"'    ? read_double(at + 1, variable)

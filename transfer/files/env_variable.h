@@ -1,8 +1,8 @@
-/* One variable of a .env file: what shells, dotenv programs, compose and systemd agree on.
+/* Parses the variables of a .env file, in the syntax that shells, dotenv, Compose and systemd
+ * share.
  *
- * Where two of them read a line in different ways, the line is refused, and the sentence says how
- * to write it. `docker run --env-file` keeps quotes as part of a value, which the others do not:
- * there the others count. Pure. */
+ * A line that these programs read differently is refused, with advice on how to write it. Quotes
+ * are never part of a value, although `docker run --env-file` keeps them. Pure. */
 #ifndef TRANSFER_FILES_ENV_VARIABLE_H
 #define TRANSFER_FILES_ENV_VARIABLE_H
 
@@ -12,19 +12,19 @@
 #include <stddef.h>
 
 struct env_variable {
-    size_t line;      /* on which it begins */
-    const char *name; /* in the text, not ended by a zero */
+    size_t line;      /* its first line */
+    const char *name; /* points into the text; not NUL-terminated */
     size_t name_len;
-    struct buf value;  /* owned by whoever reads: kept from one variable to the next */
-    bool has_blanks;   /* beside it, which do not belong to it */
-    bool has_breaks;   /* line breaks that were written \n */
-    bool spans_lines;  /* its quotes enclose a line end */
-    bool may_continue; /* the next line may be the rest of its base64, or an empty variable */
-    const char *fault; /* what is wrong with it; NULL: nothing. Static */
+    struct buf value;  /* owned by the caller, and reused for each variable */
+    bool has_blanks;   /* blanks around the value were dropped */
+    bool has_breaks;   /* a \n escape was decoded */
+    bool spans_lines;  /* the quotes enclose a line break */
+    bool may_continue; /* the next line is either wrapped base64 or an empty variable */
+    const char *fault; /* a static error text, or NULL */
 };
 
-/* The next variable of a text with a zero at its end. *at moves behind its line, and *line with it.
- * False: there is none. Whether memory was out is in value.failed. */
+/* Parses the next variable of a NUL-terminated text, and advances *at and *line. Returns false at
+ * the end. Sets value.failed without memory. */
 bool env_variable_next(const char **at, size_t *line, struct env_variable *variable);
 
 #endif

@@ -12,8 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- names --- */
-
 char *file_word(const char *text, size_t len) {
     char *word = wipe_malloc(len + 1);
     struct secret plain = {.data = (uint8_t *)word, .len = len};
@@ -33,7 +31,7 @@ char *file_word(const char *text, size_t len) {
     return word;
 }
 
-/* By the first character that no name has. */
+/* Refuses an invalid name, and reports its first invalid character. */
 static void judge_name(struct moved_secret *secret) {
     static const char rule[] = "secrets are named with letters, digits and /_+=.@- only.";
     const char *name = secret->record->name;
@@ -76,8 +74,8 @@ struct moved_secret *file_secret_new(const struct file_text *text, const char *n
     if (secret == NULL) {
         return NULL;
     }
-    /* A description and tags may come with a new secret. Of one that is there the value counts
-     * alone: else a file that is read again would always bring something new. */
+    /* The description and tags apply only to a new secret. An existing secret is compared by value
+     * alone, or else importing the same file again would always find a change. */
     secret->is_plain = true;
     if (name[0] == '\0') {
         moved_secret_refuse(secret, "It has no name.");
@@ -86,13 +84,11 @@ struct moved_secret *file_secret_new(const struct file_text *text, const char *n
     return secret;
 }
 
-/* --- values --- */
-
-/* What a text looks like that another program has to read first. */
+/* Adds a note if the value looks like a placeholder, ciphertext or damaged text. */
 static void judge_text(struct moved_secret *secret, const char *text, size_t len) {
     static const struct {
         const char *words;
-        bool is_first; /* nothing stands before them */
+        bool is_first; /* matches only at the start of the value */
         const char *note;
     } signs[] = {
         {"${", false, "Its value has ${, which is taken as it stands: nothing is filled in."},
@@ -166,8 +162,6 @@ bool file_decode(const struct secret *text, struct secret *ret) {
     secret_fini(&packed);
     return true;
 }
-
-/* --- what is beside them --- */
 
 bool file_secret_describe(struct moved_secret *secret, const char *description) {
     if (json_text_characters(description, strlen(description)) > LIMIT_DESCRIPTION) {

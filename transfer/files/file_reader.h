@@ -1,7 +1,7 @@
-/* What the formats of files with secrets share: the text they read, and the secrets they make.
+/* The interface of the readers for each file format, and their shared helpers.
  *
- * A reader goes through a text once, from its beginning. transfer/files/secret_file.c lets one go
- * through all of it before the first secret counts, and then another. One thread. */
+ * A reader passes through a text once. secret_file.c runs one reader to validate the whole file,
+ * and then a second to produce the secrets. One thread. */
 #ifndef TRANSFER_FILES_FILE_READER_H
 #define TRANSFER_FILES_FILE_READER_H
 
@@ -12,55 +12,52 @@
 #include <stddef.h>
 
 struct file_text {
-    /* A zero follows it, and none is in it. It is UTF-8 with "\n" between lines, except that a
-     * table keeps its line ends and is checked for UTF-8 row by row. */
+    /* The text is NUL-terminated UTF-8 with LF line ends and no other NUL. CSV is the exception: it
+     * keeps its line ends, and its UTF-8 is checked row by row. */
     const char *data;
     size_t len;
-    const char *prefix; /* before each name */
-    const char *as_one; /* the secret that all names and values become; NULL: each is one */
-    /* The user has asked for one secret. This stays true while the file is checked name by name. */
+    const char *prefix; /* prepended to each name */
+    const char *as_one; /* the name of one secret for all values, or NULL for a secret each */
+    /* The user has asked for one secret. This stays true in the pass that checks each name. */
     bool is_for_one;
     bool had_mixed_line_ends; /* some lines ended with CR LF or CR, and others with LF */
-    const char *columns;      /* the header of a table that has none; NULL: not given */
+    const char *columns;      /* the header for a CSV file that has none, or NULL */
 };
 
-/* The first member of a format's own struct. */
+/* Each format embeds this struct in its own. */
 struct file_reader {
-    /* *ret is owned by the caller; NULL: that was the last one. ERR_MALFORMED: *err begins with the
-     * line, and quotes nothing of the text. */
+    /* Returns the next secret, owned, or NULL after the last. The message of ERR_MALFORMED begins
+     * with the line number, and never quotes the text. */
     enum errc (*next)(struct file_reader *reader, struct moved_secret **ret, struct err *err);
     void (*free)(struct file_reader *reader);
-    size_t line; /* on which the secret begins that came last */
+    size_t line; /* the first line of the secret that was returned last */
 };
 
-/* One for each format. Borrow the text, return owned; NULL without memory. */
+/* These constructors borrow the text, and return owned, or NULL without memory. */
 struct file_reader *env_reader_new(const struct file_text *text);
 struct file_reader *json_reader_new(const struct file_text *text);
 struct file_reader *csv_reader_new(const struct file_text *text);
 struct file_reader *kubernetes_reader_new(const struct file_text *text);
 
-/* A title or a name as somebody typed it: without blanks at its ends, and what looks like a blank
- * is one. Borrows the text, returns owned (wipe_free); NULL without memory. */
+/* Returns a trimmed copy of a title or a name, with Unicode blanks normalized. The copy is owned
+ * (wipe_free), or NULL without memory. */
 MUSTCHECK char *file_word(const char *text, size_t len);
-/* A secret of the prefix and this name, which has its problem where no secret can have the name.
- * NULL without memory. */
+/* Creates a secret named by the prefix and `name`. An invalid name sets the secret's `problem`.
+ * Returns NULL without memory. */
 MUSTCHECK struct moved_secret *file_secret_new(const struct file_text *text, const char *name);
-/* Its value, with what is to be said of it. The version's id may be NULL: then it gets one. False
- * without memory. */
+/* Sets the value, and adds notes if it looks suspicious. A NULL `id` generates a version id.
+ * Returns false without memory. */
 MUSTCHECK bool file_secret_set_value(struct moved_secret *secret, const char *id, bool is_binary,
                                      const void *data, size_t len);
-/* What a file may say besides. A tag that no secret can have is left out, and a note says so. False
- * without memory. */
+/* An invalid tag is left out with a note. Both functions return false without memory. */
 MUSTCHECK bool file_secret_describe(struct moved_secret *secret, const char *description);
 MUSTCHECK bool file_secret_tag(struct moved_secret *secret, const char *key, const char *value);
-/* The bytes of `text`, which is base64 in any number of lines; a zero follows them and does not
- * count. *ret is owned by the caller, and its data is NULL where the text is no base64. False
- * without memory. */
+/* Decodes base64 that may span lines into an owned, NUL-terminated *ret. Sets ret->data to NULL if
+ * the text is not base64. Returns false without memory. */
 MUSTCHECK bool file_decode(const struct secret *text, struct secret *ret);
 
 #define FILE_IS_NOT_UTF8                                                                           \
     "this is no UTF-8: save the file as UTF-8 (in a spreadsheet: \"CSV UTF-8\")"
-/* What is said of a file that sops has encrypted. */
 #define FILE_IS_SOPS                                                                               \
     "the file is encrypted by sops: decrypt it, as in `sops decrypt FILE | redoubt import ... -`"
 

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* False: there is no such member, or it is null. */
+/* Returns false if the member is absent or null. */
 static bool find(const struct raw_json *object, const char *name, struct raw_json *ret) {
     return raw_json_member(object, name, ret) && raw_json_kind(ret) != RAW_NULL;
 }
@@ -17,7 +17,7 @@ static bool find_either(const struct raw_json *object, const char *name, const c
     return find(object, name, ret) || find(object, other, ret);
 }
 
-/* False: the entry has a name instead of a key, or neither. */
+/* Finds the key of an Infisical entry. Returns false if the entry has a name, or no key. */
 static bool find_key(const struct raw_json *entry, struct raw_json *ret) {
     struct raw_json name;
 
@@ -61,9 +61,7 @@ struct moved_secret *json_secret_new(const struct file_text *text, const struct 
     return secret;
 }
 
-/* --- what is beside the value --- */
-
-/* Text of the member, NULL where it is no string. False without memory. */
+/* Decodes a string member. ret->data is NULL for any other value. Returns false without memory. */
 static bool read_text(const struct raw_json *entry, const char *name, struct secret *ret) {
     struct raw_json value;
 
@@ -72,7 +70,7 @@ static bool read_text(const struct raw_json *entry, const char *name, struct sec
            raw_json_string(&value, ret);
 }
 
-/* The six characters behind the name stay, so that the ARN does. */
+/* Keeps the ARN's six-character suffix, so that references to the secret keep working. */
 static bool read_arn(struct moved_secret *secret, const struct raw_json *entry) {
     struct secret text;
     struct secret_id id;
@@ -174,7 +172,7 @@ static bool read_slugs(struct moved_secret *secret, const struct raw_json *entry
     return is_good;
 }
 
-/* What has another meaning here, or none, is not passed over in silence. */
+/* Adds a note for each member that is not imported. */
 static void note_others(struct moved_secret *secret, const struct raw_json *entry, bool has_key) {
     static const char *const of_keys[] = {
         "key",  "Key",       "secretKey", "secretPath", "comment", "secretComment",        "tags",
@@ -200,8 +198,6 @@ static void note_others(struct moved_secret *secret, const struct raw_json *entr
         }
     }
 }
-
-/* --- the value --- */
 
 static bool is_current(const struct raw_json *entry) {
     struct raw_json stages, stage;
@@ -276,8 +272,6 @@ static bool read_value(struct moved_secret *secret, const struct raw_json *entry
     secret_fini(&text);
     return is_good;
 }
-
-/* --- the whole --- */
 
 /* A key is unique only within its folder, so the folder is part of the name. */
 static struct moved_secret *new_in_folder(const struct file_text *text,

@@ -1,5 +1,5 @@
-/* A secret as AWS's command line prints it: an object with Name, SecretString or SecretBinary, and
- * perhaps Description, Tags and VersionId. The plain {"name": …, "value": …} is taken too, and
+/* Reads a secret as the AWS CLI prints it: an object with Name, SecretString or SecretBinary, and
+ * optionally Description, Tags and VersionId. It also accepts {"name": …, "value": …}, and
  * Infisical's {"key": …, "value": …} with its secretPath, comment and tags. */
 #ifndef TRANSFER_FILES_JSON_ENTRY_H
 #define TRANSFER_FILES_JSON_ENTRY_H
@@ -7,14 +7,15 @@
 #include "transfer/files/file_reader.h"
 #include "transfer/raw_json.h"
 
-/* Returned owned; NULL without memory. What is wrong with it is its problem. */
+/* Returns owned, or NULL without memory. A fault in the entry becomes the secret's `problem`. */
 struct moved_secret *json_entry_read(const struct file_text *text, const struct raw_json *entry);
-/* One of the Errors that stand beside the secrets that could be read. */
+/* Returns a refused secret for an element of BatchGetSecretValue's Errors. */
 struct moved_secret *json_entry_missing(const struct file_text *text, const struct raw_json *error);
-/* What a string means, and any other value as it stands. A zero follows it and does not count. *ret
- * is owned by the caller. False without memory. */
+/* Returns a string decoded, and any other value as it is written. *ret is owned and NUL-terminated.
+ * Returns false without memory. */
 MUSTCHECK bool json_text_of(const struct raw_json *value, struct secret *ret);
-/* A secret with the name that this string means, or with none where it is no string. */
+/* Creates a secret named by a JSON string. Any other value yields a refused secret without a
+ * name. */
 struct moved_secret *json_secret_new(const struct file_text *text, const struct raw_json *name);
 
 #endif

@@ -1,5 +1,5 @@
-/* JSON files: objects of names and values, and secrets as AWS's command line prints them; one
- * document or several, one behind the other. */
+/* Reads JSON files: objects of names and values, or secrets as the AWS CLI prints them. A file may
+ * hold a sequence of documents. */
 #include "base/buf.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/json_entry.h"
@@ -12,20 +12,20 @@
 
 enum state {
     BEHIND_DOCUMENT,
-    IN_MEMBERS, /* each a name and a value */
-    IN_ENTRIES, /* each an object with Name and SecretString */
-    IN_ERRORS,  /* each tells of a secret that could not be read */
+    IN_MEMBERS, /* each item is a name and a value */
+    IN_ENTRIES, /* each item is an object with Name and SecretString */
+    IN_ERRORS,  /* each item describes a secret that AWS could not return */
 };
 
 struct json_file {
     struct file_reader reader;
     const struct file_text *text;
-    size_t at; /* behind the last document */
+    size_t at; /* the offset after the current document */
     enum state state;
     struct raw_json_items items;
-    struct raw_json errors; /* NULL: there are none behind the entries */
+    struct raw_json errors; /* the Errors that follow the entries; text is NULL if none */
     size_t n_documents;
-    /* Lines are counted on from where they were counted last. */
+    /* `line` is the line number at `counted`, from which counting resumes. */
     const char *counted;
     size_t line;
 };
@@ -37,9 +37,7 @@ static size_t line_of(struct json_file *file, const char *at) {
     return file->line;
 }
 
-/* --- documents --- */
-
-/* Members that tell what wrote a document. */
+/* These members show which program wrote a document. */
 enum mark {
     SOPS = 1 << 0,
     SECRET_LIST = 1 << 1,
@@ -57,7 +55,7 @@ enum mark {
     NAME = 1 << 13,
 };
 
-/* In one pass, because an object may be the whole file. */
+/* Finds all marks in one pass, because the object may be the whole file. */
 static unsigned marks_of(const struct raw_json *object) {
     static const char *const names[] = {
         "sops",  "SecretList", "NextToken", "SecretValues", "apiVersion",   "kind", "encrypted",
@@ -76,7 +74,7 @@ static unsigned marks_of(const struct raw_json *object) {
     return marks;
 }
 
-/* What other programs write, whose members are no secrets. NULL: nothing is wrong. */
+/* Returns an error text if the object comes from a program whose members are not secrets. */
 static const char *judge_object(unsigned marks) {
     static const struct {
         unsigned marks;
@@ -100,13 +98,13 @@ static const char *judge_object(unsigned marks) {
     return NULL;
 }
 
-/* Documents that keep their secrets in a structure of their own. Each member would become one
- * secret with all of that structure, so they are refused unless --as asks for exactly that. */
+/* Returns an error text for an export that nests its secrets in its own structure. Each member
+ * would become one secret holding all of that structure, which only --as may ask for. */
 static const char *judge_export(const struct raw_json *object) {
     static const struct {
         const char *member;
         enum raw_json_kind kind;
-        const char *other; /* a second member, of any kind */
+        const char *other; /* a second required member, of any kind */
         const char *fault;
     } signs[] = {
         {"passwordProtected", RAW_BOOL, "salt",
@@ -143,7 +141,7 @@ static enum errc fail(struct json_file *file, const char *at, const char *fault,
     return err_set(err, ERR_MALFORMED, "line %zu: %s", line_of(file, at), fault);
 }
 
-/* *ret is the document itself where that is one secret. */
+/* Sets *ret to the document if the document is a single secret. */
 static enum errc begin_document(struct json_file *file, const struct raw_json *document,
                                 struct raw_json *ret, struct err *err) {
     const bool is_object = raw_json_kind(document) == RAW_OBJECT;
@@ -171,9 +169,7 @@ static enum errc begin_document(struct json_file *file, const struct raw_json *d
     return fault == NULL ? OK : fail(file, document->text, fault, err);
 }
 
-/* --- secrets --- */
-
-/* The wrapper or the list of an unknown program is stored as it stands, but not in silence. */
+/* An unknown program's wrapper or list is stored unchanged, with a note. */
 static void note_structure(struct moved_secret *secret, const struct raw_json *value) {
     struct raw_json_items items = raw_json_items(value);
     struct raw_json inner;
@@ -216,7 +212,7 @@ static struct moved_secret *read_member(const struct file_text *text, const stru
     return secret;
 }
 
-/* The next member or element. False: the list is at its end. */
+/* Returns the document's next member or element, or false at its end. */
 static bool next_item(struct json_file *file, struct raw_json *name, struct raw_json *value) {
     if (file->state != BEHIND_DOCUMENT && raw_json_next(&file->items, name, value)) {
         return true;
@@ -265,7 +261,7 @@ static enum errc next(struct file_reader *reader, struct moved_secret **ret, str
     return *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
-/* The object is the value as it stands, except that the wrappers of its members are removed. */
+/* The value is the object's text, except that the wrappers around its members are removed. */
 static bool set_object(struct moved_secret *secret, const struct raw_json *object) {
     struct raw_json_items items = raw_json_items(object);
     struct raw_json member;
@@ -288,7 +284,7 @@ static bool set_object(struct moved_secret *secret, const struct raw_json *objec
     return is_good;
 }
 
-/* The one object is the secret. */
+/* Returns the file's only object as one secret. */
 static enum errc next_as_one(struct file_reader *reader, struct moved_secret **ret,
                              struct err *err) {
     struct json_file *file = CONTAINER_OF(reader, struct json_file, reader);

@@ -7,7 +7,7 @@ enum { MEMBERS_MAX = 8 };
 static const struct wrapper {
     const char *program;
     const char *value;
-    size_t n_required; /* the first members */
+    size_t n_required; /* this many leading `members` must be present */
     enum raw_json_kind kind_of_first;
     const char *members[MEMBERS_MAX];
 } wrappers[] = {

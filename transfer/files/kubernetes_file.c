@@ -1,5 +1,4 @@
-/* Manifests of Kubernetes, of which the Secrets are read: YAML or JSON, one behind the other or in
- * a List. */
+/* Reads the Secrets from Kubernetes manifests in YAML or JSON, given in sequence or in a List. */
 #include "model/json_text.h"
 #include "transfer/files/file_reader.h"
 #include "transfer/files/json_entry.h"
@@ -11,8 +10,8 @@
 #include <string.h>
 #include <strings.h>
 
-enum { KEYS_MAX = 1024 };              /* of a Secret, which has 1 MiB at most */
-enum { LABELS_BYTES_MAX = 64 * 1024 }; /* they are read again for each binary key */
+enum { KEYS_MAX = 1024 };              /* per Secret, which Kubernetes limits to 1 MiB */
+enum { LABELS_BYTES_MAX = 64 * 1024 }; /* labels are parsed again for each binary key */
 
 struct list {
     struct raw_json_items items;
@@ -22,19 +21,19 @@ struct list {
 struct kubernetes_file {
     struct file_reader reader;
     const struct file_text *text;
-    struct buf json; /* owned; empty until the first secret is asked for, and where it is JSON */
+    struct buf json; /* owned; the JSON that was converted from YAML, if any */
     const char *data;
     size_t len;
-    size_t at;                         /* behind the last document */
-    struct list lists[RAW_JSON_DEPTH]; /* that are open, the innermost last */
+    size_t at;                         /* the offset after the current document */
+    struct list lists[RAW_JSON_DEPTH]; /* a stack of the open Lists */
     size_t n_lists;
-    /* The Secret whose binary keys are still to come. */
+    /* The current Secret, whose binary keys may still have to be returned. */
     struct raw_json manifest;
-    struct raw_json namespace, name, labels; /* text is NULL where the first two are missing */
-    struct raw_json_items binaries[2];       /* of data, and of stringData */
+    struct raw_json namespace, name, labels; /* a missing namespace or name has a NULL text */
+    struct raw_json_items binaries[2];       /* iterators over data and stringData */
     struct raw_json strings[KEYS_MAX];       /* the keys of its stringData */
     size_t n_strings;
-    /* Lines are counted on from where they were counted last. */
+    /* `line` is the line number at `counted`, from which counting resumes. */
     const char *counted;
     size_t line;
 };
@@ -47,7 +46,7 @@ static bool find(const struct raw_json *object, const char *name, struct raw_jso
     return raw_json_member(object, name, ret) && raw_json_kind(ret) != RAW_NULL;
 }
 
-/* An object; an empty one where there is none. */
+/* Returns the member if it is an object, and otherwise an empty object. */
 static struct raw_json member_of(const struct raw_json *object, const char *name) {
     struct raw_json value;
 
@@ -56,7 +55,7 @@ static struct raw_json member_of(const struct raw_json *object, const char *name
                : (struct raw_json){.text = "{}", .len = 2};
 }
 
-/* In any case: what somebody typed as "secret" is not passed over. */
+/* Ignores case, so that a manifest with the kind "secret" is not skipped silently. */
 static bool is_kind(const struct raw_json *manifest, const char *kind) {
     struct raw_json value;
 
@@ -78,7 +77,7 @@ static void read_metadata(struct kubernetes_file *file) {
     }
 }
 
-/* NAMESPACE/NAME, with /KEY behind it for one of its own. */
+/* Creates a secret named NAMESPACE/NAME, or NAMESPACE/NAME/KEY for a binary key. */
 static struct moved_secret *new_secret(const struct kubernetes_file *file,
                                        const struct raw_json *key) {
     const struct raw_json *parts[] = {&file->namespace, &file->name, key};
@@ -135,13 +134,12 @@ static bool add_labels(const struct kubernetes_file *file, struct moved_secret *
     return is_good;
 }
 
-/* What the keys of a Secret come to. */
 struct keys {
-    struct buf object; /* of those that are text */
+    struct buf object; /* a JSON object of the keys whose values are text */
     size_t n_binary;
 };
 
-/* ret->data is NULL where it is no base64 and has to be. */
+/* Sets ret->data to NULL if the value should be base64 but is not. */
 static bool read_value(const struct raw_json *value, bool is_base64, struct secret *ret) {
     struct raw_json encoded = *value;
     struct secret text;
@@ -165,7 +163,7 @@ static bool is_text(const struct secret *value) {
     return json_text_characters(value->data, value->len) >= 0;
 }
 
-/* Why a key cannot have this value; NULL: it can. */
+/* Returns the reason why a key cannot have this value, or NULL. */
 static const char *judge_value(const struct raw_json *value) {
     const enum raw_json_kind kind = raw_json_kind(value);
     struct raw_json inner;
@@ -209,7 +207,7 @@ static bool add_key(struct moved_secret *secret, const struct raw_json *key,
     return true;
 }
 
-/* A key of stringData takes the place of one of data. */
+/* A key in stringData overrides the same key in data. */
 static bool is_replaced(const struct kubernetes_file *file, const struct raw_json *key) {
     for (size_t i = 0; i < file->n_strings; i++) {
         if (file->strings[i].len == key->len &&
@@ -220,7 +218,7 @@ static bool is_replaced(const struct kubernetes_file *file, const struct raw_jso
     return false;
 }
 
-/* False: there are too many. */
+/* Collects the keys of stringData. Returns false if the Secret has too many keys. */
 static bool count_keys(struct kubernetes_file *file, const struct raw_json *data,
                        const struct raw_json *strings) {
     struct raw_json_items items = raw_json_items(strings);
@@ -261,7 +259,7 @@ static bool read_keys(struct kubernetes_file *file, struct moved_secret *secret,
     return is_good;
 }
 
-/* Values that are not in a mapping under data or stringData must not be dropped in silence. */
+/* Reports values that are not in a mapping under data or stringData, which would be lost. */
 static void judge_members(const struct raw_json *manifest, struct moved_secret *secret) {
     static const char *const others[] = {"apiVersion", "kind", "metadata", "type", "immutable"};
     struct raw_json_items items = raw_json_items(manifest);
@@ -291,7 +289,7 @@ static void judge_members(const struct raw_json *manifest, struct moved_secret *
     }
 }
 
-/* Why a Secret of this type stays where it is; NULL: it does not. */
+/* Returns the reason why a Secret of this kind or type is not imported, or NULL. */
 static const char *judge_type(const struct raw_json *manifest) {
     static const struct {
         const char *type;
@@ -314,7 +312,7 @@ static const char *judge_type(const struct raw_json *manifest) {
     return NULL;
 }
 
-/* Those of its keys that are text; *ret is NULL where there are others alone. */
+/* Returns a secret with the Secret's text keys, or NULL in *ret if it has only binary keys. */
 static bool read_secret(struct kubernetes_file *file, struct moved_secret **ret) {
     const char *why = judge_type(&file->manifest);
     const struct raw_json data = member_of(&file->manifest, "data");
@@ -353,7 +351,7 @@ static bool read_secret(struct kubernetes_file *file, struct moved_secret **ret)
     return is_good;
 }
 
-/* The next binary key of the last Secret; *ret is NULL behind the last one. */
+/* Returns a secret for the current Secret's next binary key, or NULL in *ret after the last. */
 static bool read_binary(struct kubernetes_file *file, struct moved_secret **ret) {
     struct raw_json key, value;
     bool is_good = true;
@@ -390,7 +388,7 @@ static bool read_binary(struct kubernetes_file *file, struct moved_secret **ret)
 
 /* --- manifests --- */
 
-/* Other objects that stand for secrets, and do not hold them. */
+/* Returns an error text for an object that represents a Secret but has no readable value. */
 static const char *judge_manifest(const struct raw_json *manifest) {
     static const char *const kinds[] = {"SealedSecret",          "ExternalSecret",
                                         "ClusterExternalSecret", "VaultStaticSecret",
@@ -410,7 +408,7 @@ static const char *judge_manifest(const struct raw_json *manifest) {
     return NULL;
 }
 
-/* The next manifest, out of a list or the text; ret->text is NULL behind the last one. */
+/* Finds the next manifest in an open List or in the text. ret->text is NULL after the last. */
 static enum errc next_manifest(struct kubernetes_file *file, struct raw_json *ret,
                                struct err *err) {
     for (; file->n_lists > 0; file->n_lists--) {
@@ -421,7 +419,7 @@ static enum errc next_manifest(struct kubernetes_file *file, struct raw_json *re
     return raw_json_check_next(file->data, file->len, &file->at, ret, err);
 }
 
-/* *ret says whether it is a Secret. */
+/* Sets *ret to whether the manifest is a Secret. */
 static enum errc open_manifest(struct kubernetes_file *file, bool *ret, struct err *err) {
     const struct raw_json *manifest = &file->manifest;
     const char *fault = raw_json_kind(manifest) == RAW_OBJECT ? judge_manifest(manifest) : NULL;
@@ -436,7 +434,7 @@ static enum errc open_manifest(struct kubernetes_file *file, bool *ret, struct e
         return fail(file, fault, err);
     }
     if (raw_json_kind(manifest) == RAW_NULL) {
-        return OK; /* between two lines of --- */
+        return OK; /* an empty YAML document */
     }
     if (is_list && find(manifest, "items", &value)) {
         /* The depth of the JSON bounds the number of open lists. */
@@ -467,8 +465,8 @@ static enum errc check_json(const struct file_text *text, struct err *err) {
     return code;
 }
 
-/* YAML becomes JSON. Valid JSON is read as such: a value in it may hold characters that libyaml
- * does not know. A text that begins like JSON may still be YAML in the flow style. */
+/* Converts YAML to JSON. Valid JSON is read directly, because it may hold characters that libyaml
+ * rejects. A text that begins like JSON may still be YAML in flow style. */
 static enum errc begin(struct kubernetes_file *file, struct err *err) {
     /* Helm charts often repeat a label, and kubectl takes the last one. */
     static const char *const lenient[] = {"labels", "annotations", "spec", NULL};

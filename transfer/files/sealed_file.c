@@ -17,8 +17,8 @@
 #define LABEL      "redoubt secrets file"
 
 enum {
-    PIECE = 1024 * 1024,           /* soft */
-    PIECE_MOST = 32 * 1024 * 1024, /* a secret with as many of the largest values as it can have */
+    PIECE = 1024 * 1024,           /* a piece is written once it reaches this size */
+    PIECE_MOST = 32 * 1024 * 1024, /* fits a secret with the most and largest values */
     LINE_MOST = 2 * RECOVERY_SEALED_MAX + 64,
 };
 
@@ -43,7 +43,7 @@ static enum errc write_all(struct sealed_file *file, const void *data, size_t le
                : err_set(err, ERR_IO, "cannot write %s: %s", file->path, strerrordesc_np(errno));
 }
 
-/* Its random key, sealed to the public one. */
+/* Generates the file key, and writes it sealed to the public key. */
 static enum errc write_recovery_line(struct sealed_file *file, const char *pem, struct err *err) {
     struct recovery_key *key = NULL;
     uint8_t id[RECOVERY_KEY_ID];
@@ -176,7 +176,7 @@ enum errc sealed_file_close(struct sealed_file *file, struct err *err) {
     enum errc code = file->piece.len > 0 ? write_piece(file, err) : OK;
 
     if (code == OK) {
-        code = write_piece(file, err); /* the empty one */
+        code = write_piece(file, err); /* the empty last piece */
     }
     if (code == OK && (fflush(file->out) != 0 || fsync(fileno(file->out)) != 0)) {
         code = err_set(err, ERR_IO, "cannot write %s: %s", file->path, strerrordesc_np(errno));
@@ -192,12 +192,12 @@ enum errc sealed_file_close(struct sealed_file *file, struct err *err) {
 /* --- reading --- */
 
 struct sealed_source {
-    struct source source; /* the first member */
+    struct source source; /* must be the first member */
     char *path;           /* owned */
     FILE *in;             /* owned */
     uint8_t key[GCM_KEY];
     uint32_t n_pieces;
-    struct moved_secret **secrets; /* owned: of the last piece; those that were handed over NULL */
+    struct moved_secret **secrets; /* owned; the current piece, from `at` on */
     size_t n, at;
 };
 
@@ -233,7 +233,7 @@ static enum errc check_end(struct sealed_source *self, struct err *err) {
         return err_set(err, ERR_CORRUPT, "%s is damaged: other data follows the end of the export",
                        self->path);
     }
-    if (at < 0) { /* a pipe */
+    if (at < 0) { /* a pipe has no offset */
         return err_set(err, ERR_INVALID_PARAMETER,
                        "%s holds a second export after the first: import each file separately",
                        self->path);
@@ -244,7 +244,7 @@ static enum errc check_end(struct sealed_source *self, struct err *err) {
                    self->path, at, at + 1);
 }
 
-/* *ret_is_last: it is the empty one. */
+/* Sets *ret_is_last if the piece is the empty one that ends the file. */
 static enum errc read_piece(struct sealed_source *self, bool *ret_is_last, struct err *err) {
     const struct gcm_binding binding = binding_of(self->n_pieces++);
     struct secret plain = {NULL, 0};

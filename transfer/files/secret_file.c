@@ -19,8 +19,8 @@ struct secret_file {
     char *columns;       /* owned */
     struct file_text text;
     struct file_reader *reader; /* owned */
-    /* A reader does most of its work for the first secret, so that one is read while opening. */
-    struct moved_secret *first; /* owned; NULL once it is handed out */
+    /* A reader does most of its work for the first secret, which is therefore read in advance. */
+    struct moved_secret *first; /* owned; NULL once it has been returned */
 };
 
 static struct file_reader *(*const readers[])(const struct file_text *text) = {
@@ -36,16 +36,16 @@ static void reader_free(struct file_reader *reader) {
     }
 }
 
-/* --- names that come twice --- */
+/* --- validation --- */
 
 struct seen {
     const char *name;
-    size_t at; /* of the name in `names`, which move while they grow */
+    size_t at; /* the name's offset in `text`, which may move while it grows */
     size_t line;
 };
 
 struct names {
-    struct buf text;   /* all of them, each with its zero */
+    struct buf text;   /* all names, each NUL-terminated */
     struct seen *seen; /* owned */
     size_t n;
     size_t room;
@@ -104,8 +104,6 @@ static enum errc check_names(struct names *names, struct err *err) {
                    first->line, again->line, count > 1 ? ", and others do so too" : "");
 }
 
-/* --- checking --- */
-
 static enum errc go_through(struct file_reader *reader, struct names *names, struct err *err) {
     struct moved_secret *secret = NULL;
     enum errc code;
@@ -128,7 +126,7 @@ static enum errc check(struct file_text text, enum secret_file_format format, ui
     struct file_reader *reader;
     enum errc code;
 
-    text.prefix = ""; /* they all have it */
+    text.prefix = ""; /* a common prefix does not affect duplicates */
     reader = readers[format](&text);
     if (reader == NULL) {
         return err_default(err, ERR_NO_MEMORY);
@@ -145,9 +143,7 @@ static enum errc check(struct file_text text, enum secret_file_format format, ui
     return code;
 }
 
-/* --- the text --- */
-
-/* Files that people take for an export, recognized by their first bytes. */
+/* Recognizes files that people mistake for an export by their first bytes. */
 static enum errc check_kind(const struct secret *bytes, struct err *err) {
     static const struct {
         const char *start;
@@ -202,7 +198,7 @@ static enum errc decode(struct secret *bytes, enum secret_file_format format,
     enum errc code = check_kind(bytes, err);
 
     code = code == OK ? text_decode_characters(bytes, err) : code;
-    code = code == OK ? check_kind(bytes, err) : code; /* after a byte order mark, or in UTF-16 */
+    code = code == OK ? check_kind(bytes, err) : code; /* again, now without BOM or UTF-16 */
     if (code != OK) {
         return code;
     }
@@ -218,8 +214,6 @@ static enum errc decode(struct secret *bytes, enum secret_file_format format,
     text->len = bytes->len;
     return code;
 }
-
-/* --- the source --- */
 
 static enum errc next(struct source *source, struct moved_secret **ret, struct err *err) {
     struct secret_file *file = CONTAINER_OF(source, struct secret_file, source);
@@ -262,7 +256,8 @@ static enum errc prepare(struct secret_file *file, const struct secret_file_opti
                                     .is_for_one = file->as_one != NULL,
                                     .columns = file->columns};
     code = decode(&file->bytes, options->format, &file->text, err);
-    /* First as if each name were a secret: they may not come twice in one secret either. */
+    /* The names are first checked as separate secrets, because duplicates are also an error in a
+     * single secret. */
     each = file->text;
     each.as_one = NULL;
     if (code == OK) {

@@ -1,8 +1,8 @@
-/* Secrets out of a file, as people and programs keep them: .env, JSON, CSV, Kubernetes manifests.
+/* An import source for .env files, JSON, CSV and Kubernetes manifests.
  *
- * The whole file is read and checked before the first secret comes. Where programs read a line in
- * different ways, the file is refused instead of guessed at. In a table only that row is refused.
- * One thread. */
+ * The whole file is validated before the first secret is returned. If programs disagree on the
+ * meaning of a line, the file is refused rather than guessed at. In a CSV file, only that row is
+ * refused. One thread. */
 #ifndef TRANSFER_FILES_SECRET_FILE_H
 #define TRANSFER_FILES_SECRET_FILE_H
 
@@ -16,21 +16,20 @@ enum secret_file_format {
     SECRET_FILE_KUBERNETES
 };
 
-/* Borrowed by secret_file_open alone. */
+/* The pointers are borrowed only until secret_file_open returns. */
 struct secret_file_options {
     enum secret_file_format format;
-    const char *path;   /* "-": standard input */
-    const char *prefix; /* before each name; NULL: none */
-    /* env, json: all names and values become one secret of this name, a JSON object. NULL: each is
-     * a secret. */
+    const char *path;   /* "-" is standard input */
+    const char *prefix; /* prepended to each name; may be NULL */
+    /* If set, a .env or JSON file becomes one secret of this name, whose value is a JSON object. */
     const char *as_one;
-    /* csv: the header of a file that has none, or the name of the program that wrote the file.
-     * NULL: the file has a header, or a layout that can be recognized. */
+    /* For a CSV file without a header: the header, or the name of the program that wrote the file.
+     * If NULL, the header or the layout is detected. */
     const char *columns;
 };
 
-/* *ret is owned by the caller. ERR_IO; ERR_INVALID_PARAMETER: something is wrong with the file, and
- * *err names it and the line. */
+/* Returns owned (source_free). ERR_INVALID_PARAMETER reports a malformed file, with its path and
+ * the line. ERR_IO reports an unreadable file. */
 MUSTCHECK enum errc secret_file_open(const struct secret_file_options *options, struct source **ret,
                                      struct err *err);
 

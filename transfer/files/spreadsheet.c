@@ -8,9 +8,9 @@
 
 #define DIGITS "0123456789"
 
-enum { DIGITS_KEPT = 15 }; /* of a number, by all spreadsheets */
+enum { DIGITS_KEPT = 15 }; /* spreadsheets keep this many digits of a number */
 
-/* 1.23E+15, with either decimal separator. */
+/* Matches a number such as 1.23E+15 or 1,23E+15. */
 static bool is_exponential(const char *text) {
     text += strspn(text, "+-") == 1 ? 1 : 0;
     if (strspn(text, DIGITS) != 1) {
@@ -27,13 +27,13 @@ static bool is_exponential(const char *text) {
     return *text != '\0' && text[strspn(text, DIGITS)] == '\0';
 }
 
-/* Digits, of which those behind the fifteenth are zeros. */
+/* Matches a long integer whose digits after the fifteenth are all zero. */
 static bool is_rounded(const char *text, size_t len) {
     return len > DIGITS_KEPT && strspn(text, DIGITS) == len &&
            strspn(text + DIGITS_KEPT, "0") == len - DIGITS_KEPT;
 }
 
-/* 2-Jan or Jan-02, which was perhaps 1-2. */
+/* Matches 2-Jan or Jan-02, which a spreadsheet makes of a text such as 1-2. */
 static bool is_date(const char *text, size_t len) {
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     const size_t n = strspn(text, DIGITS);

@@ -1,12 +1,12 @@
-/* Values that a spreadsheet has changed when somebody opened or saved the table. What they were
- * before cannot be known. Pure. */
+/* Detects values that a spreadsheet has altered while opening or saving a table. The original value
+ * cannot be recovered. Pure. */
 #ifndef TRANSFER_FILES_SPREADSHEET_H
 #define TRANSFER_FILES_SPREADSHEET_H
 
 #include <stddef.h>
 
-/* What the text of a cell looks like, as "a number that a spreadsheet has rounded". NULL: like
- * nothing of that kind. Static. `text` has a zero at its end. */
+/* Returns a static description such as "a number that a spreadsheet has rounded", or NULL if the
+ * cell looks intact. `text` is NUL-terminated. */
 const char *spreadsheet_damage(const char *text, size_t len);
 
 #endif

@@ -15,9 +15,7 @@
 
 enum { DIRECTIVES_MAX = 100, DIRECTIVE_BYTES_MAX = 1024 };
 
-/* --- memory --- */
-
-/* libyaml calls these by name, and a program's own take the place of a library's. */
+/* These definitions override libyaml's own allocator functions, so that its memory is wiped. */
 void *yaml_malloc(size_t size);
 void *yaml_realloc(void *ptr, size_t size);
 void yaml_free(void *ptr);
@@ -39,8 +37,6 @@ yaml_char_t *yaml_strdup(const yaml_char_t *text) {
     return text != NULL ? (yaml_char_t *)wipe_strdup((const char *)text) : NULL;
 }
 
-/* --- events --- */
-
 static bool is_null(const yaml_event_t *event) {
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
 
@@ -53,7 +49,7 @@ static bool is_null(const yaml_event_t *event) {
     return false;
 }
 
-/* Tags whose scalars are taken as they stand. */
+/* Returns true if a scalar with this tag is kept as a string. */
 static bool is_plain_tag(const char *tag) {
     static const char *const tags[] = {"!",           YAML_STR_TAG,   YAML_INT_TAG,
                                        YAML_BOOL_TAG, YAML_FLOAT_TAG, YAML_TIMESTAMP_TAG,
@@ -83,7 +79,7 @@ static void format_binary(const struct secret *text, struct buf *json) {
     secret_fini(&bytes);
 }
 
-/* `json` is a buffer to work in. */
+/* `json` is a scratch buffer. */
 static void write_scalar(struct yaml_writer *writer, size_t line, const yaml_event_t *event,
                          struct buf *json) {
     const struct secret text = {.data = event->data.scalar.value, .len = event->data.scalar.length};
@@ -130,7 +126,7 @@ static void write_event(struct yaml_writer *writer, const yaml_event_t *event, s
         yaml_writer_alias(writer, line, (const char *)event->data.alias.anchor);
         break;
     case YAML_DOCUMENT_END_EVENT:
-    case YAML_STREAM_END_EVENT: /* so that there is a text where there is no document */
+    case YAML_STREAM_END_EVENT: /* so that an empty stream still yields a text */
         yaml_writer_end_document(writer);
         break;
     case YAML_NO_EVENT:
@@ -140,9 +136,7 @@ static void write_event(struct yaml_writer *writer, const yaml_event_t *event, s
     }
 }
 
-/* --- the whole text --- */
-
-/* Templates are the usual reason why a text is no YAML. */
+/* An unrendered template is the usual reason for invalid YAML. */
 static enum errc fail(const char *text, size_t line, const char *fault, struct err *err) {
     return err_set(err, ERR_MALFORMED, "line %zu: %s%s", line, fault,
                    strstr(text, "{{") != NULL
@@ -157,7 +151,7 @@ static enum errc check_directives(const char *text, struct err *err) {
     size_t line = 1, n = 0;
 
     for (const char *at = text; *at != '\0'; at++) {
-        /* NEL, LS and PS end a line too, and their last bytes are not ASCII. */
+        /* NEL, LS and PS also end a line, and their last bytes are not ASCII. */
         const bool begins_line = at == text || at[-1] == '\n' || (uint8_t)at[-1] >= 0x80;
         if (*at == '\n') {
             line++;

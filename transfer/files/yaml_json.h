@@ -1,10 +1,10 @@
-/* YAML as JSON: each document becomes one value, and each token stays on its line, so that whoever
- * reads the JSON can name lines of the YAML.
+/* Converts YAML to JSON. Each document becomes one value, and each token stays on its line, so that
+ * errors in the JSON can name the lines of the YAML.
  *
- * All that is no null becomes a string, as it stands: `yes`, `012` and `1e3` too. Aliases are
- * expanded, and merge keys (<<) are applied as in https://yaml.org/type/merge.html. A !!binary
- * scalar becomes a string if its bytes are UTF-8. Everything that libyaml allocates is wiped when
- * it is freed. */
+ * Every scalar except null becomes a string with its original spelling, including `yes`, `012` and
+ * `1e3`. Aliases are expanded, and merge keys (<<) are applied as in
+ * https://yaml.org/type/merge.html. A !!binary scalar becomes a string if its bytes are UTF-8.
+ * Everything that libyaml allocates is wiped when it is freed. */
 #ifndef TRANSFER_FILES_YAML_JSON_H
 #define TRANSFER_FILES_YAML_JSON_H
 
@@ -13,14 +13,14 @@
 
 #include <stddef.h>
 
-/* A scalar that JSON cannot express becomes an object with one of these members, so that it fails
- * only a reader that needs it. */
+/* A scalar that JSON cannot express becomes an object with one of these members. The scalar then
+ * causes an error only if a reader needs its value. */
 #define YAML_JSON_BINARY  "!!binary"  /* its value is the scalar's base64, which may be malformed */
 #define YAML_JSON_UNKNOWN "!!unknown" /* the scalar has a tag such as !vault */
 
-/* Appends. `text` has a zero at its end. A key that a mapping repeats is written twice, except
- * anywhere below one of the keys in `lenient`, where the last one counts; that list ends with NULL.
- * ERR_MALFORMED: *err begins with the line. */
+/* Appends the JSON for a NUL-terminated text. A repeated key is written twice, except below one of
+ * the keys in the NULL-terminated list `lenient`, where the last occurrence wins. The message of
+ * ERR_MALFORMED begins with the line number. */
 MUSTCHECK enum errc yaml_json(const char *text, size_t len, const char *const *lenient,
                               struct buf *out, struct err *err);
 

@@ -13,9 +13,9 @@ enum { COPIED_MAX = 64 * 1024 * 1024, ANCHORS_MAX = 100000 };
 /* A member of a mapping that is still open. */
 struct member {
     const char *text; /* set when the mapping closes, because buffers move while they grow */
-    uint32_t at;      /* in the output, or in the level's `merged` */
+    uint32_t at;      /* an offset in the output, or in the level's `merged` */
     uint32_t key_len;
-    uint32_t len; /* of a merged member: up to the end of its value */
+    uint32_t len; /* for a merged member: the length of its key and value */
     bool is_merged;
 };
 
@@ -25,22 +25,22 @@ struct level {
     bool is_empty;
     bool is_merging; /* the value that comes next belongs to a merge key */
     bool is_lenient;
-    size_t at;           /* of its opening bracket in the output */
-    size_t first_member; /* in the writer's `members` */
-    char *anchor;        /* owned; NULL: none */
-    struct buf merged;   /* the mappings of its merge keys, each followed by a zero */
+    size_t at;           /* the offset of its opening bracket in the output */
+    size_t first_member; /* an index into the writer's `members` */
+    char *anchor;        /* owned; may be NULL */
+    struct buf merged;   /* the values of its merge keys, each NUL-terminated */
 };
 
 struct yaml_writer {
     struct buf *out;
     const char *const *lenient;
-    size_t line; /* that the output has reached */
+    size_t line; /* the output's current line */
     struct level levels[RAW_JSON_DEPTH];
     size_t depth;
-    struct buf members;  /* an array of struct member, the innermost mapping's last */
-    json_t *anchors;     /* owned: the name, and where its JSON begins in `anchored` */
-    struct buf anchored; /* the JSON of each anchor, followed by a zero */
-    size_t n_copied;     /* bytes, for anchors, aliases and merge keys */
+    struct buf members;  /* a stack of struct member, for all open mappings */
+    json_t *anchors;     /* owned; maps an anchor to its offset in `anchored` */
+    struct buf anchored; /* the JSON of each anchor, NUL-terminated */
+    size_t n_copied;     /* bytes copied for anchors, aliases and merge keys */
     const char *fault;
     bool has_failed;
 };
@@ -60,8 +60,6 @@ static struct member *member_at(const struct yaml_writer *writer, size_t index) 
 static bool is_usable(const struct yaml_writer *writer) {
     return writer->fault == NULL && !yaml_writer_has_failed(writer);
 }
-
-/* --- copies --- */
 
 static bool may_copy(struct yaml_writer *writer, size_t len) {
     writer->n_copied += len;
@@ -130,7 +128,7 @@ static void list_mapping(struct yaml_writer *writer, const struct level *level,
         writer->fault = "the value of a merge key (<<) in the mapping that ends here must be a "
                         "mapping or a list of mappings";
     }
-    /* Listing a member costs more memory than its text may. */
+    /* Each listed member counts as a copy, because its struct can be larger than its text. */
     while (may_copy(writer, sizeof(struct member)) && raw_json_next(&items, &key, &value)) {
         const struct member member = {.at = (uint32_t)(key.text - (char *)level->merged.data),
                                       .key_len = (uint32_t)key.len,
@@ -178,7 +176,7 @@ static void mark_overridden(struct member *members, size_t n, bool is_lenient) {
     qsort(members, n, sizeof(*members), compare_positions);
 }
 
-/* Appends the merged members that count, and blanks out the repeated ones that do not. */
+/* Appends the merged members that are not overridden, and blanks out overridden repeated keys. */
 static void finish_mapping(struct yaml_writer *writer, struct level *level) {
     struct member *members;
     size_t n;
@@ -209,7 +207,7 @@ static void finish_mapping(struct yaml_writer *writer, struct level *level) {
 
 /* --- nodes --- */
 
-/* Writes what separates the next node from the one before. Returns where the node begins. */
+/* Writes the separator before the next node. Returns the node's offset in the output. */
 static size_t begin_node(struct yaml_writer *writer, size_t line) {
     struct level *level = innermost(writer);
 
@@ -239,7 +237,7 @@ static void take_merged(struct yaml_writer *writer, struct level *level, size_t 
     level->is_merging = false;
 }
 
-/* The node's JSON is in the output from `at` on. */
+/* The node's JSON begins at the offset `at` in the output. */
 static void end_node(struct yaml_writer *writer, size_t at, const char *anchor) {
     struct level *level = innermost(writer);
     const size_t len = writer->out->len - at;
@@ -261,7 +259,7 @@ static void end_node(struct yaml_writer *writer, size_t at, const char *anchor) 
     level->is_value = !level->is_value;
 }
 
-/* Says whether the collection that begins now may repeat keys. */
+/* Returns true if the collection that begins now may repeat keys. */
 static bool is_lenient(struct yaml_writer *writer) {
     const struct level *parent = innermost(writer);
     struct raw_json key;
@@ -351,7 +349,7 @@ void yaml_writer_alias(struct yaml_writer *writer, size_t line, const char *anch
 
 void yaml_writer_end_document(struct yaml_writer *writer) {
     if (writer->anchored.len > 0) {
-        /* A new table, because clearing a large one would cost time in every later document. */
+        /* The table is replaced, because clearing a large one would slow every later document. */
         json_decref(writer->anchors);
         writer->anchors = json_object();
         writer->has_failed = writer->anchors == NULL;
@@ -359,8 +357,6 @@ void yaml_writer_end_document(struct yaml_writer *writer) {
     }
     buf_append_u8(writer->out, ' ');
 }
-
-/* --- the writer --- */
 
 bool yaml_writer_expects_key(const struct yaml_writer *writer) {
     return writer->depth > 0 && writer->levels[writer->depth - 1].is_mapping &&

@@ -13,11 +13,11 @@
 
 struct yaml_writer;
 
-/* Borrows both arguments. Returns owned; NULL without memory. */
+/* Borrows both arguments. Returns owned, or NULL without memory. */
 struct yaml_writer *yaml_writer_new(struct buf *out, const char *const *lenient);
 void yaml_writer_free(struct yaml_writer *writer);
 
-/* `line` is where the node begins. `anchor` is NULL for a node without one. */
+/* `line` is the node's first line. `anchor` may be NULL. */
 void yaml_writer_open(struct yaml_writer *writer, size_t line, const char *anchor, bool is_mapping);
 void yaml_writer_close(struct yaml_writer *writer);
 /* `json` is the scalar's JSON. `is_merge_key` is true for a << without quotes. */
@@ -27,11 +27,11 @@ void yaml_writer_alias(struct yaml_writer *writer, size_t line, const char *anch
 /* Forgets the anchors, which are valid in one document only. */
 void yaml_writer_end_document(struct yaml_writer *writer);
 
-/* The next node is the key of a mapping. */
+/* Returns true if the next node is the key of a mapping. */
 bool yaml_writer_expects_key(const struct yaml_writer *writer);
-/* Returns a static text on the last node's fault, or NULL. Write nothing more after a fault. */
+/* Returns a static error text for the last node, or NULL. Write nothing more after an error. */
 const char *yaml_writer_fault(const struct yaml_writer *writer);
-/* Memory was out. Write nothing more then. */
+/* Returns true if memory ran out. Write nothing more in that case. */
 bool yaml_writer_has_failed(const struct yaml_writer *writer);
 
 #endif

@@ -11,12 +11,12 @@
 #include <stdio.h>
 #include <string.h>
 
-/* No link had it that still matters. */
+/* Stands in for the generation of a link that no longer exists. */
 enum { ANY_GENERATION = 1 };
 
 struct pair {
-    Redoubt__Secret *secret; /* owned: the primary; NULL: none */
-    Redoubt__Link *link;     /* owned: to the service */
+    Redoubt__Secret *secret; /* owned; the primary, or NULL */
+    Redoubt__Link *link;     /* owned; its link to the service, or NULL */
 };
 
 static void pair_fini(struct pair *pair) {
@@ -36,14 +36,14 @@ static enum errc pair_read(const struct cloud_context *context, const char *acco
     return code;
 }
 
-/* The service has acknowledged the latest revision: what is there is known. Else the next try finds
- * out. */
+/* Returns true if the service has acknowledged the latest revision, so the replica's expected state
+ * is known. Otherwise the next write finds any difference. */
 static bool is_settled(const struct pair *pair) {
     return pair->secret != NULL && pair->link != NULL && !pair->link->has_failure &&
            pair->link->acked_revision == pair->secret->revision;
 }
 
-/* Takes a command. */
+/* Takes the proposal. */
 static enum errc decide(const struct cloud_context *context, struct proposal *proposal,
                         struct err *err) {
     enum errc code;
@@ -56,8 +56,8 @@ static enum errc decide(const struct cloud_context *context, struct proposal *pr
     return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "%s", errc_sentence(code));
 }
 
-/* This region has gone back in time, and the replica has a change that it has lost: as if the two
- * had been compared. */
+/* The replica has a change that this region lost when it was restored. Record that as a comparison
+ * of the two regions would. */
 static enum errc tell_newer(const struct cloud_context *context, const char *account,
                             const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                             struct err *err) {
@@ -95,7 +95,7 @@ static enum errc tell_promotion(const struct cloud_context *context, const char 
     return cloud_tell_promotion(context, &promotion, err);
 }
 
-/* As if the service had answered the last item so. */
+/* Records the verdict as if it were the service's response to the last item. */
 static enum errc tell_answer(const struct cloud_context *context, const char *account,
                              const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                              struct err *err) {
@@ -119,7 +119,6 @@ static enum errc tell_answer(const struct cloud_context *context, const char *ac
     return decide(context, proposal_new(COMMAND_OUTCOME_BATCH, &batch.base), err);
 }
 
-/* What the service has of the replica; NULL: nothing. */
 static enum errc tell(const struct cloud_context *context, const char *account,
                       const struct pair *pair, const Redoubt__Secret *there,
                       const Redoubt__ItemVerdict *verdict, struct err *err) {
@@ -136,16 +135,14 @@ static enum errc tell(const struct cloud_context *context, const char *account,
                : tell_answer(context, account, pair, verdict, err);
 }
 
-/* --- what there is to tell --- */
-
 static void set_verdict(Redoubt__ItemVerdict *ret, Redoubt__Verdict verdict) {
     redoubt__item_verdict__init(ret);
     ret->has_verdict = true;
     ret->verdict = verdict;
 }
 
-/* False: the replica is what the link says. After one of the two regions has gone back in time, its
- * mark has another revision. */
+/* Returns true and a verdict if the replica differs from its link. `there` is NULL if the replica
+ * is missing. The mark has another revision after either side was restored to an earlier time. */
 static bool judge(const struct cloud_context *context, const struct pair *pair,
                   const Redoubt__Secret *there, Redoubt__ItemVerdict *ret) {
     struct replica_mark mark;
@@ -178,7 +175,7 @@ static bool judge(const struct cloud_context *context, const struct pair *pair,
            mark.fingerprint[0] == '\0';
 }
 
-/* *ret is owned by the caller; NULL: there is none of that name. */
+/* Returns an owned secret in *ret, or NULL if the service has no secret of that name. */
 static enum errc describe(const struct cloud_context *context, const char *name,
                           struct moved_secret **ret, struct err *err) {
     json_t *answer = NULL;
@@ -194,7 +191,8 @@ static enum errc describe(const struct cloud_context *context, const char *name,
     return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
 }
 
-/* The link has been settled, in the same state, since the entry began: no write was under way. */
+/* Returns true if the link is settled at the same revision as when the follow-up began, which means
+ * that no write has happened in between. */
 static bool is_unchanged(const struct pair *pair, const struct followup *followup) {
     return followup != NULL && followup->kind == FOLLOWUP_CHECK && is_settled(pair) &&
            pair->secret->revision == followup->revision &&
@@ -272,7 +270,7 @@ enum errc cloud_check_again(const struct cloud_context *context, struct followup
     return code;
 }
 
-/* A write has found that the replica is a secret of its own, and nobody knows yet since when. */
+/* Returns true if a write has found the replica promoted, but the promotion's time is unknown. */
 static bool is_undated(const struct cloud_context *context, const struct pair *pair,
                        const Redoubt__Secret *listed) {
     const Redoubt__Successor *successor =

@@ -1,9 +1,8 @@
-/* Are our replicas in AWS's service still what their links say? What somebody else has changed,
- * deleted or taken over there is told to the link, as if the service had answered so.
+/* Checks that this region's replicas in AWS still match their links. If somebody else has changed,
+ * deleted or promoted a replica, the link gets the verdict that a write would have returned.
  *
- * Lists and other reads may be older than our last write. So a difference in a list only starts a
- * follow-up, and is reported if the service still shows it after the lag of reads. One thread; it
- * waits. */
+ * AWS's reads may be older than our last write. A difference in a listing therefore only starts a
+ * follow-up, and is reported if it outlasts the read lag. One thread; calls block. */
 #ifndef TRANSFER_REGION_CLOUD_CHECK_H
 #define TRANSFER_REGION_CLOUD_CHECK_H
 
@@ -11,8 +10,8 @@
 
 #include <stdbool.h>
 
-/* The secret of this name of ours, and what a list of the service has of that name; NULL: nothing.
- * *ret_is_own: it is replicated from here. */
+/* Compares a local secret with `listed`, AWS's entry of the same name, which may be NULL. Sets
+ * *ret_is_own if the local secret is replicated to that service. */
 MUSTCHECK enum errc cloud_check(const struct cloud_context *context, struct followups *followups,
                                 const char *account, const char *name,
                                 const Redoubt__Secret *listed, bool *ret_is_own, struct err *err);

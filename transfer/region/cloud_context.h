@@ -1,4 +1,5 @@
-/* What the files of a cloud region share: a peer that is AWS's service, as this node sees it. */
+/* The context that the modules of a cloud region share. A cloud region is a peer region that is AWS
+ * Secrets Manager; these modules call it "the service". */
 #ifndef TRANSFER_REGION_CLOUD_CONTEXT_H
 #define TRANSFER_REGION_CLOUD_CONTEXT_H
 
@@ -10,20 +11,20 @@
 #include "transfer/aws/service_client.h"
 #include "transfer/aws/service_lag.h"
 
-/* All borrowed. */
+/* All pointers are borrowed. */
 struct cloud_context {
-    const char *region; /* own */
-    const char *name;   /* of the peer */
+    const char *region; /* this node's region */
+    const char *name;   /* the cloud region */
     const struct cloud_address *address;
     struct engine *engine;
     struct keyring *keyring;
     struct node *node;
     const struct world *world;
-    struct service_client *client; /* of the thread that has this context */
+    struct service_client *client; /* belongs to the thread that uses this context */
     atomic_bool *has_listed;       /* is set whenever the service answers ListSecrets */
 };
 
-/* Whose secrets they are here. */
+/* Maps an account of the service to the local account that owns its replicas. */
 static inline const char *cloud_account(const struct cloud_context *context, const char *there) {
     return context->address->account != NULL ? context->address->account : there;
 }

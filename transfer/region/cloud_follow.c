@@ -11,9 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- changes --- */
-
-/* A secret as a list of the service has shown it. */
+/* A secret's entry in ListSecrets. */
 struct listing {
     char account[LIMIT_ACCOUNT + 1]; /* in this region */
     char owner[LIMIT_ACCOUNT + 1];
@@ -38,7 +36,7 @@ static bool is_same_change(const struct followup *followup, const struct listing
            strcmp(followup->suffix, listing->suffix) == 0;
 }
 
-/* Returns NULL if there is no room. */
+/* Returns NULL if the table is full. */
 static struct followup *start(struct cloud_following *following, const struct listing *listing,
                               enum followup_kind kind) {
     struct followup *followup = followups_start(following->followups, following->context,
@@ -55,8 +53,8 @@ static struct followup *start(struct cloud_following *following, const struct li
     return followup;
 }
 
-/* `followup` is the secret's entry, or NULL. A lag is reported only when it has outlasted the time
- * for which the list can show a deleted secret. */
+/* `followup` may be NULL. A lagging read is reported only after the time for which ListSecrets can
+ * still show a deleted secret. */
 static void note_failure(struct cloud_following *following, const struct listing *listing,
                          struct followup *followup, const struct cloud_pull *pull) {
     const struct cloud_context *context = following->context;
@@ -74,7 +72,7 @@ static void note_failure(struct cloud_following *following, const struct listing
     } else if (followup != NULL && (is_refused || now_ms >= followup->since_ms + overdue_ms)) {
         followups_refuse(following->followups, context, followup, pull->reason);
     } else if (followup != NULL) {
-        followup->due_ms = now_ms + 1; /* the next look */
+        followup->due_ms = now_ms + 1; /* due at the next poll */
     }
 }
 
@@ -104,7 +102,6 @@ static void note_success(struct cloud_following *following, const struct listing
     }
 }
 
-/* `followup` is the secret's entry, or NULL. */
 static enum errc pull_and_note(struct cloud_following *following, struct moved_secret **listed,
                                const struct listing *listing, struct followup *followup,
                                struct cloud_pull *pull) {
@@ -135,7 +132,7 @@ enum errc cloud_follow_listed(struct cloud_following *following, struct moved_se
     followup = followups_find(following->followups, listing.account, listing.name);
     if (followup != NULL && followup->kind == FOLLOWUP_PULL) {
         if (listing.changed_ms < followup->changed_ms || is_same_change(followup, &listing)) {
-            return OK; /* it is read again when it is due */
+            return OK; /* the follow-up reads it when it is due */
         }
         pull.rereads = true;
     }
@@ -167,9 +164,7 @@ static enum errc pull_again(struct cloud_following *following, struct followup *
     return code;
 }
 
-/* --- deletions --- */
-
-/* *ret is owned by the caller; NULL if the name is no replica of the service any more. */
+/* Returns an owned secret in *ret, or NULL if the name is no longer a replica from the service. */
 static enum errc read_replica(const struct cloud_following *following, const char *account,
                               const char *name, Redoubt__Secret **ret) {
     struct view *view = view_new(following->context->engine);
@@ -227,7 +222,7 @@ static enum errc ask_if_gone(struct cloud_following *following, const Redoubt__S
     return *ret_is_gone ? OK : code;
 }
 
-/* The lag of reads has passed since the list lacked the secret, so this answer is believed. */
+/* The read lag has passed since the secret vanished from the list, so this read is trusted. */
 static enum errc drop_if_gone(struct cloud_following *following, struct followup *followup) {
     Redoubt__Secret *replica = NULL;
     bool is_gone = false;

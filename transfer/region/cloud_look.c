@@ -15,15 +15,15 @@
 #include <string.h>
 
 enum {
-    PAGE = 100, /* the service's most */
+    PAGE = 100, /* the service's largest page */
     WHOLE_MS = 3600 * 1000,
     SECOND_MS = 1000,
-    OVERLAP_MS = 60 * 1000, /* beyond what lists may be behind */
-    NAMES_PAGE = 256,       /* of this region, that are asked about one by one */
-    MANY = 10,              /* replicas whose secrets have gone, and more than half of all */
-    AUDIT_HOURS = 24,       /* in which every replica is read again, if the budget allows */
-    AUDIT_CALLS = 2,        /* for one replica */
-    AUDIT_SHARE = 8,        /* of the budget, at most */
+    OVERLAP_MS = 60 * 1000, /* a margin on top of the configured lag */
+    NAMES_PAGE = 256,       /* local names that are collected from one view */
+    MANY = 10,              /* a mass deletion exceeds this number, and half of all replicas */
+    AUDIT_HOURS = 24,       /* each replica is re-read this often, if the budget allows */
+    AUDIT_CALLS = 2,        /* calls to re-read one replica */
+    AUDIT_SHARE = 8,        /* re-reads use at most 1/8 of the budget */
 };
 
 struct looking {
@@ -32,17 +32,15 @@ struct looking {
     struct cloud_following following;
     bool audits;
     const atomic_bool *is_stopping;
-    bool is_to_end; /* the list is read until there, which tells what is gone */
-    bool is_whole;  /* and all of it is looked at, not only what has changed */
+    bool is_to_end; /* read the list to its end, to find deletions */
+    bool is_whole;  /* examine every entry, not only the changed ones */
     unsigned pages;
     int64_t newest_ms, last_ms;
-    /* Names that the service has, as hashes. */
+    /* The hashes of the listed names. */
     uint64_t *seen; /* owned */
     size_t n_seen, room;
     struct err *err;
 };
-
-/* --- names that were seen --- */
 
 static uint64_t hash_name(const char *name) {
     uint64_t hash = 0xcbf29ce484222325;
@@ -79,8 +77,6 @@ static bool was_seen(const struct looking *looking, const char *name) {
     return looking->n_seen > 0 && bsearch(&hash, looking->seen, looking->n_seen,
                                           sizeof(*looking->seen), by_number) != NULL;
 }
-
-/* --- an entry --- */
 
 static bool is_wanted(const struct cloud_context *context, const char *name) {
     const struct cloud_address *address = context->address;
@@ -137,7 +133,7 @@ static int64_t lag_ms(const struct cloud_context *context) {
     return (int64_t)context->address->lag_s * SECOND_MS;
 }
 
-/* *ret_is_over: what follows was seen before. */
+/* Sets *ret_is_over if the rest of the list is older than the previous poll and is not needed. */
 static enum errc look_at_entry(struct looking *looking, const json_t *entry, bool *ret_is_over) {
     struct moved_secret *secret = service_secret_read(entry);
     int64_t changed_ms;
@@ -157,7 +153,7 @@ static enum errc look_at_entry(struct looking *looking, const json_t *entry, boo
              changed_ms < looking->look->since_ms - lag_ms(looking->context) - OVERLAP_MS;
     *ret_is_over = is_old && !looking->is_to_end;
     if (secret->record->has_deletion_ms) {
-        looking->look->end_at_ms = 0; /* the next look takes it for gone, if this one does not */
+        looking->look->end_at_ms = 0; /* the next poll reads to the end and finds the deletion */
     } else if (!note_name(looking, secret->record->name)) {
         code = err_default(looking->err, ERR_NO_MEMORY);
     }
@@ -167,8 +163,6 @@ static enum errc look_at_entry(struct looking *looking, const json_t *entry, boo
     moved_secret_free(secret);
     return code;
 }
-
-/* --- the list --- */
 
 static json_t *list_input(const struct looking *looking, const char *token) {
     json_t *in = json_pack("{s:i,s:b,s:s*}", "MaxResults", PAGE, "IncludePlannedDeletion", 1,
@@ -188,7 +182,7 @@ static enum errc next_page(struct looking *looking, const char *token, json_t **
 
     if (token == NULL && !look->cannot_sort &&
         (code == ERR_VALIDATION || code == ERR_INVALID_PARAMETER || code == ERR_SERIALIZATION)) {
-        /* a service of before 2026 */
+        /* Services from before 2026 do not know SortBy. */
         look->cannot_sort = looking->is_whole = looking->is_to_end = true;
         code = service_call(looking->context->client, "ListSecrets", list_input(looking, token),
                             ret, looking->err);
@@ -197,7 +191,7 @@ static enum errc next_page(struct looking *looking, const char *token, json_t **
         atomic_store(looking->context->has_listed, true);
     }
     looking->pages++;
-    looking->last_ms = 0; /* what has changed meanwhile is in another order */
+    looking->last_ms = 0; /* concurrent changes can break the order between pages */
     return code;
 }
 
@@ -225,9 +219,9 @@ static enum errc read_list(struct looking *looking) {
     return code;
 }
 
-/* --- what is not in the whole list --- */
+/* --- secrets that are missing from the list --- */
 
-/* Names of this region that the service should have, and did not list. */
+/* A page of local names that the service should have listed, but did not. */
 struct missing {
     const struct looking *looking;
     struct name_place places[NAMES_PAGE];
@@ -251,7 +245,7 @@ static bool note_replica(void *arg, const struct name_place *place, const Redoub
     return missing->is_over;
 }
 
-/* Of all replicas of the service. */
+/* Counts the local replicas of the service's secrets. */
 struct tally {
     const struct looking *looking;
     uint64_t n, n_missing;
@@ -269,8 +263,8 @@ static bool count_replica(void *arg, const struct name_place *place,
     return true;
 }
 
-/* Credentials of another account, or somebody who has emptied this one, must not empty the region
- * that is there for such a day. */
+/* Refuses a mass deletion. Credentials for the wrong account, or an emptied account, must not wipe
+ * out the replicas that exist for just such a disaster. */
 static enum errc check_many(struct looking *looking) {
     struct tally tally = {.looking = looking};
     struct view *view = view_new(looking->context->engine);
@@ -314,7 +308,7 @@ static enum errc check_link(struct looking *looking, const struct name_place *pl
                        NULL, &is_own, looking->err);
 }
 
-/* Of replicas, or of links: a page of names, then what becomes of each. */
+/* Handles the replicas or the links whose names are missing from the list, a page at a time. */
 static enum errc walk(struct looking *looking, bool is_of_links) {
     struct missing *missing = calloc(1, sizeof(*missing));
     enum errc code = missing != NULL ? OK : err_default(looking->err, ERR_NO_MEMORY);
@@ -342,10 +336,7 @@ static enum errc walk(struct looking *looking, bool is_of_links) {
     return code;
 }
 
-/* --- the whole --- */
-
-/* A change that cannot be read does not matter once its secret is gone. Returns whether there was
- * such a change. */
+/* Ends the pending pulls of secrets that no longer exist. Returns true if it ended any. */
 static bool forget_unlisted(struct looking *looking) {
     struct followups *followups = &looking->look->followups;
     const size_t n = followups->n;
@@ -359,8 +350,8 @@ static bool forget_unlisted(struct looking *looking) {
     return followups->n < n;
 }
 
-/* What is gone there goes here, and is told to the links of ours. Nothing is while the names stay
- * the same. */
+/* Follows up on the replicas and links whose secrets have left the list. This is skipped while the
+ * set of names is unchanged. */
 static enum errc look_for_gone(struct looking *looking) {
     uint64_t names = looking->n_seen;
     enum errc code;
@@ -382,7 +373,7 @@ static enum errc look_for_gone(struct looking *looking) {
     return code;
 }
 
-/* Reading lists to their end costs about as much as all other looks together. */
+/* With this delay, reads to the list's end cost about as many calls as all other polls together. */
 static uint64_t rest_ms(const struct looking *looking) {
     const uint64_t ms =
         (uint64_t)looking->pages * looking->context->address->interval_s * SECOND_MS;
@@ -390,7 +381,7 @@ static uint64_t rest_ms(const struct looking *looking) {
     return ms < WHOLE_MS ? ms : WHOLE_MS;
 }
 
-/* Only entries that were due when the look began are read, so that none is read twice. */
+/* Only entries that were due when the poll began are read, so that none is read twice. */
 static enum errc follow_up(struct looking *looking, uint64_t began_ms) {
     struct followups *followups = &looking->look->followups;
     enum errc code = OK;
@@ -405,7 +396,7 @@ static enum errc follow_up(struct looking *looking, uint64_t began_ms) {
     return code;
 }
 
-/* A complete look counts anew the secrets for which the table has no room. */
+/* A full scan recounts the secrets that did not fit into the table of follow-ups. */
 static enum errc read_all(struct looking *looking, uint64_t now_ms) {
     struct followups *followups = &looking->look->followups;
     const uint64_t n_refused = followups->n_untracked_refused;

@@ -1,9 +1,9 @@
-/* Looks at what has changed in AWS's service since the last time: secrets whose primary is there
- * come here, and our replicas there are checked.
+/* Polls AWS for changes. A poll updates the local replicas of AWS's secrets, and checks this
+ * region's replicas in AWS.
  *
- * Mostly one call tells that nothing has: the list comes in the order of the last changes. What is
- * gone, or scheduled for deletion, is found when the list is read to its end: at once where it has
- * one page, less often the more it has. One thread; it waits. */
+ * The list is sorted by last change, so one call usually shows that nothing has changed. Deletions
+ * are found only by reading the list to its end. That happens in every poll if the list has one
+ * page, and less often the more pages it has. One thread; calls block. */
 #ifndef TRANSFER_REGION_CLOUD_LOOK_H
 #define TRANSFER_REGION_CLOUD_LOOK_H
 
@@ -13,23 +13,23 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* What is remembered between two looks. All zero: nothing, so that everything is looked at. */
+/* The state between two polls. If it is zeroed, the next poll is a full scan. */
 struct cloud_look {
-    int64_t since_ms; /* by the service's dates: the last change that was seen */
-    /* Monotonic: when the list is read to its end again, and when all of it is looked at. */
+    int64_t since_ms; /* the date of the newest change seen, by the service's clock */
+    /* The monotonic times of the next read to the list's end, and of the next full scan. */
     uint64_t end_at_ms, whole_at_ms;
-    uint64_t names;      /* a sum over those that it had then */
-    int64_t complete_ms; /* what had changed there by then is here; lists may lack what is newer */
+    uint64_t names;      /* a checksum of the names, from the last read to the list's end */
+    int64_t complete_ms; /* all changes up to this time have arrived */
     bool cannot_sort;
-    uint64_t audit_at_ms;       /* monotonic: when the next share of the replicas is read again */
-    size_t n_listed;            /* secrets in the list, when it was last read to its end */
-    uint64_t n_brought;         /* by the last look */
+    uint64_t audit_at_ms;       /* monotonic time of the next re-read of some replicas */
+    size_t n_listed;            /* the length of the list when it was last read to its end */
+    uint64_t n_brought;         /* replicas that the last poll created or changed */
     struct followups followups; /* owned */
 };
 
 /* Forgets everything, and frees what `look` owns. */
 void cloud_look_reset(struct cloud_look *look);
-/* Makes the next look visit every secret, and try again those that the service has refused. */
+/* Makes the next poll a full scan that also retries all refused secrets. */
 void cloud_look_hurry(struct cloud_look *look);
 
 MUSTCHECK enum errc cloud_look(const struct cloud_context *context, struct cloud_look *look,

@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- one batch, as if the service had sent it --- */
+/* --- applying a batch as if the service had sent it --- */
 
 static enum errc deliver(const struct cloud_context *context, const struct buf *body,
                          Redoubt__Verdict *ret, struct err *err) {
@@ -42,7 +42,7 @@ static enum errc deliver(const struct cloud_context *context, const struct buf *
     return code;
 }
 
-/* `item` NULL: none. */
+/* `item` may be NULL, which sends an empty batch. */
 static enum errc send(const struct cloud_context *context, Redoubt__WireItem *item,
                       const struct wire_complete *complete, Redoubt__Verdict *ret,
                       struct err *err) {
@@ -67,8 +67,6 @@ static enum errc send(const struct cloud_context *context, Redoubt__WireItem *it
     return code;
 }
 
-/* --- what is here --- */
-
 static enum errc read_local(const struct cloud_context *context, const char *account,
                             const char *name, const char *suffix, Redoubt__Secret **ret,
                             uint64_t *ret_generation) {
@@ -79,7 +77,8 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     if (code == OK) {
         code = view_tombstone(view, account, name, suffix, &dead);
     }
-    /* One that was removed here by us comes again; one that was promoted and deleted does not. */
+    /* A removed replica returns under the next generation. A replica that was promoted and then
+     * deleted keeps its generation, so its tombstone blocks it. */
     *ret_generation = 1;
     for (size_t i = 0; dead != NULL && i <= dead->n_others; i++) {
         const Redoubt__Tombstone *one = i == 0 ? dead : dead->others[i - 1];
@@ -92,7 +91,7 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     return code;
 }
 
-/* The replica may lack a pending version, because that may have no value. */
+/* The replica may lack an AWSPENDING version, because such a version may have no value yet. */
 static bool labels_are_equal(const Redoubt__Secret *local, const Redoubt__Secret *there) {
     size_t n = 0;
 
@@ -123,7 +122,8 @@ static bool notes_are_equal(const Redoubt__Secret *local, const Redoubt__Secret 
     return strcmp(found, wanted) == 0;
 }
 
-/* Some services have dates of whole seconds, or do not change them with labels and tags. */
+/* The date alone is not enough: some services round it to seconds, or keep it when labels or tags
+ * change. */
 static bool is_as_listed(const Redoubt__Secret *local, const Redoubt__Secret *there) {
     return local->changed_ms == there->changed_ms && labels_are_equal(local, there) &&
            notes_are_equal(local, there);
@@ -135,16 +135,14 @@ static bool is_as_read(const Redoubt__Secret *local, const Redoubt__Secret *ther
                   there->policy != NULL ? there->policy : "") == 0;
 }
 
-/* --- what comes --- */
-
 struct bringing {
-    const Redoubt__Secret *local; /* the replica that is here; NULL: none */
-    const Redoubt__Secret *other; /* one of another secret, which had the name there; NULL: none */
-    char account[LIMIT_ACCOUNT + 1]; /* here */
+    const Redoubt__Secret *local;    /* the secret's replica, or NULL */
+    const Redoubt__Secret *other;    /* the replica of a former secret of that name, or NULL */
+    char account[LIMIT_ACCOUNT + 1]; /* the local account */
     bool wants_all;
-    uint64_t generation;                  /* of a new replica */
+    uint64_t generation;                  /* for a new replica */
     int64_t listed_ms;                    /* the date of the listed change */
-    char listed[REPLICA_FINGERPRINT + 1]; /* its fingerprint; "": not known */
+    char listed[REPLICA_FINGERPRINT + 1]; /* the listed fingerprint; "" if unknown */
 };
 
 static const Redoubt__Version *stored(const struct bringing *bringing, const char *id) {
@@ -158,7 +156,8 @@ static bool wants(void *arg, const Redoubt__Version *version) {
     return stored(arg, version->id) == NULL;
 }
 
-/* As the messages between regions have it. Of a value that is here the record knows the rest. */
+/* Fills in the fields that a replication item requires. A version whose value was not read again
+ * takes its kind and date from the local replica. */
 static void complete_record(const struct bringing *bringing, Redoubt__Secret *record,
                             uint64_t revision, int64_t now_ms) {
     for (size_t i = 0; i < record->n_versions; i++) {
@@ -208,7 +207,7 @@ static enum errc send_secret(const struct cloud_context *context, struct moved_s
     return code;
 }
 
-/* It says whose replica the secret is there, and nothing here. */
+/* Removes the replica mark, which has no meaning in this region. Returns true if there was one. */
 static bool take_mark_off(Redoubt__Secret *record) {
     for (size_t i = 0; i < record->n_tags; i++) {
         if (strcmp(record->tags[i]->key, REPLICA_TAG) == 0) {
@@ -220,8 +219,9 @@ static bool take_mark_off(Redoubt__Secret *record) {
     return false;
 }
 
-/* What was read replaces what is here. A replica of another region there comes to this one
- * directly, if it is to: only a secret that was here before it became one is kept up. */
+/* Writes the secret that was read to its local replica. A secret that is itself another region's
+ * replica is skipped, because it should be replicated directly, unless a local replica already
+ * exists. */
 static enum errc replace(const struct cloud_context *context, struct moved_secret *secret,
                          struct bringing *bringing, Redoubt__Verdict *ret, struct err *err) {
     const bool is_replica = take_mark_off(secret->record);
@@ -246,8 +246,8 @@ static void fail(struct cloud_pull *pull, enum cloud_pull_outcome outcome, const
     (void)snprintf(pull->reason, sizeof(pull->reason), "%s", reason);
 }
 
-/* Returns false if what was read must not replace what is here. A replica without the secret's
- * policy would lack its Denies. */
+/* Returns false if the read must not replace the local replica. A replica without the secret's
+ * policy would lack its Deny statements. */
 static bool is_usable(const struct cloud_context *context, struct moved_secret *secret,
                       const struct bringing *bringing, struct cloud_pull *pull) {
     const Redoubt__Secret *here = bringing->local != NULL ? bringing->local : bringing->other;
@@ -276,7 +276,7 @@ static bool lacks_listed_change(const Redoubt__Secret *read, const struct bringi
     return read->changed_ms < bringing->listed_ms && strcmp(found, bringing->listed) != 0;
 }
 
-/* These verdicts say that the name belongs to another secret here, which is no failure. */
+/* These verdicts mean that another local secret has the name, which is not a failure. */
 static bool is_name_kept(Redoubt__Verdict verdict) {
     return verdict == REDOUBT__VERDICT__VERDICT_NAME_TAKEN ||
            verdict == REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY ||

@@ -14,12 +14,12 @@
 #include <string.h>
 
 enum {
-    IDLE_MS = 1000, /* where another node leads */
+    IDLE_MS = 1000, /* the sleep of a thread that has no work */
     SECOND_MS = 1000,
-    AGAIN_MS = 10 * 1000, /* after a look that failed, at the latest */
-    FIRST_LOOK_MS = 3000, /* that a batch waits for */
+    AGAIN_MS = 10 * 1000, /* the longest delay after a failed poll */
+    FIRST_LOOK_MS = 3000, /* how long a batch waits for a new leader's first poll */
     PAUSE_MS = 20,
-    RETRY_GAP_MS = 100, /* each request to send items again makes the shipper scan its outbox */
+    RETRY_GAP_MS = 100, /* each request for retries makes the shipper scan its outbox */
     STATUS_OK = 200,
     STATUS_BUSY = 429,
     STATUS_AWAY = 503,
@@ -33,26 +33,24 @@ struct cloud_region {
     struct cloud_budget budget;
     struct mailbox *calls; /* batches for the writer */
     struct ticker reader, writer;
-    atomic_bool has_listed; /* since this node leads */
-    /* How it goes, under the lock. */
+    atomic_bool has_listed; /* ListSecrets has succeeded since this node became the leader */
+    /* The lock guards these members. */
     pthread_mutex_t lock;
-    struct service *service;     /* owned; NULL: no credentials yet */
-    bool is_looked_at;           /* since this node leads, and nothing has failed since */
-    char reason[SHIP_ERROR + 1]; /* why not */
-    /* The reader's thread. */
+    struct service *service;     /* owned; NULL until the credentials have been read */
+    bool is_looked_at;           /* this leader's latest poll has succeeded */
+    char reason[SHIP_ERROR + 1]; /* the error of the latest poll, or "" */
+    /* Only the reader thread uses these members. */
     struct cloud_look look;
     struct service_client *reader_client;
-    int64_t seen_ms;    /* all that had changed there by then is here */
-    unsigned decisions; /* of the board, that it has looked behind */
-    bool is_second;     /* and looks once more */
+    int64_t seen_ms;    /* all changes up to this time have arrived */
+    unsigned decisions; /* the last value of ship_board_decisions */
+    bool is_second;     /* a second full scan is due */
     struct ship_unreadable unreadable;
-    /* The writer's. */
+    /* Only the writer thread uses these members. */
     struct service_client *writer_client;
     struct replica_history history;
-    uint64_t term; /* in which the history began */
+    uint64_t term; /* the Raft term in which the history began */
 };
-
-/* --- how it goes --- */
 
 static void set_state(struct cloud_region *region, bool is_looked_at, const char *text) {
     char reason[SHIP_ERROR + 1];
@@ -72,7 +70,7 @@ static void set_state(struct cloud_region *region, bool is_looked_at, const char
     }
 }
 
-/* A look has failed, and there is another one after `rest_ms`. */
+/* Reports a failed poll. The next poll follows after `rest_ms`. */
 static void tell_failure(struct cloud_region *region, const struct err *err, uint64_t rest_ms) {
     const struct world *world = region->options->world;
 
@@ -89,7 +87,7 @@ static bool is_leading(const struct cloud_region *region) {
            !peer_regions_is_paused(options->regions, region->name);
 }
 
-/* Opened by whoever comes first, and again after its credentials could not be read. */
+/* Either thread opens the service on first use. After a failure, the next call tries again. */
 static struct service *get_service(struct cloud_region *region, struct err *err) {
     const struct cloud_address *address = &region->address;
     const struct service_options options = {.endpoint = address->endpoint,
@@ -113,7 +111,7 @@ static struct service *get_service(struct cloud_region *region, struct err *err)
     return service;
 }
 
-/* True: more calls may be made. */
+/* Charges the budget for the calls so far. Returns true if more calls are allowed. */
 static bool count_calls(struct cloud_region *region, struct service *service) {
     const struct world *world = region->options->world;
     const uint64_t calls = service_pace_calls(service_pace(service));
@@ -156,9 +154,9 @@ static struct cloud_context context_of(struct cloud_region *region, struct servi
                                   .has_listed = &region->has_listed};
 }
 
-/* A node that was stopped for a while, and has heard of no other leader yet, must not put an older
- * value over what that one has written. And a new leader's state may lack what the former one has
- * recorded: after this it does not. */
+/* Confirms leadership. A deposed leader that was suspended must not overwrite its successor's
+ * writes with older values. The check also ensures that a new leader's state has everything that
+ * its predecessor committed. */
 static enum errc still_leads(void *arg, struct err *err) {
     const struct cloud_region *region = arg;
     enum errc code = node_confirm_leading(*region->options->node, region->options->world);
@@ -166,7 +164,7 @@ static enum errc still_leads(void *arg, struct err *err) {
     return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "this node does not lead any more");
 }
 
-/* --- here from there --- */
+/* --- the reader --- */
 
 static void tell(struct cloud_region *region) {
     const uint64_t today = cloud_budget_today(&region->budget);
@@ -180,7 +178,7 @@ static void tell(struct cloud_region *region) {
     metric_set_at(METRIC_CLOUD_UNREADABLE, place, (int64_t)region->unreadable.n);
 }
 
-/* What another leader, or this node before its restart, has seen last. */
+/* Returns the watermark that a former leader, or this node before a restart, has recorded. */
 static int64_t seen_before(const struct cloud_region *region) {
     struct view *view = view_new(region->options->engine);
     Redoubt__Watermark *watermark = NULL;
@@ -194,7 +192,8 @@ static int64_t seen_before(const struct cloud_region *region) {
     return seen_ms;
 }
 
-/* The two looks behind a decision: the first may come before it is in the state. */
+/* An operator's failover decision triggers two full scans, because the first may run before the
+ * decision is applied. */
 static bool wants_whole(struct cloud_region *region) {
     const unsigned decisions = ship_board_decisions(region->options->board);
     const bool is_wanted = decisions != region->decisions || region->is_second;
@@ -204,7 +203,7 @@ static bool wants_whole(struct cloud_region *region) {
     return is_wanted;
 }
 
-/* A leader that is paused or sealed still knows which secrets it could not read. */
+/* A leader that is paused or sealed keeps its list of unreadable secrets. */
 static void stand_by(struct cloud_region *region) {
     region->look.since_ms = 0;
     atomic_store(&region->has_listed, false);
@@ -256,7 +255,7 @@ static uint64_t read_turn(void *arg) {
     return rest_ms;
 }
 
-/* --- there from here --- */
+/* --- the writer --- */
 
 static bool is_away(struct cloud_region *region, char reason[SHIP_ERROR + 1]) {
     bool is_looked_at;
@@ -278,7 +277,7 @@ static bool is_unseen(struct cloud_region *region) {
     return is_unseen;
 }
 
-/* A new leader's first batch comes before its first look. */
+/* A new leader's first batch can arrive before its first poll has finished. */
 static void await_look(struct cloud_region *region) {
     if (is_unseen(region)) {
         ticker_wake(&region->reader);
@@ -300,8 +299,8 @@ static void check_term(struct cloud_region *region) {
     }
 }
 
-/* Before the first look nobody knows whether the replicas there are what this region's state says,
- * which may have gone back in time. */
+/* A batch is refused until a poll has succeeded. This region may have been restored to an earlier
+ * time, and only a poll shows whether the replicas in AWS are newer. */
 static void write_batch(struct cloud_region *region, struct peer_call *call) {
     char reason[SHIP_ERROR + 1];
     struct err err;
@@ -323,7 +322,7 @@ static void write_batch(struct cloud_region *region, struct peer_call *call) {
     call->code = OK;
     call->status = code == OK ? STATUS_OK : STATUS_AWAY;
     if (code != OK && is_unseen(region) && atomic_load(&region->has_listed)) {
-        /* A long first look must not make a promotion take the service for lost. */
+        /* A long first poll must not make a promotion conclude that the service is lost. */
         call->status = STATUS_BUSY;
     }
     if (code != OK) {
@@ -370,8 +369,6 @@ void cloud_region_take(struct cloud_region *region, struct peer_call *call) {
         peer_client_give_back(region->options->client, call);
     }
 }
-
-/* --- its life --- */
 
 struct cloud_region *cloud_region_new(const struct cloud_regions_options *options, const char *name,
                                       const char *address) {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each has two threads, and its own credentials. */
+/* The number of regions is limited because each has two threads and its own credentials. */
 enum { REGIONS = 8, LOOK_MS = 500 };
 
 struct wanted {
@@ -20,15 +20,13 @@ struct wanted {
 
 struct cloud_regions {
     struct cloud_regions_options options;
-    struct ticker ticker; /* follows what administrators say */
-    unsigned version;     /* of the peers that it has followed */
+    struct ticker ticker; /* tracks changes to the list of peers */
+    unsigned version;     /* the last peer_regions_version seen */
     pthread_mutex_t lock;
     struct cloud_region *items[REGIONS]; /* owned */
     size_t n;
     bool is_over;
 };
-
-/* --- which there are --- */
 
 struct wish {
     struct wanted items[REGIONS];
@@ -65,7 +63,8 @@ static struct cloud_region *find(const struct cloud_regions *regions, const char
     return NULL;
 }
 
-/* Off the table first, so that no call comes any more; then it may take its time. */
+/* Frees the regions that are not in `wish`. They leave the table first, so that they get no new
+ * calls while their threads are joined outside the lock. */
 static void end_others(struct cloud_regions *regions, const struct wish *wish) {
     struct cloud_region *ended[REGIONS];
     size_t n = 0;
@@ -91,7 +90,7 @@ static void wish_fini(struct wish *wish) {
     }
 }
 
-/* The lock is held. False: not all of them are there. */
+/* The caller holds the lock. Returns false if a region could not be opened. */
 static bool open_missing(struct cloud_regions *regions, const struct wish *wish) {
     bool is_good = true;
 
@@ -124,14 +123,12 @@ static uint64_t follow(void *arg) {
     end_others(regions, &wish);
     CHECK(pthread_mutex_lock(&regions->lock) == 0);
     if (!open_missing(regions, &wish)) {
-        regions->version = 0; /* next time */
+        regions->version = 0; /* retry at the next tick */
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
     wish_fini(&wish);
     return LOOK_MS;
 }
-
-/* --- calls --- */
 
 static void answer(struct cloud_regions *regions, struct peer_call *call, int status,
                    const char *text) {
@@ -141,7 +138,7 @@ static void answer(struct cloud_regions *regions, struct peer_call *call, int st
     peer_client_give_back(regions->options.client, call);
 }
 
-/* The lock is held. Somebody has only just added it, perhaps. */
+/* The caller holds the lock. The region may have been added since the last tick. */
 static struct cloud_region *find_or_open(struct cloud_regions *regions, const char *name) {
     struct cloud_region *region = find(regions, name);
     struct wish wish = {.n = 0};
@@ -155,7 +152,8 @@ static struct cloud_region *find_or_open(struct cloud_regions *regions, const ch
     return region;
 }
 
-/* The peer client's thread. What other regions are asked besides batches makes no sense there. */
+/* Intercepts calls to cloud regions on the peer client's thread. Only batches are sent on to
+ * AWS. */
 static bool take(void *arg, struct peer_call *call) {
     struct cloud_regions *regions = arg;
     struct cloud_region *region;
@@ -181,8 +179,6 @@ static bool take(void *arg, struct peer_call *call) {
     }
     return true;
 }
-
-/* --- their life --- */
 
 struct cloud_regions *cloud_regions_new(const struct cloud_regions_options *options) {
     struct cloud_regions *regions = calloc(1, sizeof(*regions));

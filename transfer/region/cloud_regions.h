@@ -1,9 +1,9 @@
-/* Peer regions that are AWS Secrets Manager itself (net/cloud_address.h).
+/* Manages the peer regions that are AWS Secrets Manager (net/cloud_address.h).
  *
- * To everything else they are regions like any other. What is sent to them takes a detour from the
- * peer client to here, and becomes calls of the service's API; what changes there is looked for now
- * and then, and arrives as if the region had sent it. Each has two threads, which do something
- * where the node leads. Nothing is stored that the state or the service does not have. */
+ * The rest of Redoubt treats them like any other region. The peer client hands their batches to
+ * this module, which turns them into AWS calls. Changes in AWS are polled, and applied as if the
+ * region had sent them. Each region has two threads, which work only on the leader. The module
+ * stores nothing of its own. */
 #ifndef TRANSFER_REGION_CLOUD_REGIONS_H
 #define TRANSFER_REGION_CLOUD_REGIONS_H
 
@@ -15,29 +15,29 @@
 #include "replication/shipper.h"
 #include "storage/engine/engine.h"
 
-/* All borrowed for the regions' life. */
+/* All pointers are borrowed until cloud_regions_free. */
 struct cloud_regions_options {
-    const char *region; /* own */
+    const char *region; /* this node's region */
     struct engine *engine;
     struct keyring *keyring;
-    struct node *const *node; /* set by the time of the start */
+    struct node *const *node; /* must be set before cloud_regions_start */
     struct peer_client *client;
     struct peer_regions *regions;
     struct ship_board *board;
     const struct world *world;
-    struct shipper *shipper; /* is asked to send items again */
+    struct shipper *shipper; /* is notified when retries are due */
 };
 
 struct cloud_regions;
 
-/* Before peer_client_start. Returns owned; NULL without memory. */
+/* Call before peer_client_start. Returns owned, or NULL without memory. */
 struct cloud_regions *cloud_regions_new(const struct cloud_regions_options *options);
 void cloud_regions_start(struct cloud_regions *regions);
-/* Calls to services are cancelled. Does not wait; takes NULL too. */
+/* Cancels the calls to AWS without waiting. Accepts NULL. */
 void cloud_regions_stop(struct cloud_regions *regions);
-/* Every call is back with the peer client, and none is taken any more. Before the node stops. */
+/* Returns all calls to the peer client, and refuses new ones. Call before the node stops. */
 void cloud_regions_join(struct cloud_regions *regions);
-/* After the peer client's thread has ended. Takes NULL too. */
+/* Call after the peer client's thread has ended. Accepts NULL. */
 void cloud_regions_free(struct cloud_regions *regions);
 
 #endif

@@ -10,15 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A removal is given up after this many refusals. It would block its name for ever if the
- * credentials have never been allowed to see that name. */
+/* A removal is abandoned after this many refusals. It would otherwise block its name for ever if
+ * the credentials are not allowed to see that name. */
 enum { REMOVAL_REFUSALS_MAX = 24 };
 
 /* The state of an item's link in this region. */
 struct link_state {
-    bool is_over; /* the item has waited, and its link is no more */
+    bool is_over; /* the link was removed or replaced while the item waited */
     bool has_failed, has_force;
-    uint64_t acked_revision; /* 0: the service has acknowledged nothing of the link */
+    uint64_t acked_revision; /* 0 if the service has acknowledged nothing for this link */
     unsigned level;
 };
 
@@ -51,7 +51,8 @@ static bool is_removal(const Redoubt__WireItem *item) {
 static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
                        const struct link_state *link, uint64_t now_ms) {
     if (now_ms > memo->retry_ms + SERVICE_LAG_MAX_MS) {
-        memo->is_waiting = memo->was_refused = false; /* a pause or an outage is no waiting */
+        memo->is_waiting = memo->was_refused =
+            false; /* a pause or an outage does not count as lag */
     }
     if (memo->generation != item->generation) {
         memo->facts.n = 0;
@@ -71,8 +72,9 @@ static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
     }
 }
 
-/* Returns the verdict for an item that is sent again before its time, which costs no call; 0 if the
- * item is due. A refused link that is not failed any more was requested anew by a client. */
+/* If the item's retry is not due yet, returns a verdict that costs no AWS call. Otherwise returns
+ * 0. A refused item whose link is no longer Failed is due, because a client has requested it
+ * again. */
 static Redoubt__Verdict early_verdict(const struct replica_memo *memo,
                                       const struct link_state *link, uint64_t now_ms) {
     if (!memo->is_scheduled || now_ms >= memo->retry_ms) {
@@ -95,8 +97,7 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     if (verdict == REDOUBT__VERDICT__VERDICT_LATER) {
         memo->retry_ms = now_ms + service_lag_pause_ms(now_ms - memo->waiting_ms);
     } else if (memo->refusal != 0) {
-        /* Retries fall on common ticks, because each one makes the shipper send all failed links.
-         */
+        /* Retries are aligned to ticks, because each makes the shipper resend all failed links. */
         const uint64_t tick_ms = (uint64_t)context->address->interval_s * 1000;
         const uint64_t at_ms =
             now_ms + cloud_budget_retry_ms(context->address, ++memo->n_refusals,
@@ -108,7 +109,7 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     }
 }
 
-/* Returns the verdict as the state can record it. */
+/* Maps a refusal to a verdict that the state machine can record at the region's level. */
 static Redoubt__Verdict recordable(const struct cloud_context *context, struct replica_memo *memo,
                                    const struct link_state *link, Redoubt__Verdict verdict) {
     if (!outgoing_is_refusal(verdict)) {
@@ -178,7 +179,8 @@ static enum errc run_item(const struct replica_batch *batch, Redoubt__WireItem *
     if (is_removal(item) || (is_upsert && !link.is_over)) {
         return write_item(batch, item, &link, ret, err);
     }
-    /* Nobody in the service wants to hear of a read or a promotion. */
+    /* The service needs no notice of a read or a promotion. An UPSERT is stale if its link is
+     * gone. */
     ret->verdict = is_upsert ? REDOUBT__VERDICT__VERDICT_STALE : REDOUBT__VERDICT__VERDICT_APPLIED;
     return OK;
 }
@@ -201,7 +203,7 @@ static enum errc run_items(const struct replica_batch *batch, const Redoubt__Wir
         answer.verdicts = ptrs;
         answer.n_verdicts = n;
         answer.has_level = true;
-        answer.level = WIRE_LEVEL_OF_PARTS - 1; /* a secret comes whole */
+        answer.level = WIRE_LEVEL_OF_PARTS - 1; /* keeps the shipper from splitting secrets */
         at = buf_reserve(out, redoubt__wire_verdicts__get_packed_size(&answer));
         code = at != NULL ? OK : err_default(err, ERR_NO_MEMORY);
     }

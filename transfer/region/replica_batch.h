@@ -1,5 +1,5 @@
-/* Answers a batch of replicas in the place of AWS's service, as a region of ours would
- * (replication/PROTOCOL.md). One thread; it waits. */
+/* Writes a replication batch to AWS, and returns the verdicts that a Redoubt region would return
+ * (replication/PROTOCOL.md). One thread; calls block. */
 #ifndef TRANSFER_REGION_REPLICA_BATCH_H
 #define TRANSFER_REGION_REPLICA_BATCH_H
 
@@ -10,14 +10,14 @@
 /* Below this level the verdicts TOO_MANY_TAGS and QUOTA_THERE are recorded as DENIED_THERE. */
 enum { LEVEL_OF_CLOUD_REFUSALS = 8 };
 
-/* All borrowed. */
+/* The pointers are borrowed. */
 struct replica_batch {
     const struct cloud_context *context;
-    struct replica_history *history; /* also says which items are to be sent again, and when */
+    struct replica_history *history; /* also schedules the retries */
 };
 
-/* Appends the encoded WireVerdicts. ERR_MALFORMED: it is no batch for that peer. Any other error is
- * of the service: nothing is known of the batch, and it is to come again. */
+/* Appends the encoded WireVerdicts. ERR_MALFORMED means that the body is not a batch for this peer.
+ * After any other error the batch's outcome is unknown, and it must be sent again. */
 MUSTCHECK enum errc replica_batch_run(const struct replica_batch *batch, const struct buf *body,
                                       struct buf *out, struct err *err);
 

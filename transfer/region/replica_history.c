@@ -11,8 +11,6 @@
 /* A memo outlives the longest lag, and a retry that waits for a busy or unreachable service. */
 enum { KEPT_MS = 10 * SERVICE_LAG_MAX_MS };
 
-/* --- facts --- */
-
 /* A secret has a fact for each version, each tag, and its description. */
 static size_t count_facts(const Redoubt__Secret *secret) {
     return secret->n_versions + secret->n_tags + 1;
@@ -29,7 +27,7 @@ static uint32_t fact_at(const Redoubt__Secret *secret, size_t at) {
     return replica_fact('d', "", secret->description != NULL ? secret->description : "");
 }
 
-/* The fact 0 stands for the mark, which is always known. */
+/* The fact 0 stands for the mark tag, which always counts as known. */
 static bool is_known(const struct replica_facts *facts, uint32_t fact) {
     for (size_t i = 0; i < facts->n; i++) {
         if (facts->hashes[i] == fact) {
@@ -75,8 +73,6 @@ bool replica_progress_is_before(const struct replica_progress *a,
                                       : !a->is_complete && b->is_complete;
 }
 
-/* --- memos --- */
-
 static void forget(struct replica_history *history, size_t at) {
     struct replica_memo *memo = history->memos[at];
 
@@ -114,7 +110,7 @@ struct replica_memo *replica_history_get(struct replica_history *history, const 
     (void)snprintf(memo->name, sizeof(memo->name), "%s", name);
     memo->written_ms = history->unknown_ms;
     if (history->n == REPLICA_HISTORY_MAX) {
-        /* A link without a memo is tried again along with any other, so no retry is lost. */
+        /* No retry is lost, because the shipper resends all failed links together. */
         forget(history, oldest);
     }
     history->memos[history->n++] = memo;

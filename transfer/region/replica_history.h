@@ -1,8 +1,8 @@
-/* Records the writer's recent changes in AWS's service, and schedules its retries.
+/* Records the writer's recent changes in AWS, and schedules its retries.
  *
- * A read can show a state from before our own change. The history tells such a read from a change
- * by somebody else. It lives in memory only, so a new leader assumes that any replica may have been
- * written just before it took over. All times are monotonic. One thread. */
+ * A read can show a state from before our own change. The history distinguishes such a read from a
+ * change by somebody else. It is kept only in memory, so a new leader assumes that any replica may
+ * have been written just before it took over. All times are monotonic. One thread. */
 #ifndef TRANSFER_REGION_REPLICA_HISTORY_H
 #define TRANSFER_REGION_REPLICA_HISTORY_H
 
@@ -16,12 +16,12 @@
 enum {
     /* At AWS's request rates fewer secrets than this are written within its longest lag. */
     REPLICA_HISTORY_MAX = 4096,
-    /* Twice the tags and labelled versions that AWS allows, and the descriptions. */
+    /* Room for two secrets with AWS's maximum of tags and labelled versions, and a description. */
     REPLICA_FACTS_MAX = 2 * (LIMIT_TAGS + LIMIT_STAGES_PER_SECRET + 1),
 };
 
-/* Hashes of the versions, tags and descriptions that the replica had when a change began, or that
- * we have written since. Anything else in the replica was written by somebody else. */
+/* The hashes of the versions, tags and descriptions that the replica had when a change began, or
+ * that we have written since. Anything else in the replica was written by somebody else. */
 struct replica_facts {
     uint32_t hashes[REPLICA_FACTS_MAX];
     size_t n;
@@ -30,7 +30,7 @@ struct replica_facts {
 
 void replica_facts_add(struct replica_facts *facts, const Redoubt__Secret *secret);
 bool replica_facts_have_version(const struct replica_facts *facts, const char *id);
-/* Returns false if the set is partial. */
+/* Returns true if the secret has a fact that is not in the set, unless the set is partial. */
 bool replica_facts_are_exceeded(const struct replica_facts *facts, const Redoubt__Secret *secret);
 
 /* A position in the sequence of a replica's marks. */
@@ -45,7 +45,7 @@ struct replica_memo {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
     uint64_t written_ms; /* nothing was written to the replica after this time */
-    bool has_written;    /* false: `written_ms` is an assumption */
+    bool has_written;    /* if false, `written_ms` is only an assumption */
     /* The latest mark that the service has acknowledged. */
     bool has_mark;
     bool is_unseen;   /* the replica is new, and no read has shown it yet */
@@ -57,23 +57,23 @@ struct replica_memo {
     /* The item that is being worked on. */
     uint64_t generation, revision;
     bool is_removal;
-    bool is_waiting; /* since `waiting_ms`, for the service to show a change */
+    bool is_waiting; /* waiting since `waiting_ms` for the service to show a change */
     uint64_t waiting_ms;
-    bool was_refused; /* first at `refused_ms`, in a way that a lagging read may have caused */
+    bool was_refused; /* refused since `refused_ms`, possibly because of a lagging read */
     uint64_t refused_ms;
     /* The next attempt. */
     uint32_t refusal; /* the Redoubt__Verdict of the last attempt, if it was a refusal; else 0 */
     unsigned n_refusals;
     uint64_t retry_ms;
-    bool is_scheduled;   /* the shipper has not been asked to send the item again yet */
-    bool is_failed_link; /* the shipper sends such items only on request */
+    bool is_scheduled;   /* a retry is pending, and the shipper has not been notified yet */
+    bool is_failed_link; /* the link is Failed, so the shipper resends it only on request */
 };
 
-/* All zero is an empty history. */
+/* A zeroed struct is an empty history. */
 struct replica_history {
     struct replica_memo *memos[REPLICA_HISTORY_MAX]; /* owned */
     size_t n;
-    uint64_t unknown_ms; /* until then, replicas without a memo may have been written */
+    uint64_t unknown_ms; /* a replica without a memo may have been written until this time */
 };
 
 /* Forgets everything, and frees all that the history owns. */
@@ -85,8 +85,8 @@ struct replica_memo *replica_history_get(struct replica_history *history, const 
 size_t replica_history_count_refused(const struct replica_history *history);
 
 struct replica_retries {
-    bool has_waiting, has_failed; /* items are due whose link is in progress, or has failed */
-    uint64_t next_ms;             /* when more become due; UINT64_MAX: never */
+    bool has_waiting, has_failed; /* a retry is due for a link that is InProgress, or Failed */
+    uint64_t next_ms;             /* the time of the next retry; UINT64_MAX if none */
 };
 /* Reports each scheduled retry once, and drops old memos unless their change is unfinished. */
 struct replica_retries replica_history_take_due(struct replica_history *history, uint64_t now_ms);

@@ -9,9 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- the tag --- */
-
-/* Up to the next slash; *at moves behind it. False: it does not fit, or nothing is there. */
+/* Copies the text up to the next slash, and skips the slash. Returns false if that part is empty or
+ * too long. */
 static bool take_part(const char **at, char *out, size_t size) {
     const size_t len = strcspn(*at, "/");
 
@@ -35,7 +34,7 @@ static bool take_number(const char **at, uint64_t *ret) {
     return *end == '\0';
 }
 
-/* "FINGERPRINT/KEY", and either may be missing. */
+/* Parses "FINGERPRINT/KEY", in which either part may be missing. */
 static bool take_prints(const char *text, struct replica_mark *ret) {
     if (*text == '/') {
         text++;
@@ -80,9 +79,7 @@ void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]) {
     hex_encode(digest, REPLICA_KEY / 2, out);
 }
 
-/* --- the fingerprint --- */
-
-/* Facts in an order of their own: each is hashed alone, and the hashes are added up. */
+/* The sum of the hashes of facts, which does not depend on their order. */
 struct sum {
     uint8_t bytes[DIGEST_SIZE];
 };

@@ -1,6 +1,6 @@
-/* What says of a secret in AWS's service that it is a replica of ours: a tag, with its primary, the
- * revision that it has, and a fingerprint of what it was then. So nothing about it has to be
- * stored here, and whatever somebody else changes is found. Pure. */
+/* The mark is the tag that identifies a secret in AWS as a Redoubt replica. It holds the primary,
+ * the revision, and a fingerprint of the replica's content. This region therefore stores nothing
+ * about the replica, and can still detect changes by others. Pure. */
 #ifndef TRANSFER_REGION_REPLICA_MARK_H
 #define TRANSFER_REGION_REPLICA_MARK_H
 
@@ -16,27 +16,28 @@
 enum { REPLICA_FINGERPRINT = 16, REPLICA_KEY = 8, REPLICA_MARK = 256 };
 
 struct replica_mark {
-    char region[LIMIT_REGION_NAME + 1]; /* of the primary */
+    char region[LIMIT_REGION_NAME + 1]; /* the primary's region */
     char account[LIMIT_ACCOUNT + 1];
     char suffix[LIMIT_ARN_SUFFIX + 1];
-    uint64_t generation, revision;             /* of the link, and of what the replica has */
-    char fingerprint[REPLICA_FINGERPRINT + 1]; /* hexadecimal; "": a change is under way, and may
-                                        have ended half-way */
-    char key[REPLICA_KEY + 1]; /* of the KMS key that its link gave it last, hexadecimal; "": nobody
-                                  knows */
+    uint64_t generation, revision; /* the link's generation, the replica's revision */
+    /* The fingerprint in hexadecimal. It is empty during a change, and after an interrupted
+     * change. */
+    char fingerprint[REPLICA_FINGERPRINT + 1];
+    /* The hash of the KMS key that the link set last, in hexadecimal. It is empty if unknown. */
+    char key[REPLICA_KEY + 1];
 };
 
-/* The secret's tag. False: it has none, or one that nobody here has written. */
+/* Returns false if the secret has no mark, or the mark is malformed. */
 bool replica_mark_read(const Redoubt__Secret *secret, struct replica_mark *ret);
-/* As the tag's value. */
+/* Formats the mark as the tag's value. */
 void replica_mark_write(const struct replica_mark *mark, char out[REPLICA_MARK]);
 
-/* Of a KMS key's name, as a link has it; NULL: the default key. */
+/* Hashes a KMS key's name as the link spells it. NULL means the default key. */
 void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]);
-/* Of labels and the versions that they are on, description and tags, but for the mark. */
+/* Hashes the labels with their version ids, the description, and all tags except the mark. */
 void replica_fingerprint(const Redoubt__Secret *secret, char out[REPLICA_FINGERPRINT + 1]);
-/* Returns a short hash of one thing that a secret has, such as a tag. `kind` tells such things
- * apart. */
+/* Returns a short hash of one attribute of a secret, such as a tag. `kind` names the attribute's
+ * type. */
 uint32_t replica_fact(char kind, const char *name, const char *value);
 
 #endif

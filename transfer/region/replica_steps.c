@@ -1,4 +1,4 @@
-/* The calls with which a replica in AWS's service is read and changed (replica_writing.h). */
+/* The AWS calls that read and change a replica (replica_writing.h). */
 #include "transfer/region/replica_writing.h"
 
 #include "base/log.h"
@@ -15,17 +15,14 @@ uint64_t writing_now_ms(const struct writing *writing) {
     return world_mono_ms(writing->write->world);
 }
 
-/* --- refusals --- */
-
-/* The service has several errors for keys. The one for a key that it cannot find is known by its
- * words alone. */
+/* AWS reports an unknown key as InvalidParameterException, so only the message identifies it. */
 static bool is_about_key(const struct writing *writing, enum errc code) {
     return code == ERR_ENCRYPTION_FAILURE ||
            (code == ERR_INVALID_PARAMETER &&
             strstr(writing->err->message, "invalid KMS key") != NULL);
 }
 
-/* AWS's answer to too many tags is not recorded, so the tags are counted instead. */
+/* AWS's error for too many tags is not known exactly, so the tags are counted instead. */
 static bool is_about_tags(const struct writing *writing, const char *operation, enum errc code) {
     const Redoubt__Secret *there = writing->there != NULL ? writing->there->record : NULL;
     const bool is_full = writing->target.n_tags >= LIMIT_TAGS ||
@@ -58,8 +55,8 @@ enum errc writing_refuse(struct writing *writing, const char *operation, enum er
     return OK;
 }
 
-/* A change can be refused because it is done already: its first answer was lost, or it was planned
- * on a lagging read. Such a refusal counts only if it persists. */
+/* AWS may refuse a change that is already done, because the first response was lost or the change
+ * was planned from a lagging read. Such a refusal counts only if it persists. */
 static enum errc judge_change(struct writing *writing, const char *operation, enum errc code) {
     const bool may_be_done = code == ERR_INVALID_PARAMETER || code == ERR_INVALID_REQUEST ||
                              code == ERR_RESOURCE_EXISTS || code == ERR_RESOURCE_NOT_FOUND;
@@ -77,7 +74,7 @@ static enum errc judge_change(struct writing *writing, const char *operation, en
     return OK;
 }
 
-/* The attempt cannot go on without the change that has returned `code`. */
+/* Evaluates the result of a change without which the attempt cannot continue. */
 static enum errc judge_required(struct writing *writing, const char *operation, enum errc code) {
     const enum errc judged = judge_change(writing, operation, code);
 
@@ -86,8 +83,6 @@ static enum errc judge_required(struct writing *writing, const char *operation, 
     }
     return judged;
 }
-
-/* --- reading --- */
 
 bool writing_is_ours(const struct writing *writing) {
     return writing->is_marked && strcmp(writing->mark.region, writing->write->region) == 0 &&
@@ -154,9 +149,7 @@ enum errc writing_look(struct writing *writing) {
     return OK;
 }
 
-/* --- changes --- */
-
-/* Takes `in`. A change whose answer is missing may have been made. */
+/* Takes `in`. A change whose response is lost may still have been made. */
 static enum errc request(struct writing *writing, const char *operation, json_t *in) {
     const enum errc code = service_do(writing->write->client, operation, in, writing->err);
 
@@ -211,7 +204,6 @@ static uint64_t marked_revision(const struct writing *writing) {
     return writing->item->secret != NULL ? writing->item->revision : writing->mark.revision;
 }
 
-/* For a tag of the item's replica. */
 static void write_mark(const struct writing *writing, const char *found, char out[REPLICA_MARK]) {
     const uint64_t generation =
         writing->write->is_copy ? COPY_GENERATION : writing->item->generation;
@@ -248,7 +240,7 @@ enum errc writing_mark(struct writing *writing, const char *fingerprint) {
                    : OK;
     }
     write_mark(writing, fingerprint, text);
-    writing->memo->is_reopened = false; /* the call may take effect without an answer */
+    writing->memo->is_reopened = false; /* the call may take effect even if it fails */
     code = writing_require(writing, "TagResource",
                            json_pack("{s:s,s:[{s:s,s:s}]}", "SecretId", writing->item->name, "Tags",
                                      "Key", REPLICA_TAG, "Value", text));
@@ -277,8 +269,6 @@ static const char *described(const Redoubt__Secret *secret) {
     return secret->description != NULL ? secret->description : "";
 }
 
-/* --- making it --- */
-
 bool writing_is_single(const struct writing *writing) {
     const Redoubt__Secret *target = &writing->target;
 
@@ -288,7 +278,8 @@ bool writing_is_single(const struct writing *writing) {
              version_carries(target->versions[0], STAGE_CURRENT)));
 }
 
-/* The mark says from the first moment on whose it is. A copy has it until it is whole. */
+/* A replica is created with its mark, so its owner is always known. A copy carries the mark only
+ * until it is complete. */
 static json_t *first_tags(const struct writing *writing) {
     json_t *tags = json_array();
     char text[REPLICA_MARK];
@@ -300,7 +291,7 @@ static json_t *first_tags(const struct writing *writing) {
     }
     for (size_t i = 0; i < writing->target.n_tags; i++) {
         const Redoubt__Tag *tag = writing->target.tags[i];
-        if (strcmp(tag->key, REPLICA_TAG) != 0) { /* of an imported secret */
+        if (strcmp(tag->key, REPLICA_TAG) != 0) { /* an imported secret may have its own mark */
             (void)json_array_append_new(
                 tags, json_pack("{s:s,s:s}", "Key", tag->key, "Value", tag->value));
         }
@@ -339,7 +330,8 @@ enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     code = request(writing, "CreateSecret", in);
     *ret_is_made = code == OK;
     if (code == OK) {
-        /* The call also succeeds if an earlier attempt, with an older mark, has made the secret. */
+        /* The revision is unknown: the call also succeeds if an earlier attempt has created the
+         * secret. */
         remember_mark(writing, 0, false);
         return OK;
     }
@@ -347,7 +339,8 @@ enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     return code == ERR_RESOURCE_EXISTS ? OK : judge_required(writing, "CreateSecret", code);
 }
 
-/* A version that the service had before may be there without labels: moving them finds out. */
+/* A version without a value in the item is skipped. AWS may still have that version without labels,
+ * and move_label finds out. */
 static enum errc put_version(struct writing *writing, const Redoubt__Version *version) {
     const char *member = NULL;
     json_t *value = value_of(writing, version->id, &member);
@@ -369,7 +362,7 @@ static enum errc put_version(struct writing *writing, const Redoubt__Version *ve
     return writing_change(writing, "PutSecretValue", in);
 }
 
-/* The current one first: nobody reads an older value on the way. */
+/* The current version is written first, so that no client reads an older value in between. */
 enum errc writing_put_versions(struct writing *writing) {
     enum errc code = OK;
 
@@ -395,7 +388,7 @@ static bool has_value(const struct writing *writing, const char *id) {
     return false;
 }
 
-/* `to` NULL: the label goes. */
+/* A NULL `to` removes the label. */
 static enum errc move_label(struct writing *writing, const char *label, const char *to) {
     const char *at = stages_find(&writing->labels, label);
     struct err ignored;
@@ -484,8 +477,8 @@ enum errc writing_change_description(struct writing *writing) {
                                           "Description", target, "ClientRequestToken", token));
 }
 
-/* Once its link asks for another key. Until then the key may be whichever somebody there has chosen
- * for the replica. */
+/* The key is changed only when the link asks for another key. Until then, a key that somebody has
+ * chosen for the replica in AWS stays. */
 enum errc writing_change_key(struct writing *writing) {
     const char *key = kms_key_or_default(writing->item->kms_key_id);
     char wanted[REPLICA_KEY + 1], token[LIMIT_TOKEN + 1];
@@ -495,7 +488,7 @@ enum errc writing_change_key(struct writing *writing) {
     if (writing->write->is_copy || strcmp(writing->key, wanted) == 0) {
         return OK;
     }
-    /* A link that names no key leaves a secret that it overwrites under the key that it has. */
+    /* A link that names no key leaves an overwritten secret under its present key. */
     if (key == NULL && writing->key[0] == '\0') {
         memcpy(writing->key, wanted, sizeof(wanted));
         return OK;

@@ -10,14 +10,14 @@
 #include <string.h>
 
 enum {
-    RECOVERY_DAYS = 7, /* in which the service can restore a removed replica: its least */
+    RECOVERY_DAYS = 7, /* AWS's shortest recovery window, for removed replicas */
     /* An item may wait for the previous change, for its own, and for a correction of its own. */
     WAITING_MAX_MS = 3 * SERVICE_LAG_MAX_MS,
 };
 
-/* --- whether it may be written --- */
+/* --- deciding whether the replica may be written --- */
 
-/* The primary may have pruned a version since we wrote it, so the memo is asked too. */
+/* The primary may have pruned a version since we wrote it, so the memo is checked too. */
 static bool has_strange_version(const struct writing *writing) {
     const Redoubt__Secret *there = writing->there->record, *ours = writing->item->secret;
 
@@ -31,8 +31,8 @@ static bool has_strange_version(const struct writing *writing) {
     return false;
 }
 
-/* Since it was written last, by somebody else, and not to what it is to be. In the midst of a
- * change of ours only a version that the primary does not know tells that. */
+/* Returns true if somebody else has changed the replica to something other than the target. During
+ * our own change, only a version that the primary does not know reveals that. */
 static bool is_changed(const struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
 
@@ -47,7 +47,7 @@ static void judge_copy(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
 
     if (writing_is_ours(writing) && writing->mark.generation == COPY_GENERATION) {
-        return; /* only half of it has come */
+        return; /* an earlier copy was interrupted */
     }
     replica_fingerprint(writing->there->record, found);
     if (strcmp(writing->wanted, found) == 0 && !writing->there->record->has_deletion_ms) {
@@ -58,8 +58,8 @@ static void judge_copy(struct writing *writing) {
     }
 }
 
-/* The replica has this change, or at least a part of a later one, which this region may have lost.
- */
+/* Returns true if the replica has this change, or at least part of a later one that this region has
+ * lost. */
 static bool is_up_to_date(const struct writing *writing) {
     const struct replica_mark *mark = &writing->mark;
     const Redoubt__WireItem *item = writing->item;
@@ -86,7 +86,7 @@ static void say_up_to_date(struct writing *writing, Redoubt__ItemVerdict *ret) {
     }
 }
 
-/* Whether what is there may be overwritten; else there is a verdict. */
+/* Sets a verdict if the secret in AWS must not be overwritten. */
 static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
     const Redoubt__WireItem *item = writing->item;
     const bool is_deleted = writing->there->record->has_deletion_ms;
@@ -96,10 +96,11 @@ static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
         return;
     }
     if (writing->is_marked && strcmp(writing->mark.region, writing->write->region) != 0) {
-        writing->verdict = REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY; /* force or not */
+        writing->verdict = REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY; /* even with force */
     } else if (writing_is_ours(writing) &&
                gaps_have(item->gaps, item->n_gaps, writing->mark.revision)) {
-        writing->verdict = REDOUBT__VERDICT__VERDICT_LOST_CHANGE; /* newer force has no gaps */
+        writing->verdict =
+            REDOUBT__VERDICT__VERDICT_LOST_CHANGE; /* an item that is forced later has no gaps */
     } else if (is_up_to_date(writing)) {
         say_up_to_date(writing, ret);
     } else if (item->force) {
@@ -113,7 +114,7 @@ static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
     } else if (is_changed(writing)) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
     } else if (writing->mark.generation < item->generation) {
-        return; /* of a link that is over: what was removed comes back */
+        return; /* a new link restores the replica that an earlier link removed */
     } else if (is_deleted) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
     }
@@ -123,8 +124,8 @@ static bool is_under_way(const struct writing *writing) {
     return writing_is_ours(writing) && writing->mark.fingerprint[0] == '\0';
 }
 
-/* Changes by others are kept. An unfinished change gets the mark of a finished one, so that later
- * attempts find the difference too. A deleted secret takes no tags. */
+/* Keeps a change by somebody else. Our unfinished change is marked as finished, so that later
+ * attempts detect the difference too. A deleted secret cannot be tagged. */
 static enum errc give_way(struct writing *writing) {
     enum errc code = OK;
 
@@ -138,20 +139,20 @@ static enum errc give_way(struct writing *writing) {
     return code;
 }
 
-/* An earlier read has shown a change by somebody else, which the last read may lack. */
+/* Returns true if an earlier read showed a change by somebody else that the last read may lack. */
 static bool may_hide_others(const struct writing *writing) {
     const struct replica_memo *memo = writing->memo;
 
     return memo->has_seen_others && writing->read_ms < memo->others_ms + writing->write->lag_ms;
 }
 
-/* Nobody is blamed on a read that may lack our own last change, and nothing is written on a read
- * that may lack somebody else's. */
+/* Calls judge, allowing for lag. No conflict is reported from a read that may lack our own last
+ * change, and nothing is written after a read that may lack somebody else's. */
 static enum errc judge_patiently(struct writing *writing, Redoubt__ItemVerdict *ret) {
     if (writing->there != NULL) {
         judge(writing, ret);
     } else if (writing->write->was_there && !writing->item->force) {
-        writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE; /* deleted for good */
+        writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE; /* deleted permanently */
     }
     if (writing->verdict == REDOUBT__VERDICT__VERDICT_CHANGED_THERE) {
         writing->memo->has_seen_others = true;
@@ -166,10 +167,8 @@ static enum errc judge_patiently(struct writing *writing, Redoubt__ItemVerdict *
     return OK;
 }
 
-/* --- others, in the midst of a change --- */
-
-/* Adds to the facts what this attempt finds and what it is going to write. The facts of earlier
- * attempts count as long as the change is under way. */
+/* Adds the replica's present and target attributes to the facts. The facts of earlier attempts are
+ * kept while the change is under way. */
 static void note_facts(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
 
@@ -197,7 +196,7 @@ static enum errc meet_others(struct writing *writing) {
 }
 
 /* Reads the secret again if a change was requested. If the secret or its mark has gone, the next
- * attempt judges that. */
+ * attempt decides what that means. */
 static enum errc look_again(struct writing *writing) {
     enum errc code;
 
@@ -212,9 +211,7 @@ static enum errc look_again(struct writing *writing) {
     return code == OK ? meet_others(writing) : code;
 }
 
-/* --- the whole --- */
-
-/* Versions without labels are the service's to forget. */
+/* The target has only the labelled versions, because AWS prunes unlabelled ones by itself. */
 static bool make_target(struct writing *writing) {
     const Redoubt__Secret *secret = writing->item->secret;
 
@@ -276,13 +273,12 @@ static enum errc create(struct writing *writing, Redoubt__ItemVerdict *ret) {
     if (code == OK && writing->verdict == 0 && writing->there == NULL) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_LATER;
     } else if (code == OK && writing->verdict == 0 && !(is_made && writing_is_ours(writing))) {
-        judge(writing, ret); /* somebody else was faster */
+        judge(writing, ret); /* somebody else created the secret first */
     }
     return code;
 }
 
-/* The mark names this very item, so a read that shows the mark also shows all that was written for
- * earlier items. */
+/* If the mark names this very item, the read also shows everything written for earlier items. */
 static bool has_own_mark(const struct writing *writing) {
     return is_under_way(writing) && writing->mark.generation == writing->item->generation &&
            writing->mark.revision == writing->item->revision;
@@ -315,7 +311,7 @@ static enum errc make_equal(struct writing *writing) {
                               json_pack("{s:s}", "SecretId", writing->item->name));
     }
     if (code == OK && writing->verdict == 0) {
-        code = writing_change_key(writing); /* one that cannot be used leaves no half of a change */
+        code = writing_change_key(writing); /* first, so an unusable key leaves no partial change */
     }
     if (code == OK && !has_own_mark(writing)) {
         code = writing_mark(writing, "");
@@ -326,7 +322,8 @@ static enum errc make_equal(struct writing *writing) {
     return code;
 }
 
-/* What was made of it is looked at before it is called done: somebody else may have been at it. */
+/* The result is read back before it is marked as done, because somebody else may have changed
+ * it. */
 static enum errc write_all(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
     enum errc code;
@@ -369,8 +366,8 @@ static enum errc upsert(struct writing *writing, Redoubt__ItemVerdict *ret) {
     return code;
 }
 
-/* An interrupted change first gets the mark of what it has left. A later link could not tell
- * otherwise that nobody else has changed the replica, because the primary prunes its versions. */
+/* After an interrupted change, the replica's present fingerprint is recorded before the deletion. A
+ * later link needs that fingerprint to see that nobody else has changed the replica. */
 static enum errc delete_replica(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
     enum errc code = OK;
@@ -385,7 +382,8 @@ static enum errc delete_replica(struct writing *writing) {
                       : code;
 }
 
-/* The link is over. What somebody else has changed since is theirs from now on. */
+/* Deletes the replica of a removed link. A replica that somebody else has changed only loses its
+ * mark. */
 static enum errc remove_replica(struct writing *writing) {
     const struct replica_facts *facts = &writing->memo->facts;
     const char *name = writing->item->name;
@@ -419,16 +417,16 @@ static enum errc remove_replica(struct writing *writing) {
     return code;
 }
 
-/* --- attempts --- */
+/* --- attempts and retries --- */
 
-/* A secret that we have just created may be unknown to some operations for the longest lag. */
+/* After a secret is created, some operations may fail to find it for up to the longest lag. */
 static uint64_t doubt_ms(const struct writing *writing) {
     return writing->doubted.code == ERR_RESOURCE_NOT_FOUND ? SERVICE_LAG_MAX_MS
                                                            : writing->write->lag_ms;
 }
 
-/* Waiting has an end. A refusal that outlasts the lag is real, and so is a change that the service
- * never shows. */
+/* Limits the wait for a lagging service. The link fails if a refusal outlasts the lag, or if the
+ * service never shows an accepted change. */
 static enum errc limit_waiting(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
     const uint64_t now_ms = writing_now_ms(writing);
@@ -475,7 +473,7 @@ static enum errc attempt(const struct replica_write *write, Redoubt__ItemVerdict
     return code;
 }
 
-/* A command has nothing else to do, so it waits for the service here. */
+/* A copy is written by a command, which can afford to block until the service catches up. */
 static enum errc write_copy(const struct replica_write *write, Redoubt__ItemVerdict *ret,
                             struct err *err) {
     struct replica_memo memo = {.has_written = false};

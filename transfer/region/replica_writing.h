@@ -1,5 +1,5 @@
-/* One attempt to write a replica in AWS's service. replica_writer.c decides whether the replica may
- * be written and whether it is done; replica_steps.c makes the calls. One thread; it waits. */
+/* The state of one attempt to write a replica in AWS. replica_writer.c decides whether the replica
+ * may be written and when it is done; replica_steps.c makes the calls. One thread; calls block. */
 #ifndef TRANSFER_REGION_REPLICA_WRITING_H
 #define TRANSFER_REGION_REPLICA_WRITING_H
 
@@ -15,21 +15,21 @@ struct writing {
     const struct replica_write *write;
     const Redoubt__WireItem *item;
     struct replica_memo *memo;
-    Redoubt__Secret target;               /* of shallow copies: labelled versions with a value */
-    Redoubt__Version **versions;          /* owned; its list */
-    char wanted[REPLICA_FINGERPRINT + 1]; /* its fingerprint */
-    struct moved_secret *there;           /* owned; NULL: there is none */
+    Redoubt__Secret target;               /* a shallow copy with only the labelled versions */
+    Redoubt__Version **versions;          /* owned; the target's array of versions */
+    char wanted[REPLICA_FINGERPRINT + 1]; /* the target's fingerprint */
+    struct moved_secret *there;           /* owned; the secret in AWS, or NULL */
     uint64_t read_ms;                     /* when `there` was requested; monotonic */
     struct replica_mark mark;
     bool is_marked;
-    bool was_ours;             /* at some look, or it was made */
-    struct stages labels;      /* as they are there by now; borrows from `there` and the item */
-    bool has_changed;          /* a change was requested since the last look */
-    char key[REPLICA_KEY + 1]; /* that it has by its link, as its mark says it */
-    /* The first refusal that a lagging read or a lost answer may explain; NULL: there was none. */
+    bool was_ours;             /* this attempt has created the secret or seen our mark */
+    struct stages labels;      /* the present labels in AWS; borrows from `there` and the item */
+    bool has_changed;          /* a change was requested since the last read */
+    char key[REPLICA_KEY + 1]; /* the KMS key hash for the mark */
+    /* The first refusal that a lagging read or a lost response may explain, or NULL. */
     const char *doubted_operation;
     struct err doubted;
-    Redoubt__Verdict verdict; /* 0: the attempt goes on */
+    Redoubt__Verdict verdict; /* 0 while the attempt continues */
     struct err *err;
 };
 
@@ -44,7 +44,7 @@ bool writing_may_lag(const struct writing *writing);
 
 /* Turns the error in writing->err into the verdict. */
 MUSTCHECK enum errc writing_refuse(struct writing *writing, const char *operation, enum errc code);
-/* Reads the secret. The verdict becomes LATER if the answer is older than our own last change. */
+/* Reads the secret. The verdict becomes LATER if the response lacks our own last change. */
 MUSTCHECK enum errc writing_look(struct writing *writing);
 /* Requests one change, unless there is a verdict already. Takes `in`. */
 MUSTCHECK enum errc writing_change(struct writing *writing, const char *operation, json_t *in);
@@ -53,7 +53,7 @@ MUSTCHECK enum errc writing_require(struct writing *writing, const char *operati
 /* Writes the item's mark. An empty fingerprint says that a change is under way. */
 MUSTCHECK enum errc writing_mark(struct writing *writing, const char *fingerprint);
 
-/* Returns whether one CreateSecret makes the whole target. */
+/* Returns true if one CreateSecret call can write the whole target. */
 bool writing_is_single(const struct writing *writing);
 /* *ret_is_made is false if the name exists already. */
 MUSTCHECK enum errc writing_create(struct writing *writing, bool *ret_is_made);

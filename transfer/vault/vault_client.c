@@ -9,12 +9,12 @@
 
 enum { WORDS = 300 };
 
-/* What Vault's documentation says of each status that is none of one request's. */
+/* The meaning of an HTTP status, according to Vault's documentation. */
 struct meaning {
     long status;
     enum errc code;
     bool passes;
-    const char *sentence; /* where the answer has no words */
+    const char *sentence; /* used if the response has no message */
 };
 
 static const struct meaning *find_meaning(long status) {
@@ -42,9 +42,7 @@ static const struct meaning *find_meaning(long status) {
     return status / 100 == 3 ? &redirection : &refusal;
 }
 
-/* --- Vault's words --- */
-
-/* One line: Vault lists errors as "2 errors occurred:", and then each in a line of its own. */
+/* Appends a message as one line, without Vault's preamble "2 errors occurred:". */
 static void add_words(char out[WORDS], const char *text) {
     static const char head[] = "occurred:\n\t* ";
     const char *const list = strstr(text, head);
@@ -67,7 +65,7 @@ static void add_words(char out[WORDS], const char *text) {
     out[len] = '\0';
 }
 
-/* "": it has none, or they name the token. */
+/* Collects the response's error messages, except any that contain the token. */
 static void find_words(const struct buf *answer, const char *token, char out[WORDS]) {
     struct raw_json whole, errors = {.text = "null", .len = 4}, each;
     struct raw_json_items items;
@@ -87,14 +85,12 @@ static void find_words(const struct buf *answer, const char *token, char out[WOR
     }
 }
 
-/* --- one attempt --- */
-
 struct attempt {
     bool passes;
-    uint64_t pause_ms; /* that Vault asks for */
+    uint64_t pause_ms; /* from the header Retry-After */
 };
 
-/* With "%XX" for what is not said plainly in a path. */
+/* Percent-encodes the path. */
 static void write_url(const struct vault_place *place, const struct vault_read *read,
                       struct buf *out) {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
@@ -156,26 +152,25 @@ static enum errc call(struct vault_client *client, const struct vault_read *read
     if (answer.body.failed) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    if (answer.body.len == answer.body.cap) { /* and maybe there was more */
+    if (answer.body.len == answer.body.cap) { /* the body may have been cut off */
         return err_set(err, ERR_LIMIT_EXCEEDED, "%s: Vault's answer is too long", read->path);
     }
     if (code == OK) {
         return judge(client, read, &answer, attempt, err);
     }
-    if (code == ERR_INVALID_PARAMETER) { /* the address was read before */
+    if (code == ERR_INVALID_PARAMETER) { /* the base URL was validated earlier */
         return err_set(err, ERR_LIMIT_EXCEEDED, "%s: the path is too long", read->path);
     }
     attempt->passes = code == ERR_UNAVAILABLE;
     return err_set(err, code, "%s at %s: %s", read->path, client->place->url, reason.message);
 }
 
-/* --- as many as it takes --- */
-
 static bool is_cancelled(const struct vault_client *client) {
     return client->is_cancelled != NULL && atomic_load(client->is_cancelled);
 }
 
-/* Who has just typed an address is told at once that nobody answers there, or that it is sealed. */
+/* Until Vault has responded once, only throttling is retried, so that a wrong address or a sealed
+ * Vault is reported at once. */
 static bool may_try_again(const struct vault_client *client, int n_tries, enum errc code) {
     const uint64_t answered_ms = atomic_load(&client->pace->answered_ms);
 
@@ -204,14 +199,14 @@ static enum errc read_url(struct vault_client *client, const struct vault_read *
         }
         pause_for(attempt.pause_ms > pause_ms ? attempt.pause_ms : pause_ms, client->is_cancelled);
         if (is_cancelled(client)) {
-            return code; /* a call that is cancelled has no answer to tell */
+            return code; /* reports the last attempt's error */
         }
         pause_ms =
             2 * pause_ms < LIMIT_VAULT_PAUSE_MS_MAX ? 2 * pause_ms : LIMIT_VAULT_PAUSE_MS_MAX;
     }
 }
 
-/* Whatever stands at the address may answer with a page of its own. */
+/* A server that is not Vault may return any page with the status 200. */
 static enum errc find_data(const struct vault_client *client, const struct buf *answer,
                            struct raw_json *ret, struct err *err) {
     struct raw_json whole;

@@ -1,7 +1,7 @@
-/* One thread's way to a Vault. It only reads.
+/* A read-only HTTP client for Vault. Each thread has its own.
  *
- * What passes by itself, such as a restart or a limit on calls, is tried again with growing pauses.
- * The rest is told in Vault's own words, without the token. */
+ * Transient failures, such as a restart or a rate limit, are retried with exponential backoff.
+ * Other failures are reported with Vault's message, unless that contains the token. */
 #ifndef TRANSFER_VAULT_VAULT_CLIENT_H
 #define TRANSFER_VAULT_VAULT_CLIENT_H
 
@@ -11,30 +11,30 @@
 
 #include <stdint.h>
 
-/* What the clients of one Vault know together. */
+/* The state that all clients of one Vault share. */
 struct vault_pace {
-    atomic_uint_least64_t answered_ms; /* when it last did what one of them asked; 0: never yet */
+    atomic_uint_least64_t answered_ms; /* the last definitive response's time; 0 if none */
 };
 
 struct vault_client {
-    const struct vault_place *place; /* borrowed, as all here */
+    const struct vault_place *place; /* all pointers are borrowed */
     struct vault_pace *pace;
     struct http_connections *connections;
     const atomic_bool *is_cancelled; /* may be NULL */
 };
 
 struct vault_read {
-    const char *path;   /* below /v1/, without any escapes */
-    const char *query;  /* "version=3"; NULL: none */
-    struct buf *answer; /* of the caller, with its cap; what it held goes */
+    const char *path;   /* below /v1/, not percent-encoded */
+    const char *query;  /* such as "version=3"; may be NULL */
+    struct buf *answer; /* the caller's buffer, which is overwritten */
 };
 
-/* *ret is the "data" that Vault answers with, in read->answer.
+/* Sets *ret to the member "data" of the response, which is kept in read->answer.
  *
- * An error is of one path alone where it is one of these: ERR_RESOURCE_NOT_FOUND (404),
- * ERR_ACCESS_DENIED (403; also a token that has ended), ERR_LIMIT_EXCEEDED (longer than the cap, or
- * the path is), ERR_INVALID_REQUEST (refused), ERR_INTERNAL_SERVICE (500, again and again).
- * All others are the Vault's, or the way's to it. */
+ * These errors may affect only this path: ERR_RESOURCE_NOT_FOUND (404), ERR_ACCESS_DENIED (403,
+ * also for an expired token), ERR_LIMIT_EXCEEDED (the response or the path is too long),
+ * ERR_INVALID_REQUEST (another refusal) and ERR_INTERNAL_SERVICE (repeated 500). Any other error
+ * concerns Vault as a whole, or the connection. */
 MUSTCHECK enum errc vault_client_read(struct vault_client *client, const struct vault_read *read,
                                       struct raw_json *ret, struct err *err);
 

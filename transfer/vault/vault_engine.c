@@ -7,9 +7,7 @@
 
 enum { MOUNT_ANSWER = 64 * 1024, PATH = 2 * HTTP_PATH };
 
-/* --- which engine --- */
-
-/* `data` is what Vault says of the engine that `path` leads into. */
+/* `data` is Vault's description of the engine that contains `path`. */
 static enum errc take_engine(const struct raw_json *data, const char *path,
                              struct vault_engine *ret, const char **ret_rest, struct err *err) {
     struct raw_json mount, type, options, version;
@@ -69,8 +67,6 @@ enum errc vault_engine_find(struct vault_client *client, const char *path, struc
     buf_fini(&answer);
     return code;
 }
-
-/* --- folders --- */
 
 static bool add_name(const char *folder, const struct raw_json *name, struct buf *folders,
                      struct buf *secrets) {

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { TOKEN = 8 * 1024 }; /* a batch token holds all that others have on the server */
+enum { TOKEN = 8 * 1024 }; /* a batch token is long, because it carries its own state */
 #define DEFAULT_URL "https://127.0.0.1:8200"
 
 static enum errc set_url(struct vault_place *place, const char *address, struct err *err) {
@@ -44,9 +44,7 @@ static void set_proxy(struct vault_place *place) {
     }
 }
 
-/* --- headers --- */
-
-/* What would end the line of a header, or cannot be in one. */
+/* Returns true if the text is safe in an HTTP header: printable ASCII without blanks. */
 static bool is_one_word(const char *text) {
     size_t len = 0;
 
@@ -71,7 +69,7 @@ static bool add_header(struct vault_place *place, const char *name, const char *
     return place->lines[i] != NULL;
 }
 
-/* As `vault login` leaves it. */
+/* Reads the file that `vault login` writes. */
 static enum errc read_token_file(struct secret *ret, struct err *err) {
     const char *const home = getenv("HOME");
     char path[1024];
@@ -117,7 +115,7 @@ static enum errc set_headers(struct vault_place *place, const char *name_space, 
         return err_set(err, ERR_INVALID_PARAMETER,
                        "Vault's namespace has characters that no namespace has");
     }
-    /* Vault's agents may want the first one, against requests that a browser was tricked into. */
+    /* Vault Agent can require X-Vault-Request as a defence against forged requests. */
     if (!add_header(place, "X-Vault-Request", "true") ||
         !add_header(place, "X-Vault-Token", place->token) ||
         (name_space != NULL && !add_header(place, "X-Vault-Namespace", name_space))) {

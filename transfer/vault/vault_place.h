@@ -1,6 +1,5 @@
-/* Where a Vault is and who asks it, as the options say or as Vault's own tools find it.
- *
- * Never changes once it is there. Any thread. */
+/* Vault's address, token and TLS settings, taken from the options or found as Vault's CLI finds
+ * them. The struct is immutable after vault_place_init. Any thread. */
 #ifndef TRANSFER_VAULT_VAULT_PLACE_H
 #define TRANSFER_VAULT_VAULT_PLACE_H
 
@@ -10,18 +9,18 @@
 enum { VAULT_URL = LIMIT_ADDRESS + HTTP_PATH + 16 };
 
 struct vault_place {
-    char url[VAULT_URL];        /* without a '/' at its end */
-    char *ca;                   /* owned; NULL: the machine's authorities */
+    char url[VAULT_URL];        /* without a trailing '/' */
+    char *ca;                   /* owned; NULL means the system's authorities */
     struct http_tls tls;        /* owned */
-    struct proxy proxy;         /* without a name: Vault's variables set none */
+    struct proxy proxy;         /* has no name unless Vault's variables set a proxy */
     char *token;                /* owned, wiped */
-    char *lines[3];             /* owned, wiped: the headers of each call */
-    const char *headers[3 + 1]; /* the same, for http_call */
+    char *lines[3];             /* owned, wiped; the headers of each call */
+    const char *headers[3 + 1]; /* `lines`, NULL-terminated for http_call */
 };
 
-/* ERR_INVALID_PARAMETER: an address, token or namespace that is none; ERR_IO: a file that cannot be
- * read; ERR_MISSING_AUTHENTICATION: there is no token. Fills `ret`; vault_place_fini after any
- * answer. */
+/* Returns ERR_INVALID_PARAMETER for an invalid address, token or namespace, ERR_IO for an
+ * unreadable file, and ERR_MISSING_AUTHENTICATION without a token. Call vault_place_fini after any
+ * result. */
 MUSTCHECK enum errc vault_place_init(struct vault_place *ret,
                                      const struct vault_source_options *options, struct err *err);
 void vault_place_fini(struct vault_place *place);

@@ -14,7 +14,7 @@
 enum { PATH = 2 * HTTP_PATH, WORD = 64, ID_BYTES = 16 };
 
 enum version_state {
-    VERSION_UNREAD, /* older than those that a secret keeps */
+    VERSION_UNREAD, /* beyond the number of versions that a secret keeps */
     VERSION_THERE,
     VERSION_DELETED,
     VERSION_DESTROYED,
@@ -23,9 +23,9 @@ enum version_state {
 
 struct version {
     unsigned long number;
-    char created[WORD]; /* as Vault writes it */
+    char created[WORD]; /* the time in Vault's spelling */
     enum version_state state;
-    struct secret value; /* owned; VERSION_THERE alone has one */
+    struct secret value; /* owned; set only for VERSION_THERE */
 };
 
 struct reading {
@@ -37,7 +37,7 @@ struct reading {
     size_t n;
 };
 
-/* "": it is no string, or does not fit. */
+/* Copies a string member. Yields "" if the member is not a string, or is too long. */
 static void take_word(const struct raw_json *object, const char *name, char out[WORD]) {
     struct raw_json value;
     struct secret text = {.len = 0};
@@ -50,14 +50,12 @@ static void take_word(const struct raw_json *object, const char *name, char out[
     secret_fini(&text);
 }
 
-/* 0: not known. */
+/* Returns 0 if the text is not a time. */
 static int64_t time_of(const char *text) {
     int64_t ms = 0;
 
     return iso_time_read(text, &ms) ? ms : 0;
 }
-
-/* --- what Vault says of the versions --- */
 
 static int compare_versions(const void *left, const void *right) {
     const struct version *a = left, *b = right;
@@ -87,7 +85,7 @@ static enum errc take_versions(struct reading *reading, const struct raw_json *v
     }
     while (raw_json_next(&items, &name, &each)) {
         struct version *const version = &reading->versions[reading->n++];
-        version->number = strtoul(name.text + 1, NULL, 10); /* behind its quote */
+        version->number = strtoul(name.text + 1, NULL, 10); /* skips the opening quote */
         if (raw_json_member(&each, "destroyed", &destroyed) && destroyed.text[0] == 't') {
             version->state = VERSION_DESTROYED;
         }
@@ -105,7 +103,7 @@ static bool is_tag(const struct secret *key, const struct secret *value) {
            !tag_key_is_reserved(name) && tag_text_is_valid(name) && tag_text_is_valid(text);
 }
 
-/* What tags do not take is left out, and named. */
+/* Metadata that is not valid as a tag is left out, with a note. */
 static bool take_tags(struct moved_secret *secret, const struct raw_json *metadata) {
     struct raw_json_items items = raw_json_items(metadata);
     struct raw_json name, each;
@@ -155,8 +153,6 @@ static enum errc take_metadata(struct reading *reading, const struct raw_json *d
     return take_versions(reading, &versions, err);
 }
 
-/* --- values --- */
-
 static enum errc read_value(struct reading *reading, struct version *version, struct buf *answer,
                             struct err *err) {
     char place[PATH], query[WORD];
@@ -186,8 +182,8 @@ static enum errc read_value(struct reading *reading, struct version *version, st
     return code;
 }
 
-/* The newest ones, as many as a secret keeps; none where the latest has no value, because then the
- * secret cannot come. */
+/* Reads the newest versions, as many as a secret keeps. Stops at once if the latest version has no
+ * value, because the secret cannot be imported then. */
 static enum errc read_values(struct reading *reading, struct err *err) {
     size_t n_there = 0;
     struct buf answer;
@@ -208,9 +204,7 @@ static enum errc read_values(struct reading *reading, struct err *err) {
     return code;
 }
 
-/* --- what becomes of them --- */
-
-/* The same whenever it is asked, and nothing of the value is in it. */
+/* Derives a version id that is the same in every import and reveals nothing about the value. */
 static void find_id(const struct reading *reading, const struct version *version,
                     char out[2 * ID_BYTES + 1]) {
     char text[HTTP_PATH + PATH + 2 * WORD];
@@ -223,7 +217,7 @@ static void find_id(const struct reading *reading, const struct version *version
     hex_encode(digest, ID_BYTES, out);
 }
 
-/* `rank`: so many newer ones are there. */
+/* `rank` is the number of newer versions that are imported. */
 static bool add_version(struct reading *reading, const struct version *version, size_t rank) {
     char id[2 * ID_BYTES + 1], own[WORD];
     const char *labels[2];
@@ -253,7 +247,7 @@ static size_t count_state(const struct reading *reading, enum version_state stat
     return n;
 }
 
-/* "Versions 3, 2 and 1 ...": the first few by their numbers. */
+/* Adds a note about the versions in this state, and names the first few. */
 static void note_versions(struct reading *reading, enum version_state state, const char *what) {
     const size_t n = count_state(reading, state);
     char numbers[MOVED_NOTE / 4] = "";
@@ -318,8 +312,6 @@ static enum errc settle(struct reading *reading, struct err *err) {
     return OK;
 }
 
-/* --- the two kinds of engines --- */
-
 static enum errc read_with_versions(struct reading *reading, struct err *err) {
     char place[PATH];
     struct buf answer;
@@ -347,7 +339,7 @@ static enum errc read_with_versions(struct reading *reading, struct err *err) {
     return code;
 }
 
-/* A name and a value are all that there is. */
+/* Reads from a KV version 1 engine, which has only a name and a value. */
 static enum errc read_plain(struct reading *reading, struct err *err) {
     char place[PATH];
     struct buf answer;

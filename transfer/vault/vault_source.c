@@ -9,27 +9,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Everything behind `lock` is under it; what stands before never changes once the threads run. */
+/* `lock` guards the members after it. The members before it are atomic or are constant once the
+ * threads run. */
 struct vault_source {
-    struct source source; /* the first */
+    struct source source; /* must be the first member */
     struct vault_place place;
     struct vault_pace pace;
     struct vault_engine engine;
     char *prefix;                    /* owned */
     const atomic_bool *is_cancelled; /* borrowed; may be NULL */
-    atomic_bool is_stopping;         /* ends the threads' calls */
+    atomic_bool is_stopping;         /* cancels the threads' calls */
     pthread_t threads[LIMIT_VAULT_THREADS];
     size_t n_threads;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    /* Paths that are still to be listed and to be read, each followed by a zero. The last is taken
-       first: so a folder's content is done before its neighbours are looked at. */
+    /* Two stacks of NUL-terminated paths: folders to list and secrets to read. The traversal is
+     * therefore depth-first. */
     struct buf folders, secrets;
-    size_t n_listing, n_reading; /* threads */
-    size_t n_found;              /* secrets, so far */
+    size_t n_listing, n_reading; /* counts of busy threads */
+    size_t n_found;              /* secrets found so far */
     struct moved_secret *ready[LIMIT_VAULT_READY];
     size_t n_ready;
-    enum errc code; /* of what has ended the source */
+    enum errc code; /* the error that has ended the source */
     struct err err;
 };
 
@@ -45,14 +46,12 @@ static void tell(struct vault_source *source) {
     CHECK(pthread_cond_broadcast(&source->changed) == 0);
 }
 
-/* Also soon, so that a cancellation is seen. */
+/* The wait has a short timeout, so that a cancellation is noticed. */
 static void wait_for_change(struct vault_source *source) {
     const struct timespec until = world_deadline(LIMIT_CANCEL_LOOK_MS);
 
     (void)pthread_cond_clockwait(&source->changed, &source->lock, CLOCK_MONOTONIC, &until);
 }
-
-/* --- what is to be done, under the lock --- */
 
 struct work {
     bool is_folder;
@@ -61,7 +60,7 @@ struct work {
 
 static char *take_last(struct buf *paths) {
     const char *const text = (const char *)paths->data;
-    size_t begin = paths->len - 1; /* its zero */
+    size_t begin = paths->len - 1; /* the last path's NUL */
     char *path;
 
     while (begin > 0 && text[begin - 1] != '\0') {
@@ -78,7 +77,6 @@ static bool has_work(const struct vault_source *source) {
     return source->folders.len > 0 || source->secrets.len > 0;
 }
 
-/* False without memory. */
 static bool take_work(struct vault_source *source, struct work *ret) {
     ret->is_folder = source->folders.len > 0 && source->secrets.len < LIMIT_VAULT_AHEAD;
     ret->path = take_last(ret->is_folder ? &source->folders : &source->secrets);
@@ -89,8 +87,6 @@ static bool is_over(const struct vault_source *source) {
     return atomic_load(&source->is_stopping) || source->code != OK ||
            (!has_work(source) && source->n_listing + source->n_reading == 0);
 }
-
-/* --- one folder, one secret --- */
 
 static size_t count_paths(const struct buf *paths) {
     size_t n = 0;
@@ -132,7 +128,6 @@ static enum errc list_folder(struct vault_source *source, struct vault_client *c
                                                    : "");
 }
 
-/* NULL without memory. */
 static struct moved_secret *make_secret(const struct vault_source *source, const char *path) {
     char *name;
     struct moved_secret *secret;
@@ -148,7 +143,7 @@ static struct moved_secret *make_secret(const struct vault_source *source, const
     return secret;
 }
 
-/* *ret is owned by the caller. */
+/* Returns an owned secret in *ret. */
 static enum errc read_secret(const struct vault_source *source, struct vault_client *client,
                              const char *path, struct moved_secret **ret, struct err *err) {
     struct moved_secret *const secret = make_secret(source, path);
@@ -172,8 +167,8 @@ static enum errc read_secret(const struct vault_source *source, struct vault_cli
 
 /* --- the threads --- */
 
-/* Whether Vault still answers what it answered at first. A refusal does not tell a token that may
- * not read one path from one that has ended, nor a failure one broken entry from all. */
+/* Repeats the engine lookup after a 403 or 500. That status alone does not show whether one path is
+ * affected, or whether the token has expired or Vault has failed. */
 static enum errc ask_again(const struct vault_source *source, struct vault_client *client,
                            struct err *err) {
     struct vault_engine engine;
@@ -188,8 +183,8 @@ static enum errc ask_again(const struct vault_source *source, struct vault_clien
     return code == OK ? OK : err_set(err, code, "%s", reason.message);
 }
 
-/* What is in the way of one path alone becomes the problem of a secret; an error ends the source.
- * *ret stays NULL where the path went since it was listed. */
+/* An error that affects only this path becomes the `problem` of a secret in *ret. Any other error
+ * ends the source. *ret stays NULL if the path was deleted after it was listed. */
 static enum errc judge(const struct vault_source *source, struct vault_client *client,
                        const struct work *work, const struct err *reason, struct moved_secret **ret,
                        struct err *err) {
@@ -211,13 +206,13 @@ static enum errc judge(const struct vault_source *source, struct vault_client *c
         if (*ret == NULL) {
             return err_default(err, ERR_NO_MEMORY);
         }
-        (*ret)->problem[0] = '\0'; /* a folder's name is no secret's */
+        (*ret)->problem[0] = '\0'; /* a folder's path need not be a valid name */
         moved_secret_refuse(*ret, "%s.", reason->message);
     }
     return code;
 }
 
-/* Takes the secret. Under the lock. */
+/* Takes the secret. The caller holds the lock. */
 static void hand_over(struct vault_source *source, struct moved_secret *secret) {
     while (source->n_ready == LIMIT_VAULT_READY && !atomic_load(&source->is_stopping)) {
         wait_for_change(source);
@@ -229,7 +224,7 @@ static void hand_over(struct vault_source *source, struct moved_secret *secret) 
     }
 }
 
-/* Without the lock. */
+/* The caller must not hold the lock. */
 static enum errc do_work(struct vault_source *source, struct vault_client *client,
                          const struct work *work, struct moved_secret **ret, struct err *err) {
     struct err reason = {.code = OK};
@@ -239,7 +234,7 @@ static enum errc do_work(struct vault_source *source, struct vault_client *clien
     return code == OK ? OK : judge(source, client, work, &reason, ret, err);
 }
 
-/* Under the lock, which is given back while Vault is asked. */
+/* The caller holds the lock, which is released during the calls to Vault. */
 static void work_once(struct vault_source *source, struct vault_client *client) {
     struct moved_secret *secret = NULL;
     struct work work;
@@ -348,7 +343,7 @@ static void free_source(struct source *base) {
     free(source);
 }
 
-/* What the operator has named: a folder, a secret, or both, which may have the same name. */
+/* Resolves the operator's path, which can name a folder, a secret, or both. */
 static enum errc look_at(struct vault_source *source, struct vault_client *client, const char *path,
                          struct err *err) {
     char folder[LIMIT_NAME + 2];
@@ -362,7 +357,7 @@ static enum errc look_at(struct vault_source *source, struct vault_client *clien
     }
     code = list_folder(source, client, folder, err);
     if (path[0] == '\0') {
-        return code == ERR_RESOURCE_NOT_FOUND ? OK : code; /* there is nothing yet */
+        return code == ERR_RESOURCE_NOT_FOUND ? OK : code; /* the engine is empty */
     }
     if ((code != OK && code != ERR_RESOURCE_NOT_FOUND && code != ERR_ACCESS_DENIED) ||
         (code == OK && !secret_name_is_valid(path))) {
@@ -385,7 +380,7 @@ static enum errc look_at(struct vault_source *source, struct vault_client *clien
     return code;
 }
 
-/* "a/b" of "/a//" and "b/". */
+/* Joins two paths and removes surplus slashes: "/a//" and "b/" become "a/b". */
 static void join(const char *mount, const char *path, struct buf *out) {
     const char *const parts[] = {mount, path};
 

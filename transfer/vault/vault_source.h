@@ -1,7 +1,7 @@
-/* Secrets of a HashiCorp Vault or an OpenBao: those of one key/value engine, of version 1 or 2.
+/* An import source for one key/value engine, version 1 or 2, of HashiCorp Vault or OpenBao.
  *
- * Several threads read them, so they come in no order. Version 2 brings all versions that still
- * have a value. A value is the JSON object that Vault has, with the text unchanged. */
+ * Several threads read the secrets, so their order is undefined. Version 2 yields all versions that
+ * still have a value. A value is the unchanged text of Vault's JSON object. */
 #ifndef TRANSFER_VAULT_VAULT_SOURCE_H
 #define TRANSFER_VAULT_VAULT_SOURCE_H
 
@@ -12,21 +12,21 @@
 
 #include <stdatomic.h>
 
-/* All borrowed: is_cancelled as long as the source lives, the rest for the call. The first four are
- * taken as Vault's own tools take them where they are NULL: from BAO_ADDR or VAULT_ADDR and their
- * like, and the token from ~/.vault-token at last. */
+/* `is_cancelled` is borrowed until source_free, and the other pointers only during the call. If one
+ * of the first four members is NULL, it is read from the environment as Vault's CLI does, for
+ * example from BAO_ADDR or VAULT_ADDR. The token falls back to ~/.vault-token. */
 struct vault_source_options {
-    const char *address; /* URL */
-    const char *ca;      /* file of the authorities that are believed */
+    const char *address; /* a URL */
+    const char *ca;      /* the path of a file of trusted authorities */
     const char *vault_namespace;
     const struct secret *token;
-    const char *mount;  /* where the engine is; NULL: "secret" */
-    const char *path;   /* a folder below, or one secret; NULL: all */
-    const char *prefix; /* goes before each name; NULL: nothing */
+    const char *mount;  /* the engine's path; NULL means "secret" */
+    const char *path;   /* a folder or one secret below the mount; NULL means all */
+    const char *prefix; /* prepended to each name; may be NULL */
     const atomic_bool *is_cancelled;
 };
 
-/* Asks Vault for the engine, so that a wrong address or token is told here. Returns owned
+/* Looks up the engine at once, so that a wrong address or token fails early. Returns owned
  * (source_free). */
 MUSTCHECK enum errc vault_source_open(const struct vault_source_options *options,
                                       struct source **ret, struct err *err);

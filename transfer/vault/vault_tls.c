@@ -29,8 +29,6 @@ const char *vault_variable(const char *name) {
     return NULL;
 }
 
-/* --- authorities --- */
-
 /* Appends the certificates of all files in the folder and below it, whatever their names are.
  * Other files and links to folders are skipped. */
 static enum errc read_folder(const char *path, int depth, struct buf *out, struct err *err) {
@@ -82,8 +80,6 @@ static enum errc read_authorities(struct buf *out, struct err *err) {
     }
     return code;
 }
-
-/* --- the other variables --- */
 
 static enum errc read_client_certificate(struct http_tls *ret, struct err *err) {
     const char *cert = vault_variable("CLIENT_CERT"), *key = vault_variable("CLIENT_KEY");

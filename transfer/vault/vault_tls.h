@@ -1,4 +1,4 @@
-/* The TLS variables of Vault's CLI, and of OpenBao's: CACERT, CACERT_BYTES, CAPATH, CLIENT_CERT,
+/* Reads the TLS variables of Vault's and OpenBao's CLI: CACERT, CACERT_BYTES, CAPATH, CLIENT_CERT,
  * CLIENT_KEY, TLS_SERVER_NAME and SKIP_VERIFY. */
 #ifndef TRANSFER_VAULT_VAULT_TLS_H
 #define TRANSFER_VAULT_VAULT_TLS_H
@@ -8,9 +8,9 @@
 /* Returns the value of BAO_`name`, or else of VAULT_`name`; NULL if neither is set. */
 const char *vault_variable(const char *name);
 
-/* Reads the variables and the files that they name. `has_ca_file` says that a file of authorities
- * is given, which overrides CACERT_BYTES and CAPATH. Call vault_tls_fini after any result.
- * ERR_INVALID_PARAMETER, ERR_IO, ERR_CORRUPT. */
+/* Reads the variables and the files that they name. A CA file (`has_ca_file`) overrides
+ * CACERT_BYTES and CAPATH. Call vault_tls_fini after any result. Errors: ERR_INVALID_PARAMETER,
+ * ERR_IO, ERR_CORRUPT. */
 MUSTCHECK enum errc vault_tls_read(bool has_ca_file, struct http_tls *ret, struct err *err);
 void vault_tls_fini(struct http_tls *tls);
 
