@@ -2,6 +2,7 @@
 
 #include "api/restore/past_secrets.pb-c.h"
 #include "replication/wire.h"
+#include "transfer/moved_item.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,19 +10,16 @@
 
 enum { VALUE_OVERHEAD = LIMIT_TOKEN + 32, ITEM_OVERHEAD = 64 };
 
-/* The arrays have an element for each value or region of the secret. */
 struct packing {
     const struct moved_secret *secret;
-    Redoubt__PastSecret past; /* points into the arrays below */
-    Redoubt__WireValue *values;
-    Redoubt__WireValue **value_ptrs;
+    Redoubt__PastSecret past; /* points into the members below */
+    struct moved_item moved;
     Redoubt__Link *links;
     Redoubt__Link **link_ptrs;
 };
 
 static void packing_fini(struct packing *packing) {
-    free(packing->values);
-    free(packing->value_ptrs);
+    moved_item_fini(&packing->moved);
     free(packing->links);
     free(packing->link_ptrs);
 }
@@ -29,11 +27,9 @@ static void packing_fini(struct packing *packing) {
 static bool packing_init(struct packing *packing) {
     const struct moved_secret *secret = packing->secret;
 
-    packing->values = calloc(secret->n_values + 1, sizeof(*packing->values));
-    packing->value_ptrs = calloc(secret->n_values + 1, sizeof(*packing->value_ptrs));
     packing->links = calloc(secret->n_regions + 1, sizeof(*packing->links));
     packing->link_ptrs = calloc(secret->n_regions + 1, sizeof(*packing->link_ptrs));
-    return packing->values && packing->value_ptrs && packing->links && packing->link_ptrs;
+    return moved_item_init(&packing->moved, secret) && packing->links && packing->link_ptrs;
 }
 
 static void add_links(struct packing *packing) {
@@ -50,27 +46,19 @@ static void add_links(struct packing *packing) {
 
 /* Adds the newest value first, because it usually is the current one. */
 static void add_values(struct packing *packing, struct moved_place *place, size_t room) {
-    const struct moved_secret *secret = packing->secret;
+    const size_t n = packing->secret->n_values;
 
-    while (place->values < secret->n_values) {
-        const struct moved_value *from = &secret->values[secret->n_values - 1 - place->values];
-        const size_t n = packing->past.n_values;
-        Redoubt__WireValue *value = &packing->values[n];
-        if (from->plain.len + VALUE_OVERHEAD > room) {
+    packing->past.values = packing->moved.ptrs;
+    while (place->values < n) {
+        Redoubt__WireValue *value = &packing->moved.values[n - 1 - place->values];
+
+        if (value->plaintext.len + VALUE_OVERHEAD > room) {
             break;
         }
-        room -= from->plain.len + VALUE_OVERHEAD;
-        redoubt__wire_value__init(value);
-        value->version_id = (char *)(uintptr_t)from->version_id;
-        value->has_kind = true;
-        value->kind = from->kind;
-        value->has_plaintext = true;
-        value->plaintext = (ProtobufCBinaryData){.data = from->plain.data, .len = from->plain.len};
-        packing->value_ptrs[n] = value;
-        packing->past.n_values++;
+        room -= value->plaintext.len + VALUE_OVERHEAD;
+        packing->past.values[packing->past.n_values++] = value;
         place->values++;
     }
-    packing->past.values = packing->value_ptrs;
 }
 
 /* Protobuf merges concatenated messages, so appending a list of one secret extends the list. */

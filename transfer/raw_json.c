@@ -1,6 +1,7 @@
 #include "transfer/raw_json.h"
 
 #include "base/buf.h"
+#include "base/bytes.h"
 #include "model/json_text.h"
 
 #include <ctype.h>
@@ -71,15 +72,11 @@ struct reader {
     const char *at;
     const char *end;
     unsigned depth;
-    /* An owned stack of the member names of all open objects. */
-    struct name *names;
-    size_t n_names;
-    size_t room;
+    struct buf names; /* a stack of struct name, for all open objects */
     /* The first error and its position. For a duplicate name, `first_at` is the earlier use. */
     const char *problem;
     const char *problem_at;
     const char *first_at;
-    bool is_out_of_memory;
 };
 
 static bool fail(struct reader *reader, const char *at, const char *problem) {
@@ -124,7 +121,7 @@ static bool check_escape(struct reader *reader) {
         return true;
     }
     if (!has_unit(reader, at)) {
-        return fail(reader, at, "JSON has no such escape: a backslash is written \\\\");
+        return fail(reader, at, "invalid escape sequence: write a backslash as \\\\");
     }
     reader->at += 6;
     unit = hex_unit(at + 2);
@@ -133,7 +130,7 @@ static bool check_escape(struct reader *reader) {
     }
     if (unit >= 0xDC00 || !has_unit(reader, at + 6) || hex_unit(at + 8) < 0xDC00 ||
         hex_unit(at + 8) >= 0xE000) {
-        return fail(reader, at, "this escape is half a character");
+        return fail(reader, at, "this \\u escape is an unpaired surrogate");
     }
     reader->at += 6;
     return true;
@@ -156,21 +153,21 @@ static bool check_string(struct reader *reader) {
             continue;
         }
         if (c < 0x20) {
-            return fail(reader, reader->at,
-                        c == '\n' ? "a string ends before its line does: a line break in it is "
-                                    "written \\n"
-                                  : "a tab or another control character in a string is written as "
-                                    "an escape, such as \\t");
+            return fail(
+                reader, reader->at,
+                c == '\n'
+                    ? "a string must end on its line: write a line break as \\n"
+                    : "a control character in a string must be escaped, such as \\t for a tab");
         }
         if (c >= 0x80) {
             n = json_text_sequence((const uint8_t *)reader->at, (size_t)(reader->end - reader->at));
         }
         if (n == 0) {
-            return fail(reader, reader->at, "this is no UTF-8: save the text as UTF-8");
+            return fail(reader, reader->at, "invalid UTF-8: save the text as UTF-8");
         }
         reader->at += n;
     }
-    return fail(reader, begin, "this string has no end");
+    return fail(reader, begin, "this string has no closing quote");
 }
 
 static void skip_digits(struct reader *reader) {
@@ -199,7 +196,7 @@ static bool check_number(struct reader *reader) {
         skip_digits(reader);
         is_good = reader->at > digits;
     }
-    return is_good || fail(reader, begin, "JSON has no such number: put it in double quotes");
+    return is_good || fail(reader, begin, "invalid number: put it in double quotes");
 }
 
 static bool check_word(struct reader *reader) {
@@ -216,30 +213,18 @@ static bool check_word(struct reader *reader) {
         return fail(reader, reader->at, "JSON has no comments");
     }
     return fail(reader, reader->at,
-                reader->at < reader->end ? "a value is expected here; a string stands in double "
-                                           "quotes"
+                reader->at < reader->end ? "a value is expected here; strings need double quotes"
                                          : "the text ends where a value is expected");
 }
 
 static bool add_name(struct reader *reader, const char *at) {
-    uint64_t hash = 0xcbf29ce484222325; /* FNV-1a */
+    struct name name = {.hash = FNV1A_START, .at = at};
 
-    if (reader->n_names == reader->room) {
-        const size_t room = reader->room == 0 ? 64 : 2 * reader->room;
-        struct name *names = reallocarray(reader->names, room, sizeof(*names));
-        if (names == NULL) {
-            reader->is_out_of_memory = true;
-            return false;
-        }
-        reader->names = names;
-        reader->room = room;
-    }
-    reader->names[reader->n_names++].at = at;
     for (uint32_t c = next_character(&at); c != NO_CHARACTER; c = next_character(&at)) {
-        hash = (hash ^ c) * 0x100000001b3;
+        name.hash = fnv1a(name.hash, &(uint8_t){(uint8_t)c}, 1);
     }
-    reader->names[reader->n_names - 1].hash = hash;
-    return true;
+    buf_append(&reader->names, &name, sizeof(name));
+    return !reader->names.failed;
 }
 
 static int compare_texts(const char *a, const char *b) {
@@ -255,30 +240,31 @@ static int compare_texts(const char *a, const char *b) {
 /* Sorts equal names next to each other, in the order in which they appear in the text. */
 static int compare_names(const void *left, const void *right) {
     const struct name *a = left, *b = right;
-    const int order = a->hash != b->hash ? 0 : compare_texts(a->at, b->at);
 
     if (a->hash != b->hash) {
         return a->hash < b->hash ? -1 : 1;
     }
+    const int order = compare_texts(a->at, b->at);
     return order != 0 ? order : (a->at > b->at) - (a->at < b->at);
 }
 
-/* Pops the names of the innermost object, which begin at `from`, and refuses duplicates. */
+/* Pops the names of the innermost object, which begin at the offset `from`, and refuses duplicates.
+ */
 static bool check_names(struct reader *reader, size_t from) {
-    const size_t n = reader->n_names - from;
+    const size_t n = (reader->names.len - from) / sizeof(struct name);
     struct name *names;
 
-    reader->n_names = from;
+    reader->names.len = from;
     if (n < 2) {
         return true;
     }
-    names = reader->names + from;
+    names = (void *)(reader->names.data + from);
     qsort(names, n, sizeof(*names), compare_names);
     for (size_t i = 1; i < n; i++) {
         if (names[i - 1].hash == names[i].hash &&
             compare_texts(names[i - 1].at, names[i].at) == 0) {
             reader->first_at = names[i - 1].at;
-            return fail(reader, names[i].at - 1, "the name comes twice in this object");
+            return fail(reader, names[i].at - 1, "duplicate name in this object");
         }
     }
     return true;
@@ -291,7 +277,7 @@ static bool check_name(struct reader *reader) {
 
     if (peek(reader) != '"') {
         return fail(reader, at,
-                    peek(reader) == '}' ? "there is a comma too many before this"
+                    peek(reader) == '}' ? "a trailing comma is not allowed"
                                         : "a name is expected here, in double quotes");
     }
     if (!check_string(reader) || !add_name(reader, at + 1)) {
@@ -305,7 +291,7 @@ static bool check_items(struct reader *reader) {
     const char *begin = reader->at;
     const bool is_object = *begin == '{';
     const char end = is_object ? '}' : ']';
-    const size_t from = reader->n_names;
+    const size_t from = reader->names.len;
 
     if (++reader->depth > RAW_JSON_DEPTH) {
         return fail(reader, begin, "objects and arrays are nested too deeply here");
@@ -316,7 +302,7 @@ static bool check_items(struct reader *reader) {
         do {
             skip_blanks(reader);
             if (!is_object && peek(reader) == ']') {
-                return fail(reader, reader->at, "there is a comma too many before this");
+                return fail(reader, reader->at, "a trailing comma is not allowed");
             }
             if ((is_object && !check_name(reader)) || !check_value(reader)) {
                 return false;
@@ -325,7 +311,7 @@ static bool check_items(struct reader *reader) {
         } while (take(reader, ','));
         if (!take(reader, end)) {
             return reader->at == reader->end
-                       ? fail(reader, begin, "this object or array has no end")
+                       ? fail(reader, begin, "this object or array is not closed")
                        : fail(reader, reader->at,
                               "a comma or the closing bracket is expected here");
         }
@@ -342,20 +328,9 @@ static bool check_value(struct reader *reader) {
         return check_items(reader);
     case '"':
         return check_string(reader);
-    case '-':
-    case '0':
-    case '1':
-    case '2':
-    case '3':
-    case '4':
-    case '5':
-    case '6':
-    case '7':
-    case '8':
-    case '9':
-        return check_number(reader);
     default:
-        return check_word(reader);
+        return peek(reader) == '-' || isdigit((uint8_t)peek(reader)) ? check_number(reader)
+                                                                     : check_word(reader);
     }
 }
 
@@ -374,11 +349,12 @@ static size_t line_of(const char *begin, const char *at, size_t *ret_column) {
     return line;
 }
 
+/* A failure without a problem in the text means that memory ran out. */
 static enum errc tell(const struct reader *reader, struct err *err) {
     size_t column, other;
     size_t line;
 
-    if (reader->is_out_of_memory) {
+    if (reader->problem == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     line = line_of(reader->begin, reader->problem_at, &column);
@@ -399,8 +375,9 @@ enum errc raw_json_check_next(const void *text, size_t len, size_t *at, struct r
     skip_blanks(&reader);
     begin = reader.at;
     if (begin < reader.end) {
+        buf_init(&reader.names, SIZE_MAX);
         is_good = check_value(&reader);
-        free(reader.names);
+        buf_fini(&reader.names);
     }
     if (!is_good) {
         return tell(&reader, err);
@@ -424,7 +401,8 @@ enum errc raw_json_check(const void *text, size_t len, struct raw_json *ret, str
     skip_blanks(&reader);
     if (value.text == NULL || reader.at < reader.end) {
         (void)fail(&reader, reader.at,
-                   value.text == NULL ? "the text is empty" : "there is more behind the end");
+                   value.text == NULL ? "the text is empty"
+                                      : "unexpected text after the JSON value");
         return tell(&reader, err);
     }
     *ret = value;
@@ -522,6 +500,10 @@ bool raw_json_member(const struct raw_json *object, const char *name, struct raw
     return false;
 }
 
+bool raw_json_find(const struct raw_json *object, const char *name, struct raw_json *ret) {
+    return raw_json_member(object, name, ret) && raw_json_kind(ret) != RAW_NULL;
+}
+
 bool raw_json_string(const struct raw_json *string, struct secret *ret) {
     const char *at = string->text + 1;
     struct buf out;
@@ -555,4 +537,11 @@ bool raw_json_is(const struct raw_json *value, const char *text) {
         }
     }
     return next_character(&at) == NO_CHARACTER;
+}
+
+bool raw_json_is_any(const struct raw_json *value, const char *const *texts) {
+    while (*texts != NULL && !raw_json_is(value, *texts)) {
+        texts++;
+    }
+    return *texts != NULL;
 }

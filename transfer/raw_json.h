@@ -44,10 +44,15 @@ bool raw_json_next(struct raw_json_items *items, struct raw_json *name, struct r
 /* Finds a member by its ASCII name. Returns false if it is absent or `object` is not an object. */
 bool raw_json_member(const struct raw_json *object, const char *name, struct raw_json *ret);
 
+/* Works like raw_json_member, but treats null as absent. */
+bool raw_json_find(const struct raw_json *object, const char *name, struct raw_json *ret);
+
 /* Decodes a string into owned memory. The result is NUL-terminated, but may also contain NUL.
  * Returns false without memory. */
 MUSTCHECK bool raw_json_string(const struct raw_json *string, struct secret *ret);
 /* Returns true if the value is a string that decodes to this ASCII text. */
 bool raw_json_is(const struct raw_json *value, const char *text);
+/* `texts` ends with NULL. */
+bool raw_json_is_any(const struct raw_json *value, const char *const *texts);
 
 #endif

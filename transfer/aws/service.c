@@ -3,6 +3,7 @@
 #include "model/partition.h"
 #include "net/aws/aws_credentials.h"
 #include "net/http_call.h"
+#include "net/signed_call.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,11 +15,10 @@ struct service {
     char endpoint[AWS_PROFILE_URL];
     char region[LIMIT_REGION_NAME + 1];
     char ca[PATH_MAX];
-    const atomic_bool *is_cancelled;
-    bool is_direct;
+    struct signed_call call; /* points to the texts above */
     struct service_pace pace;
     struct aws_credentials *credentials; /* owned; NULL if the options had a signer */
-    struct aws_key given;                /* that signer's key */
+    struct aws_key given;                /* the signer's key */
 };
 
 static const char *unless_empty(const char *text) {
@@ -52,7 +52,7 @@ static enum errc open_credentials(struct service *service, const struct service_
     if (service->credentials == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    code = aws_credentials_get(service->credentials, service->is_cancelled, &key, err);
+    code = aws_credentials_get(service->credentials, service->call.is_cancelled, &key, err);
     aws_key_fini(&key);
     if (code == ERR_MISSING_AUTHENTICATION) {
         err->code = code = ERR_INVALID_PARAMETER;
@@ -69,9 +69,11 @@ static enum errc place_it(struct service *service, const struct service_options 
 
     (void)snprintf(service->region, sizeof(service->region), "%s", region);
     (void)snprintf(service->ca, sizeof(service->ca), "%s", ca);
+    service->call.ca = unless_empty(service->ca);
     if (service->region[0] == '\0') {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "of which region? Name it, or set AWS_REGION or region in the profile");
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "no AWS region is given: use --region, set AWS_REGION, or set `region` in the profile");
     }
     if (service->endpoint[0] == '\0') {
         char host[LIMIT_REGION_NAME + AROUND_REGION];
@@ -80,7 +82,7 @@ static enum errc place_it(struct service *service, const struct service_options 
     }
     if (http_url_read(service->endpoint, &url, err) != OK) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%.300s is no URL such as https://HOST or http://HOST:PORT",
+                       "%.300s is not a URL such as https://HOST or http://HOST:PORT",
                        service->endpoint);
     }
     service->pace.is_aws = aws_host_is(url.host);
@@ -98,8 +100,11 @@ enum errc service_new(const struct service_options *options, struct service **re
     if (service == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    service->is_cancelled = options->is_cancelled;
-    service->is_direct = options->is_direct;
+    service->call = (struct signed_call){.endpoint = service->endpoint,
+                                         .service = "secretsmanager",
+                                         .region = service->region,
+                                         .is_cancelled = options->is_cancelled,
+                                         .is_direct = options->is_direct};
     (void)snprintf(service->endpoint, sizeof(service->endpoint), "%s",
                    options->endpoint != NULL ? options->endpoint : "");
     service_pace_init(&service->pace, false);
@@ -129,24 +134,8 @@ void service_free(struct service *service) {
     free(service);
 }
 
-const char *service_endpoint(const struct service *service) {
-    return service->endpoint;
-}
-
-const char *service_region(const struct service *service) {
-    return service->region;
-}
-
-const char *service_ca(const struct service *service) {
-    return service->ca[0] != '\0' ? service->ca : NULL;
-}
-
-bool service_is_direct(const struct service *service) {
-    return service->is_direct;
-}
-
-const atomic_bool *service_cancelled(const struct service *service) {
-    return service->is_cancelled;
+const struct signed_call *service_call_template(const struct service *service) {
+    return &service->call;
 }
 
 struct service_pace *service_pace(struct service *service) {
@@ -159,7 +148,7 @@ enum errc service_key_get(struct service *service, struct aws_key *ret, struct e
     if (service->credentials == NULL) {
         return aws_key_copy(&service->given, ret, err);
     }
-    code = aws_credentials_get(service->credentials, service->is_cancelled, ret, err);
+    code = aws_credentials_get(service->credentials, service->call.is_cancelled, ret, err);
     /* Callers would mistake an STS refusal for a refusal of the one secret that they requested. */
     if (code != OK && code != ERR_UNAVAILABLE && code != ERR_NO_MEMORY) {
         err->code = code = ERR_EXPIRED_TOKEN;
@@ -169,6 +158,6 @@ enum errc service_key_get(struct service *service, struct aws_key *ret, struct e
 
 enum errc service_key_renew(struct service *service, const struct aws_key *used, struct err *err) {
     return service->credentials != NULL
-               ? aws_credentials_renew(service->credentials, used, service->is_cancelled, err)
+               ? aws_credentials_renew(service->credentials, used, service->call.is_cancelled, err)
                : err_set(err, ERR_EXPIRED_TOKEN, AWS_CREDENTIALS_EXPIRED);
 }

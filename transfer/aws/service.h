@@ -28,6 +28,7 @@ struct service_options {
 };
 
 struct service;
+struct signed_call;
 
 /* Reads the credentials. Returns owned. ERR_INVALID_PARAMETER names the missing or wrong option. */
 MUSTCHECK enum errc service_new(const struct service_options *options, struct service **ret,
@@ -35,11 +36,8 @@ MUSTCHECK enum errc service_new(const struct service_options *options, struct se
 /* Accepts NULL. */
 void service_free(struct service *service);
 
-const char *service_endpoint(const struct service *service);
-const char *service_region(const struct service *service);
-const char *service_ca(const struct service *service); /* NULL means the system's authorities */
-bool service_is_direct(const struct service *service);
-const atomic_bool *service_cancelled(const struct service *service);
+/* Returns the members that all calls to the service share, such as the endpoint and the region. */
+const struct signed_call *service_call_template(const struct service *service);
 struct service_pace *service_pace(struct service *service);
 
 /* Returns a copy: call aws_key_fini on *ret after any result. ERR_UNAVAILABLE: STS has not

@@ -51,27 +51,21 @@ void service_client_guard(struct service_client *client, service_guard_fn *guard
 }
 
 const char *service_client_region(const struct service_client *client) {
-    return service_region(client->service);
+    return service_call_template(client->service)->region;
 }
 
 static enum errc post(struct service_client *client, const char *operation, const char *body,
                       const struct aws_key *key, struct http_answer *answer, struct err *err) {
-    const struct service *service = client->service;
     const struct sigv4_signer signer = aws_key_signer(key);
     char target[TARGET];
-    const struct signed_call call = {.endpoint = service_endpoint(service),
-                                     .target = target,
-                                     .service = "secretsmanager",
-                                     .region = service_region(service),
-                                     .body = body,
-                                     .len = strlen(body),
-                                     .ca = service_ca(service),
-                                     .timeout_ms = CALL_MS,
-                                     .is_cancelled = service_cancelled(service),
-                                     .connections = client->connections,
-                                     .is_direct = service_is_direct(service)};
+    struct signed_call call = *service_call_template(client->service);
 
     (void)snprintf(target, sizeof(target), "secretsmanager.%s", operation);
+    call.target = target;
+    call.body = body;
+    call.len = strlen(body);
+    call.timeout_ms = CALL_MS;
+    call.connections = client->connections;
     return signed_call(&call, &signer, answer, err);
 }
 
@@ -126,7 +120,7 @@ static enum errc read_refusal(const char *operation, const struct http_answer *a
     }
     write_name(body, name);
     return err_set(err, code_of(name, answer->status), "%s: %s%s%.*s", operation,
-                   name[0] != '\0' ? name : "not an answer of Secrets Manager",
+                   name[0] != '\0' ? name : "the response is not from Secrets Manager",
                    message != NULL ? ": " : "", SENTENCE, message != NULL ? message : "");
 }
 
@@ -148,8 +142,8 @@ static enum errc try_once(struct service_client *client, const char *operation, 
         code = read_refusal(operation, &answer, json, err);
     } else {
         struct err cause = *err;
-        code = err_set(err, ERR_UNAVAILABLE, "%.300s: %.600s", service_endpoint(client->service),
-                       cause.message);
+        code = err_set(err, ERR_UNAVAILABLE, "%.300s: %.600s",
+                       service_call_template(client->service)->endpoint, cause.message);
     }
     json_decref(json);
     buf_fini(&answer.body);
@@ -171,14 +165,15 @@ static uint64_t wait_ms(unsigned tries) {
 static enum errc try_often(struct service_client *client, const char *operation, const char *body,
                            json_t **ret, struct err *err) {
     struct service *service = client->service;
-    const atomic_bool *is_cancelled = service_cancelled(service);
+    const atomic_bool *is_cancelled = service_call_template(service)->is_cancelled;
     bool was_renewed = false;
     enum errc code = OK;
 
     for (unsigned tries = 0; tries < TRIES; tries++) {
         struct aws_key key;
         if (!service_pace_take(service_pace(service))) {
-            return err_set(err, ERR_THROTTLING, "as many calls were made as may be, for now");
+            return err_set(err, ERR_THROTTLING,
+                           "the budget of calls to this service is used up for now");
         }
         if ((tries > 0 && may_pass(code) && !service_pace_sleep(wait_ms(tries), is_cancelled)) ||
             !service_pace_wait(service_pace(service), operation, is_cancelled)) {

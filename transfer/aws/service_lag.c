@@ -47,8 +47,8 @@ enum errc service_secret_await(struct service_client *client, struct moved_secre
         }
         if (waited_ms >= timeout_ms(is_old ? listed_ms : read->record->changed_ms)) {
             if (is_old) {
-                moved_secret_refuse(read, "The service lists a later change than it hands over. "
-                                          "Repeat the command.");
+                moved_secret_refuse(read, "The service lists a recent change, but still returns "
+                                          "the older state. Repeat the command.");
             }
             return OK;
         }

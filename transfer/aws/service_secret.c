@@ -12,7 +12,8 @@ static const char *text_of(const json_t *object, const char *member) {
     return json_string_value(json_object_get(object, member));
 }
 
-int64_t service_time_ms(const json_t *object, const char *member) {
+/* Returns 0 if the timestamp is absent or invalid. */
+static int64_t service_time_ms(const json_t *object, const char *member) {
     const double seconds = json_number_value(json_object_get(object, member));
 
     return seconds > 0 && seconds < 1e11 ? (int64_t)(seconds * 1000 + 0.5) : 0;
@@ -30,7 +31,7 @@ static bool read_arn(const json_t *entry, struct moved_secret *secret) {
     const char *arn = text_of(entry, "ARN");
 
     if (arn == NULL || secret_id_parse(arn, &id, &ignored) != OK || id.suffix[0] == '\0') {
-        moved_secret_refuse(secret, "The service has no ARN for it that a secret can have.");
+        moved_secret_refuse(secret, "The service returned no valid ARN for the secret.");
         return true;
     }
     (void)snprintf(secret->account, sizeof(secret->account), "%s", id.account);
@@ -126,10 +127,10 @@ static bool read_entry(const json_t *entry, struct moved_secret *secret) {
     }
     if (json_is_number(json_object_get(entry, "DeletedDate"))) { /* some services send null */
         set_time(entry, "DeletedDate", &record->has_deletion_ms, &record->deletion_ms);
-        moved_secret_refuse(secret, "It is scheduled for deletion there.");
+        moved_secret_refuse(secret, "It is scheduled for deletion at the source.");
     }
     if (owner != NULL) {
-        moved_secret_refuse(secret, "It belongs to AWS's service %.100s, which manages it.", owner);
+        moved_secret_refuse(secret, "It is managed by the AWS service %.100s.", owner);
     }
     return read_arn(entry, secret) && read_tags(entry, secret) &&
            moved_secret_describe(secret, description != NULL ? description : "") &&
@@ -146,6 +147,17 @@ struct moved_secret *service_secret_read(const json_t *entry) {
         secret = NULL;
     }
     return secret;
+}
+
+enum errc service_secret_describe(struct service_client *client, const char *name,
+                                  struct moved_secret **ret, struct err *err) {
+    json_t *answer = NULL;
+    const enum errc code =
+        service_call(client, "DescribeSecret", json_pack("{s:s}", "SecretId", name), &answer, err);
+
+    *ret = code == OK ? service_secret_read(answer) : NULL;
+    json_decref(answer);
+    return code == OK && *ret == NULL ? err_default(err, ERR_NO_MEMORY) : code;
 }
 
 struct filling {
@@ -210,7 +222,7 @@ static enum errc add_value(struct filling *filling, struct moved_version *versio
         version->len = bytes.len;
     }
     if (!is_good) {
-        moved_secret_refuse(filling->secret, "One of its values is no base64.");
+        moved_secret_refuse(filling->secret, "One of its binary values is not valid base64.");
     } else if (version->data != NULL) {
         is_good = moved_secret_add(filling->secret, version);
     }
@@ -287,7 +299,8 @@ static enum errc describe(struct filling *filling, const struct moved_secret *se
                         &filling->description, filling->err);
     filling->arn = text_of(filling->description, "ARN");
     return code == OK && filling->arn == NULL
-               ? err_set(filling->err, ERR_INVALID_REQUEST, "DescribeSecret: no ARN")
+               ? err_set(filling->err, ERR_INVALID_REQUEST,
+                         "The response to DescribeSecret has no ARN.")
                : code;
 }
 

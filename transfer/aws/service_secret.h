@@ -8,8 +8,9 @@
 /* Converts an entry of ListSecrets or DescribeSecret. The result has no values, policy or replicas,
  * and its versions have no `kind` yet. Returns NULL without memory or if the entry has no name. */
 struct moved_secret *service_secret_read(const json_t *entry);
-/* Converts a timestamp member to milliseconds. Returns 0 if it is absent or invalid. */
-int64_t service_time_ms(const json_t *object, const char *member);
+/* Calls DescribeSecret and converts the response. *ret is owned, and NULL after an error. */
+MUSTCHECK enum errc service_secret_describe(struct service_client *client, const char *name,
+                                            struct moved_secret **ret, struct err *err);
 
 /* Selects the versions whose values are read. A NULL function selects all labelled versions. */
 typedef bool service_wants_fn(void *arg, const Redoubt__Version *version);

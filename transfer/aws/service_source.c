@@ -71,7 +71,6 @@ static enum errc next(struct source *source, struct moved_secret **ret, struct e
 }
 
 struct filling {
-    struct service_source *self;
     struct moved_secret **secrets;
     size_t n;
     bool only_policies;
@@ -109,8 +108,7 @@ static void *work(void *arg) {
 static enum errc run_workers(struct source *source, struct moved_secret **secrets, size_t n,
                              bool only_policies, struct err *err) {
     struct service_source *self = (struct service_source *)source;
-    struct filling filling = {
-        .self = self, .secrets = secrets, .n = n, .only_policies = only_policies};
+    struct filling filling = {.secrets = secrets, .n = n, .only_policies = only_policies};
     struct worker *workers = calloc(WORKERS, sizeof(*workers));
     size_t n_workers = 1;
     enum errc code = OK;
@@ -161,7 +159,7 @@ static void free_source(struct source *source) {
 enum errc service_source_open(struct service *service, const char *const *names, size_t n_names,
                               struct source **ret, struct err *err) {
     struct service_source *self = calloc(1, sizeof(*self));
-    bool is_good = self != NULL;
+    bool is_good = true;
 
     if (self == NULL) {
         return err_default(err, ERR_NO_MEMORY);

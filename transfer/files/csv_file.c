@@ -79,8 +79,8 @@ static const char *fault_of_fields(const struct csv_header *header, const struct
     /* Such a line may continue a value that lacks its quotes, so it must not yield a name. */
     if (*rows->row_at != '"' &&
         (rows->n_fields == 1 || (is_short && !secret_name_is_valid(title)))) {
-        return "The row has fewer fields than the header. If it continues the value of the line "
-               "before, put that value in double quotes.";
+        return "The row has fewer fields than the header. If it continues the value of the "
+               "previous line, put that value in double quotes.";
     }
     return NULL;
 }

@@ -308,7 +308,7 @@ static enum errc check_titles(struct csv_header *header, size_t line, struct err
                 (other == header->columns[CSV_NAME] || other == header->columns[CSV_VALUE])) {
                 return err_set(err, ERR_MALFORMED,
                                "line %zu: the columns %zu and %zu have the same title: rename the "
-                               "one that is not meant",
+                               "column that should be ignored",
                                line, other + 1, i + 1);
             }
         }

@@ -99,7 +99,7 @@ static const char *read_quoted(struct csv_rows *rows, const char *at) {
     rows->lacks_closing_quote =
         *quote == '\0' || (rows->line > first_line && ends_field(rows, run[-1]));
     rows->fault = rows->lacks_closing_quote
-                      ? "A field begins with a quote, and no other quote ends it."
+                      ? "A quoted field has no closing quote."
                       : "Text follows the quote that ends a field. Write \"\" for a quote inside "
                         "a field.";
     return end + strcspn(end, "\r\n");

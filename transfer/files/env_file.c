@@ -65,16 +65,17 @@ static void note(struct moved_secret *secret, const struct env_file *file) {
                           variable->line);
     }
     if (variable->has_blanks) {
-        moved_secret_note(secret,
-                          "Blanks beside the value in line %zu do not belong to it: in quotes they "
-                          "would.",
-                          variable->line);
+        moved_secret_note(
+            secret,
+            "Blanks around the value in line %zu were removed. Quote the value to keep them.",
+            variable->line);
     }
     if (variable->has_breaks &&
         (value->len < strlen(pem) || memcmp(value->data, pem, strlen(pem)) != 0)) {
-        moved_secret_note(secret,
-                          "Each \\n in line %zu is a line break: in single quotes it stays.",
-                          variable->line);
+        moved_secret_note(
+            secret,
+            "Each \\n in line %zu became a line break. Use single quotes to keep it literally.",
+            variable->line);
     }
 }
 

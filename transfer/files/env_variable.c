@@ -36,8 +36,8 @@ static const char *end_quoted(const char *at, struct env_variable *variable) {
         end = behind(end + 1, BLANKS); /* a shell command may end with a semicolon */
     }
     if (*end != '\0' && *end != '\n' && (*end != '#' || end == at)) {
-        blame(variable, "something stands behind the quote that ends the value: put the whole "
-                        "value between one pair of quotes, and write \\\" for a quote in it");
+        blame(variable, "text follows the value's closing quote: put the whole value between one "
+                        "pair of quotes, and write \\\" for a quote in it");
     }
     return end + strcspn(end, "\n");
 }
@@ -46,7 +46,7 @@ static const char *read_single(const char *at, struct env_variable *variable) {
     const char *end = strchr(at, '\'');
 
     if (end == NULL) {
-        blame(variable, "the quote that begins the value has no other that ends it");
+        blame(variable, "the value has no closing quote");
         return at + strcspn(at, "\n");
     }
     buf_append(&variable->value, at, (size_t)(end - at));
@@ -77,15 +77,15 @@ static const char *read_double(const char *at, struct env_variable *variable) {
         buf_append(&variable->value, at, n);
         at += n;
         if (*at == '\0') {
-            blame(variable, "the quote that begins the value has no other that ends it");
+            blame(variable, "the value has no closing quote");
             return at;
         }
         if (*at == '\\') {
             at = read_escape(at, variable);
         } else if (*at != '"') {
             if (is_expansion(at)) {
-                blame(variable, "some programs fill in what stands behind $ or ` here, others do "
-                                "not: put the value in single quotes, or write \\$");
+                blame(variable, "some programs expand $ and ` in double quotes, others do not: put "
+                                "the value in single quotes, or write \\$");
             }
             buf_append_u8(&variable->value, (uint8_t)*at++);
         }
@@ -121,7 +121,7 @@ static const char *fault_of(const char *value, size_t len, bool is_exported) {
         }
     }
     if (begins(value, "-----BEGIN ") && memmem(value, len, "-----END ", 9) == NULL) {
-        return "a value of several lines stands in double quotes";
+        return "a value of several lines needs double quotes";
     }
     for (size_t i = 0; i < len; i++) {
         switch (value[i]) {
@@ -137,8 +137,8 @@ static const char *fault_of(const char *value, size_t len, bool is_exported) {
         case '$':
         case '`':
             if (is_expansion(value + i)) {
-                return "some programs fill in what stands behind $ or `, others do not: put the "
-                       "value in single quotes";
+                return "some programs expand $ and `, others do not: put the value in single "
+                       "quotes";
             }
             break;
         default:
@@ -146,7 +146,8 @@ static const char *fault_of(const char *value, size_t len, bool is_exported) {
         }
     }
     if (*value == '~' || is_command(value, len, is_exported)) {
-        return "a shell reads more than a value here: put the value in single quotes";
+        return "a shell would expand this value or read a command in it: put the value in single "
+               "quotes";
     }
     return NULL;
 }
@@ -264,14 +265,14 @@ static const char *find_variable(const char *at, size_t *line) {
 static const char *fault_of_name(const struct env_variable *variable, char next) {
     if (next != '=') {
         return "there is no = in this line: a variable is written NAME=VALUE, and a value of "
-               "several lines stands in double quotes";
+               "several lines needs double quotes";
     }
     if (variable->name_len == 0) {
         return "there is no name before the =";
     }
     for (size_t i = 0; i < variable->name_len; i++) {
         if (strchr(BLANKS, variable->name[i]) != NULL) {
-            return "a blank stands in the name: a variable is written NAME=VALUE";
+            return "the name contains a blank: a variable is written NAME=VALUE";
         }
     }
     if (variable->name_len == 8 && begins(variable->name, "sops_mac")) {

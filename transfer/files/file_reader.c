@@ -33,7 +33,7 @@ char *file_word(const char *text, size_t len) {
 
 /* Refuses an invalid name, and reports its first invalid character. */
 static void judge_name(struct moved_secret *secret) {
-    static const char rule[] = "secrets are named with letters, digits and /_+=.@- only.";
+    static const char rule[] = "a name may contain only letters, digits and /_+=.@-";
     const char *name = secret->record->name;
 
     if (secret->problem[0] != '\0' || secret_name_is_valid(name)) {
@@ -91,16 +91,18 @@ static void judge_text(struct moved_secret *secret, const char *text, size_t len
         bool is_first; /* matches only at the start of the value */
         const char *note;
     } signs[] = {
-        {"${", false, "Its value has ${, which is taken as it stands: nothing is filled in."},
-        {"{{", false, "Its value has {{, which is taken as it stands: nothing is filled in."},
+        {"${", false, "Its value contains ${, which is stored literally and not expanded."},
+        {"{{", false, "Its value contains {{, which is stored literally and not expanded."},
         {"op://", true, "Its value is a reference to 1Password, which `op inject` resolves."},
         {"encrypted:", true, "Its value may be encrypted by dotenvx: `dotenvx get` decrypts it."},
         {"<hidden-by-infisical>", true,
          "Its value is a placeholder: Infisical did not let the exporting user read the secret."},
-        {"\xC2\xA0", false, "Its value has a no-break space, as texts of web pages have."},
-        {"\xE2\x80\x8B", false, "Its value has an invisible blank, as texts of web pages have."},
+        {"\xC2\xA0", false, "Its value has a no-break space, perhaps copied from a web page."},
+        {"\xE2\x80\x8B", false,
+         "Its value has an invisible blank, perhaps copied from a web page."},
         {"\xEF\xBF\xBD", false,
-         "Its value has the character U+FFFD: a program has put it where it could not read one."},
+         "Its value has the character U+FFFD, which replaces a character that some program could "
+         "not decode."},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(signs); i++) {
@@ -125,7 +127,7 @@ bool file_secret_set_value(struct moved_secret *secret, const char *id, bool is_
                                           .len = len};
 
     if (len > LIMIT_VALUE) {
-        moved_secret_refuse(secret, "Its value has %zu bytes, and secrets have at most %d.", len,
+        moved_secret_refuse(secret, "Its value has %zu bytes, but the limit is %d.", len,
                             LIMIT_VALUE);
         return true;
     }
@@ -188,11 +190,11 @@ bool file_secret_tag(struct moved_secret *secret, const char *key, const char *v
         json_text_characters(value, strlen(value)) > LIMIT_TAG_VALUE) {
         why = "is too long or has no name";
     } else if (tag_key_is_reserved(key) || !tag_text_is_valid(key) || !tag_text_is_valid(value)) {
-        why = "has characters or a name that no tag can have";
+        why = "has invalid characters or a reserved name";
     } else if (secret->record->n_tags == LIMIT_TAGS) {
-        why = "is one more than a secret can have";
+        why = "exceeds the limit of tags";
     } else if (has_tag(secret, key)) {
-        why = "comes twice";
+        why = "occurs twice";
     }
     if (why == NULL) {
         return moved_secret_tag(secret, key, value);

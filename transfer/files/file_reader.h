@@ -57,7 +57,7 @@ MUSTCHECK bool file_secret_tag(struct moved_secret *secret, const char *key, con
 MUSTCHECK bool file_decode(const struct secret *text, struct secret *ret);
 
 #define FILE_IS_NOT_UTF8                                                                           \
-    "this is no UTF-8: save the file as UTF-8 (in a spreadsheet: \"CSV UTF-8\")"
+    "the text is not UTF-8: save the file as UTF-8 (in a spreadsheet: \"CSV UTF-8\")"
 #define FILE_IS_SOPS                                                                               \
     "the file is encrypted by sops: decrypt it, as in `sops decrypt FILE | redoubt import ... -`"
 

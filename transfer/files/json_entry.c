@@ -7,14 +7,9 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Returns false if the member is absent or null. */
-static bool find(const struct raw_json *object, const char *name, struct raw_json *ret) {
-    return raw_json_member(object, name, ret) && raw_json_kind(ret) != RAW_NULL;
-}
-
 static bool find_either(const struct raw_json *object, const char *name, const char *other,
                         struct raw_json *ret) {
-    return find(object, name, ret) || find(object, other, ret);
+    return raw_json_find(object, name, ret) || raw_json_find(object, other, ret);
 }
 
 /* Finds the key of an Infisical entry. Returns false if the entry has a name, or no key. */
@@ -22,7 +17,7 @@ static bool find_key(const struct raw_json *entry, struct raw_json *ret) {
     struct raw_json name;
 
     return !find_either(entry, "Name", "name", &name) &&
-           (find_either(entry, "key", "Key", ret) || find(entry, "secretKey", ret));
+           (find_either(entry, "key", "Key", ret) || raw_json_find(entry, "secretKey", ret));
 }
 
 static bool find_string(const struct raw_json *entry, struct raw_json *ret) {
@@ -66,7 +61,7 @@ static bool read_text(const struct raw_json *entry, const char *name, struct sec
     struct raw_json value;
 
     *ret = (struct secret){NULL, 0};
-    return !find(entry, name, &value) || raw_json_kind(&value) != RAW_STRING ||
+    return !raw_json_find(entry, name, &value) || raw_json_kind(&value) != RAW_STRING ||
            raw_json_string(&value, ret);
 }
 
@@ -96,7 +91,7 @@ static bool read_description(struct moved_secret *secret, const struct raw_json 
         return true;
     }
     if (raw_json_kind(&value) != RAW_STRING) {
-        moved_secret_refuse(secret, "Its Description is no string.");
+        moved_secret_refuse(secret, "Its Description is not a string.");
         return true;
     }
     if (!raw_json_string(&value, &text)) {
@@ -109,23 +104,17 @@ static bool read_description(struct moved_secret *secret, const struct raw_json 
 
 static bool read_tag(struct moved_secret *secret, const struct raw_json *tag) {
     struct raw_json key, value;
-    struct secret key_text, value_text;
+    struct secret key_text = {NULL, 0}, value_text = {NULL, 0};
     bool is_good;
 
-    if (!find(tag, "Key", &key) || !find(tag, "Value", &value) ||
+    if (!raw_json_find(tag, "Key", &key) || !raw_json_find(tag, "Value", &value) ||
         raw_json_kind(&key) != RAW_STRING || raw_json_kind(&value) != RAW_STRING) {
-        moved_secret_refuse(secret, "One of its Tags is no object with a Key and a Value.");
+        moved_secret_refuse(secret, "One of its Tags is not an object with a Key and a Value.");
         return true;
     }
-    if (!raw_json_string(&key, &key_text)) {
-        return false;
-    }
-    is_good = raw_json_string(&value, &value_text);
-    if (is_good) {
-        is_good =
-            file_secret_tag(secret, (const char *)key_text.data, (const char *)value_text.data);
-        secret_fini(&value_text);
-    }
+    is_good = raw_json_string(&key, &key_text) && raw_json_string(&value, &value_text) &&
+              file_secret_tag(secret, (const char *)key_text.data, (const char *)value_text.data);
+    secret_fini(&value_text);
     secret_fini(&key_text);
     return is_good;
 }
@@ -135,11 +124,11 @@ static bool read_tags(struct moved_secret *secret, const struct raw_json *entry)
     struct raw_json_items items;
     bool is_good = true;
 
-    if (!find(entry, "Tags", &tags)) {
+    if (!raw_json_find(entry, "Tags", &tags)) {
         return true;
     }
     if (raw_json_kind(&tags) != RAW_ARRAY) {
-        moved_secret_refuse(secret, "Its Tags are no array.");
+        moved_secret_refuse(secret, "Its Tags are not an array.");
         return true;
     }
     items = raw_json_items(&tags);
@@ -155,7 +144,7 @@ static bool read_slugs(struct moved_secret *secret, const struct raw_json *entry
     struct raw_json_items items;
     bool is_good = true;
 
-    if (!find(entry, "tags", &tags)) {
+    if (!raw_json_find(entry, "tags", &tags)) {
         return true;
     }
     items = raw_json_items(&tags);
@@ -175,24 +164,18 @@ static bool read_slugs(struct moved_secret *secret, const struct raw_json *entry
 /* Adds a note for each member that is not imported. */
 static void note_others(struct moved_secret *secret, const struct raw_json *entry, bool has_key) {
     static const char *const of_keys[] = {
-        "key",  "Key",       "secretKey", "secretPath", "comment", "secretComment",        "tags",
-        "type", "workspace", "_id",       "id",         "Etag",    "skipMultilineEncoding"};
-    static const char *const known[] = {"Name",  "name",          "SecretString", "SecretBinary",
-                                        "value", "VersionId",     "Description",  "description",
-                                        "Tags",  "VersionStages", "CreatedDate",  "ARN"};
+        "key",  "Key",       "secretKey", "secretPath", "comment", "secretComment",         "tags",
+        "type", "workspace", "_id",       "id",         "Etag",    "skipMultilineEncoding", NULL};
+    static const char *const known[] = {
+        "Name",        "name", "SecretString",  "SecretBinary", "value", "VersionId", "Description",
+        "description", "Tags", "VersionStages", "CreatedDate",  "ARN",   NULL};
     struct raw_json_items items = raw_json_items(entry);
     struct raw_json name, value, string = {NULL, 0};
 
     (void)find_string(entry, &string);
     while (raw_json_next(&items, &name, &value)) {
-        bool is_known = raw_json_kind(&value) == RAW_NULL || value.text == string.text;
-        for (size_t i = 0; has_key && i < ARRAY_LEN(of_keys) && !is_known; i++) {
-            is_known = raw_json_is(&name, of_keys[i]);
-        }
-        for (size_t i = 0; i < ARRAY_LEN(known) && !is_known; i++) {
-            is_known = raw_json_is(&name, known[i]);
-        }
-        if (!is_known) {
+        if (raw_json_kind(&value) != RAW_NULL && value.text != string.text &&
+            !raw_json_is_any(&name, known) && !(has_key && raw_json_is_any(&name, of_keys))) {
             moved_secret_note(secret, "Its member %.*s is left out.",
                               (int)(name.len < 40 ? name.len : 40), name.text);
         }
@@ -203,7 +186,7 @@ static bool is_current(const struct raw_json *entry) {
     struct raw_json stages, stage;
     struct raw_json_items items;
 
-    if (!find(entry, "VersionStages", &stages)) {
+    if (!raw_json_find(entry, "VersionStages", &stages)) {
         return true;
     }
     items = raw_json_items(&stages);
@@ -239,7 +222,7 @@ static bool read_binary(struct moved_secret *secret, const struct raw_json *entr
         return false;
     }
     if (bytes.data == NULL) {
-        moved_secret_refuse(secret, "Its SecretBinary is no base64.");
+        moved_secret_refuse(secret, "Its SecretBinary is not base64.");
         return true;
     }
     is_good = set_value(secret, entry, true, &bytes);
@@ -250,18 +233,18 @@ static bool read_binary(struct moved_secret *secret, const struct raw_json *entr
 static bool read_value(struct moved_secret *secret, const struct raw_json *entry) {
     struct raw_json string, binary;
     const bool has_string = find_string(entry, &string);
-    const bool has_binary = find(entry, "SecretBinary", &binary);
+    const bool has_binary = raw_json_find(entry, "SecretBinary", &binary);
     const struct raw_json *value = has_string ? &string : &binary;
     struct secret text;
     bool is_good;
 
     if (has_string == has_binary) {
-        moved_secret_refuse(secret, has_string ? "It has a SecretString and a SecretBinary."
+        moved_secret_refuse(secret, has_string ? "It has both a SecretString and a SecretBinary."
                                                : "It has no SecretString, SecretBinary or value.");
         return true;
     }
     if (!is_current(entry)) {
-        moved_secret_refuse(secret, "This is not its current version.");
+        moved_secret_refuse(secret, "The file holds a version that is not AWSCURRENT.");
         return true;
     }
     if (!json_text_of(value, &text)) {
@@ -338,7 +321,8 @@ struct moved_secret *json_entry_missing(const struct file_text *text,
     secret_fini(&words);
     secret = file_secret_new(text, id.name);
     if (secret != NULL) {
-        moved_secret_refuse(secret, "The file has no value of it: the service could not give one.");
+        moved_secret_refuse(
+            secret, "The file lists it under Errors, because AWS could not return its value.");
     }
     return secret;
 }

@@ -84,10 +84,10 @@ static const char *judge_object(unsigned marks) {
         {SECRET_LIST,
          "this list has no values: `aws secretsmanager batch-get-secret-value` prints them"},
         {NEXT_TOKEN | SECRET_VALUES,
-         "the list is not whole, as its NextToken says: get all pages of it"},
+         "the list has a NextToken, so it is incomplete: fetch all of its pages"},
         {API_VERSION | KIND, "this is a manifest: `redoubt import kubernetes` reads it"},
         {ENCRYPTED | ITEMS, "this is an export of Bitwarden: export it as .csv instead"},
-        {LEASE_ID | DATA, "this is an answer of Vault: its secrets are in its member data"},
+        {LEASE_ID | DATA, "this is a Vault response: import only its member \"data\""},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(signs); i++) {
@@ -117,9 +117,9 @@ static const char *judge_export(const struct raw_json *object) {
         {"AUTHENTIFIANT", RAW_ARRAY, "AUTHENTIFIANT",
          "this is an export of Dashlane: export it as CSV instead"},
         {"terraform_version", RAW_STRING, "lineage",
-         "this is a state of Terraform: import what `terraform output -json` prints"},
+         "this is a Terraform state: import what `terraform output -json` prints"},
         {"terraform_version", RAW_STRING, "format_version",
-         "this is a state or a plan of Terraform: import what `terraform output -json` prints"},
+         "this is a Terraform state or plan: import what `terraform output -json` prints"},
     };
     struct raw_json value;
 
@@ -302,8 +302,8 @@ static enum errc next_as_one(struct file_reader *reader, struct moved_secret **r
         return code;
     }
     if (file->n_documents > 1 || file->state != IN_MEMBERS) {
-        return fail(file, document.text, "only one object of names and values becomes one secret",
-                    err);
+        return fail(file, document.text,
+                    "--as needs a file with exactly one object of names and values", err);
     }
     secret = file_secret_new(file->text, file->text->as_one);
     if (secret == NULL || !set_object(secret, &document)) {

@@ -42,15 +42,11 @@ static enum errc fail(struct kubernetes_file *file, const char *fault, struct er
     return err_set(err, ERR_MALFORMED, "line %zu: %s", file->line, fault);
 }
 
-static bool find(const struct raw_json *object, const char *name, struct raw_json *ret) {
-    return raw_json_member(object, name, ret) && raw_json_kind(ret) != RAW_NULL;
-}
-
 /* Returns the member if it is an object, and otherwise an empty object. */
 static struct raw_json member_of(const struct raw_json *object, const char *name) {
     struct raw_json value;
 
-    return find(object, name, &value) && raw_json_kind(&value) == RAW_OBJECT
+    return raw_json_find(object, name, &value) && raw_json_kind(&value) == RAW_OBJECT
                ? value
                : (struct raw_json){.text = "{}", .len = 2};
 }
@@ -59,7 +55,7 @@ static struct raw_json member_of(const struct raw_json *object, const char *name
 static bool is_kind(const struct raw_json *manifest, const char *kind) {
     struct raw_json value;
 
-    return find(manifest, "kind", &value) && raw_json_kind(&value) == RAW_STRING &&
+    return raw_json_find(manifest, "kind", &value) && raw_json_kind(&value) == RAW_STRING &&
            value.len == strlen(kind) + 2 && strncasecmp(value.text + 1, kind, value.len - 2) == 0;
 }
 
@@ -69,10 +65,10 @@ static void read_metadata(struct kubernetes_file *file) {
     const struct raw_json metadata = member_of(&file->manifest, "metadata");
 
     file->labels = member_of(&metadata, "labels");
-    if (!find(&metadata, "namespace", &file->namespace)) {
+    if (!raw_json_find(&metadata, "namespace", &file->namespace)) {
         file->namespace = (struct raw_json){NULL, 0};
     }
-    if (!find(&metadata, "name", &file->name)) {
+    if (!raw_json_find(&metadata, "name", &file->name)) {
         file->name = (struct raw_json){NULL, 0};
     }
 }
@@ -190,8 +186,8 @@ static bool add_key(struct moved_secret *secret, const struct raw_json *key,
     }
     if (fault == NULL && plain.data == NULL) {
         fault = raw_json_kind(value) == RAW_OBJECT
-                    ? "is no base64, as !!binary has to be"
-                    : "is no base64, as data has to be: plain text belongs in stringData";
+                    ? "is not base64, which !!binary requires"
+                    : "is not base64, which data requires: plain text belongs in stringData";
     }
     if (fault != NULL) {
         moved_secret_refuse(secret, "Its key %.*s %s.", (int)(key->len < 80 ? key->len : 80),
@@ -261,17 +257,15 @@ static bool read_keys(struct kubernetes_file *file, struct moved_secret *secret,
 
 /* Reports values that are not in a mapping under data or stringData, which would be lost. */
 static void judge_members(const struct raw_json *manifest, struct moved_secret *secret) {
-    static const char *const others[] = {"apiVersion", "kind", "metadata", "type", "immutable"};
+    static const char *const others[] = {"apiVersion", "kind",      "metadata",
+                                         "type",       "immutable", NULL};
     struct raw_json_items items = raw_json_items(manifest);
     struct raw_json name, value, inner;
 
     while (raw_json_next(&items, &name, &value)) {
         const int len = (int)(name.len < 40 ? name.len : 40);
-        bool is_harmless = raw_json_kind(&value) == RAW_NULL;
-        for (size_t i = 0; i < ARRAY_LEN(others); i++) {
-            is_harmless = is_harmless || raw_json_is(&name, others[i]);
-        }
-        if (is_harmless) {
+
+        if (raw_json_kind(&value) == RAW_NULL || raw_json_is_any(&name, others)) {
             continue;
         }
         if (!raw_json_is(&name, "data") && !raw_json_is(&name, "stringData")) {
@@ -296,15 +290,15 @@ static const char *judge_type(const struct raw_json *manifest) {
         const char *why;
     } types[] = {
         {"kubernetes.io/service-account-token",
-         "It is a token that Kubernetes makes for a service account."},
-        {"helm.sh/release.v1", "It is a record that Helm keeps of a release."},
+         "It is a service account token, which Kubernetes generates."},
+        {"helm.sh/release.v1", "It is Helm's record of a release."},
     };
     struct raw_json type;
 
-    if (find(manifest, "kind", &type) && !is_kind(manifest, "Secret")) {
+    if (raw_json_find(manifest, "kind", &type) && !is_kind(manifest, "Secret")) {
         return "It has stringData, but its kind is not Secret.";
     }
-    for (size_t i = 0; find(manifest, "type", &type) && i < ARRAY_LEN(types); i++) {
+    for (size_t i = 0; raw_json_find(manifest, "type", &type) && i < ARRAY_LEN(types); i++) {
         if (raw_json_is(&type, types[i].type)) {
             return types[i].why;
         }
@@ -374,7 +368,7 @@ static bool read_binary(struct kubernetes_file *file, struct moved_secret **ret)
             is_good = *ret != NULL && add_labels(file, *ret) &&
                       file_secret_set_value(*ret, NULL, true, plain.data, plain.len);
             if (is_good) {
-                moved_secret_note(*ret, "It is a binary key of a Secret with several.");
+                moved_secret_note(*ret, "It holds one binary key of a Kubernetes Secret.");
             }
         }
         secret_fini(&plain);
@@ -395,7 +389,7 @@ static const char *judge_manifest(const struct raw_json *manifest) {
                                         "OnePasswordItem",       "SopsSecret"};
     struct raw_json value;
 
-    if (find(manifest, "sops", &value)) {
+    if (raw_json_find(manifest, "sops", &value)) {
         return FILE_IS_SOPS;
     }
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
@@ -436,20 +430,21 @@ static enum errc open_manifest(struct kubernetes_file *file, bool *ret, struct e
     if (raw_json_kind(manifest) == RAW_NULL) {
         return OK; /* an empty YAML document */
     }
-    if (is_list && find(manifest, "items", &value)) {
+    if (is_list && raw_json_find(manifest, "items", &value)) {
         /* The depth of the JSON bounds the number of open lists. */
         file->lists[file->n_lists++] = (struct list){
             .items = raw_json_items(&value), .is_of_secrets = is_kind(manifest, "SecretList")};
         return raw_json_kind(&value) == RAW_ARRAY
                    ? OK
-                   : fail(file, "the items of this List are no list: begin each with -", err);
+                   : fail(file, "the items of this List are not a list: begin each with -", err);
     }
     *ret = is_kind(manifest, "Secret") ||
-           (find(manifest, "kind", &value) && find(manifest, "stringData", &value)) ||
+           (raw_json_find(manifest, "kind", &value) &&
+            raw_json_find(manifest, "stringData", &value)) ||
            (file->n_lists > 0 && file->lists[file->n_lists - 1].is_of_secrets &&
-            raw_json_kind(manifest) == RAW_OBJECT && !find(manifest, "kind", &value));
-    if (!*ret && !is_list && !find(manifest, "kind", &value)) {
-        return fail(file, "this is no manifest of Kubernetes: it has no kind", err);
+            raw_json_kind(manifest) == RAW_OBJECT && !raw_json_find(manifest, "kind", &value));
+    if (!*ret && !is_list && !raw_json_find(manifest, "kind", &value)) {
+        return fail(file, "this is not a Kubernetes manifest: it has no kind", err);
     }
     return OK;
 }

@@ -100,7 +100,7 @@ enum errc sealed_file_create(const char *path, const struct sealed_file_key *key
     enum errc code;
 
     if (fd < 0) {
-        return err_set(err, ERR_IO, "cannot make %s: %s", path, strerrordesc_np(errno));
+        return err_set(err, ERR_IO, "cannot create %s: %s", path, strerrordesc_np(errno));
     }
     if (file != NULL) {
         file->path = strdup(path);
@@ -316,7 +316,7 @@ static enum errc open_recovery_line(struct sealed_source *self, const char *line
 
     if (pem == NULL) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s is sealed to a public key: name the private one with --private-key",
+                       "%s is sealed to a public key: give the private key with --private-key",
                        self->path);
     }
     if (len > sizeof(sealed) || !hex_decode(digits, 2 * len, sealed, len)) {
@@ -336,7 +336,7 @@ static enum errc read_head(struct sealed_source *self, const struct sealed_file_
 
     if (fgets(line, sizeof(line), self->in) == NULL || strcmp(line, FIRST_LINE) != 0) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s is no file of redoubt export secrets, or one of a later release",
+                       "%s was not written by `redoubt export secrets`, or needs a later release",
                        self->path);
     }
     if (fgets(line, sizeof(line), self->in) == NULL || fgetc(self->in) != '\n') {
@@ -347,8 +347,8 @@ static enum errc read_head(struct sealed_source *self, const struct sealed_file_
         return open_recovery_line(self, line, key->pem, err);
     }
     if (key->passphrase == NULL) {
-        return err_set(err, ERR_INVALID_PARAMETER, "%s wants its passphrase: --passphrase FILE|-",
-                       self->path);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s needs its passphrase: use --passphrase FILE|-", self->path);
     }
     return passphrase_key_open(line, key->passphrase, self->key, err);
 }

@@ -45,25 +45,16 @@ struct seen {
 };
 
 struct names {
-    struct buf text;   /* all names, each NUL-terminated */
-    struct seen *seen; /* owned */
-    size_t n;
-    size_t room;
+    struct buf text; /* all names, each NUL-terminated */
+    struct buf seen; /* an array of struct seen */
 };
 
 static bool add_name(struct names *names, const char *name, size_t line) {
-    if (names->n == names->room) {
-        const size_t room = names->room == 0 ? 64 : 2 * names->room;
-        struct seen *seen = reallocarray(names->seen, room, sizeof(*seen));
-        if (seen == NULL) {
-            return false;
-        }
-        names->seen = seen;
-        names->room = room;
-    }
-    names->seen[names->n++] = (struct seen){.at = names->text.len, .line = line};
+    const struct seen seen = {.at = names->text.len, .line = line};
+
+    buf_append(&names->seen, &seen, sizeof(seen));
     buf_append(&names->text, name, strlen(name) + 1);
-    return !names->text.failed;
+    return !names->seen.failed && !names->text.failed;
 }
 
 static int compare_seen(const void *left, const void *right) {
@@ -74,17 +65,19 @@ static int compare_seen(const void *left, const void *right) {
 }
 
 static enum errc check_names(struct names *names, struct err *err) {
+    struct seen *seen = (void *)names->seen.data;
+    const size_t n = names->seen.len / sizeof(*seen);
     const struct seen *first = NULL, *again = NULL;
     size_t count = 0;
 
-    for (size_t i = 0; i < names->n; i++) {
-        names->seen[i].name = (const char *)names->text.data + names->seen[i].at;
+    for (size_t i = 0; i < n; i++) {
+        seen[i].name = (const char *)names->text.data + seen[i].at;
     }
-    if (names->n > 1) {
-        qsort(names->seen, names->n, sizeof(*names->seen), compare_seen);
+    if (n > 1) {
+        qsort(seen, n, sizeof(*seen), compare_seen);
     }
-    for (size_t i = 1; i < names->n; i++) {
-        const struct seen *one = &names->seen[i - 1], *other = &names->seen[i];
+    for (size_t i = 1; i < n; i++) {
+        const struct seen *one = &seen[i - 1], *other = &seen[i];
         if (one->name[0] != '\0' && strcmp(one->name, other->name) == 0) {
             count++;
             if (again == NULL || other->at < again->at) {
@@ -100,8 +93,8 @@ static enum errc check_names(struct names *names, struct err *err) {
         return err_set(err, ERR_MALFORMED, "line %zu names the same secret twice", first->line);
     }
     return err_set(err, ERR_MALFORMED,
-                   "lines %zu and %zu name the same secret%s: give one another name or take it out",
-                   first->line, again->line, count > 1 ? ", and others do so too" : "");
+                   "lines %zu and %zu name the same secret%s: rename or remove one of them",
+                   first->line, again->line, count > 1 ? ", and there are more duplicates" : "");
 }
 
 static enum errc go_through(struct file_reader *reader, struct names *names, struct err *err) {
@@ -122,7 +115,7 @@ static enum errc go_through(struct file_reader *reader, struct names *names, str
 
 static enum errc check(struct file_text text, enum secret_file_format format, uint64_t *ret_n,
                        struct err *err) {
-    struct names names = {.n = 0};
+    struct names names;
     struct file_reader *reader;
     enum errc code;
 
@@ -132,13 +125,14 @@ static enum errc check(struct file_text text, enum secret_file_format format, ui
         return err_default(err, ERR_NO_MEMORY);
     }
     buf_init(&names.text, SIZE_MAX);
+    buf_init(&names.seen, SIZE_MAX);
     code = go_through(reader, &names, err);
     if (code == OK) {
         code = check_names(&names, err);
     }
-    *ret_n = names.n;
+    *ret_n = names.seen.len / sizeof(struct seen);
     buf_fini(&names.text);
-    free(names.seen);
+    buf_fini(&names.seen);
     reader_free(reader);
     return code;
 }
@@ -204,7 +198,7 @@ static enum errc decode(struct secret *bytes, enum secret_file_format format,
     }
     text->data = (const char *)bytes->data;
     if (bytes->len == strspn(text->data, " \t\r\n")) {
-        return err_set(err, ERR_MALFORMED, "there is nothing in it");
+        return err_set(err, ERR_MALFORMED, "the file is empty");
     }
     if (format != SECRET_FILE_CSV) {
         text->had_mixed_line_ends = has_mixed_line_ends(text->data);

@@ -67,20 +67,20 @@ const char *spreadsheet_damage(const char *text, size_t len) {
         return "a number that a spreadsheet has rounded";
     }
     if (is_date(text, len)) {
-        return "a date that a spreadsheet has made of something else";
+        return "text that a spreadsheet has turned into a date";
     }
     if (is_error(text, len)) {
-        return "the error of a formula, or a column that was too narrow";
+        return "a formula error, or the ### of a narrow column";
     }
     if (len >= 3 && strncmp(text, "=\"", 2) == 0 && text[len - 1] == '"') {
-        return "a formula that keeps a text from being changed";
+        return "text that a spreadsheet has wrapped in a formula";
     }
     if (len >= 2 && *text == '\'' && strchr("=+-@", text[1]) != NULL) {
-        return "a text with an apostrophe before it that keeps it from being a formula";
+        return "text that a spreadsheet has escaped with an apostrophe";
     }
     if (strstr(text, "&amp;") != NULL || strstr(text, "&lt;") != NULL ||
         strstr(text, "&gt;") != NULL || strstr(text, "&quot;") != NULL) {
-        return "HTML, as LastPass writes & and < when it exports";
+        return "HTML escapes, which LastPass writes for & and <";
     }
     return NULL;
 }

@@ -138,10 +138,11 @@ static void write_event(struct yaml_writer *writer, const yaml_event_t *event, s
 
 /* An unrendered template is the usual reason for invalid YAML. */
 static enum errc fail(const char *text, size_t line, const char *fault, struct err *err) {
-    return err_set(err, ERR_MALFORMED, "line %zu: %s%s", line, fault,
-                   strstr(text, "{{") != NULL
-                       ? "; a template has to be filled in first, as `helm template` does"
-                       : "");
+    return err_set(
+        err, ERR_MALFORMED, "line %zu: %s%s", line, fault,
+        strstr(text, "{{") != NULL
+            ? "; if this is a template, render it first, for example with `helm template`"
+            : "");
 }
 
 /* libyaml compares each %TAG directive with all earlier ones of the document, and copies a
@@ -182,7 +183,7 @@ static size_t line_of_problem(const yaml_parser_t *parser, const char *text, siz
 
 static const char *describe_problem(const yaml_parser_t *parser) {
     if (parser->problem == NULL) {
-        return "this is no YAML";
+        return "this is not valid YAML";
     }
     return strstr(parser->problem, "cannot start any token") == NULL
                ? parser->problem

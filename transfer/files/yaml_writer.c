@@ -269,12 +269,7 @@ static bool is_lenient(struct yaml_writer *writer) {
     }
     key.text = (const char *)writer->out->data + member_at(writer, count_members(writer) - 1)->at;
     key.len = member_at(writer, count_members(writer) - 1)->key_len;
-    for (const char *const *name = writer->lenient; *name != NULL; name++) {
-        if (raw_json_is(&key, *name)) {
-            return true;
-        }
-    }
-    return false;
+    return raw_json_is_any(&key, writer->lenient);
 }
 
 void yaml_writer_open(struct yaml_writer *writer, size_t line, const char *anchor,
@@ -282,7 +277,7 @@ void yaml_writer_open(struct yaml_writer *writer, size_t line, const char *ancho
     struct level level = {.is_mapping = is_mapping, .is_empty = true};
 
     if (yaml_writer_expects_key(writer)) {
-        writer->fault = "a key is expected here, and no object or list";
+        writer->fault = "a key must be plain text, not an object or a list";
         return;
     }
     if (writer->depth == RAW_JSON_DEPTH) {

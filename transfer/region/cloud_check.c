@@ -124,21 +124,15 @@ static enum errc tell(const struct cloud_context *context, const char *account,
                       const Redoubt__ItemVerdict *verdict, struct err *err) {
     LOG_WARN("cloud.found", F_STR("region", context->name), F_STR("secret", pair->secret->name),
              F_STR("detail", verdict->verdict == REDOUBT__VERDICT__VERDICT_PROMOTED
-                                 ? "its replica there is a secret of its own now"
+                                 ? "the replica in AWS has become a standalone secret"
                              : verdict->verdict == REDOUBT__VERDICT__VERDICT_CHANGED_THERE
-                                 ? "somebody has changed or deleted its replica there"
-                                 : "its replica there has another revision"));
+                                 ? "somebody has changed or deleted the replica in AWS"
+                                 : "the replica in AWS has an unexpected revision"));
     return verdict->verdict == REDOUBT__VERDICT__VERDICT_STALE
                ? tell_newer(context, account, pair, verdict, err)
            : verdict->verdict == REDOUBT__VERDICT__VERDICT_PROMOTED
                ? tell_promotion(context, account, pair, there, err)
                : tell_answer(context, account, pair, verdict, err);
-}
-
-static void set_verdict(Redoubt__ItemVerdict *ret, Redoubt__Verdict verdict) {
-    redoubt__item_verdict__init(ret);
-    ret->has_verdict = true;
-    ret->verdict = verdict;
 }
 
 /* Returns true and a verdict if the replica differs from its link. `there` is NULL if the replica
@@ -148,7 +142,9 @@ static bool judge(const struct cloud_context *context, const struct pair *pair,
     struct replica_mark mark;
     char found[REPLICA_FINGERPRINT + 1];
 
-    set_verdict(ret, REDOUBT__VERDICT__VERDICT_CHANGED_THERE);
+    redoubt__item_verdict__init(ret);
+    ret->has_verdict = true;
+    ret->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
     if (there == NULL || there->has_deletion_ms) {
         return true;
     }
@@ -173,22 +169,6 @@ static bool judge(const struct cloud_context *context, const struct pair *pair,
     ret->verdict = REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     return mark.generation < pair->link->generation || mark.revision < pair->link->acked_revision ||
            mark.fingerprint[0] == '\0';
-}
-
-/* Returns an owned secret in *ret, or NULL if the service has no secret of that name. */
-static enum errc describe(const struct cloud_context *context, const char *name,
-                          struct moved_secret **ret, struct err *err) {
-    json_t *answer = NULL;
-    enum errc code = service_call(context->client, "DescribeSecret",
-                                  json_pack("{s:s}", "SecretId", name), &answer, err);
-
-    *ret = NULL;
-    if (code == OK) {
-        *ret = service_secret_read(answer);
-        code = *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
-        json_decref(answer);
-    }
-    return code == ERR_RESOURCE_NOT_FOUND ? OK : code;
 }
 
 /* Returns true if the link is settled at the same revision as when the follow-up began, which means
@@ -231,8 +211,9 @@ static enum errc confirm(const struct cloud_context *context, struct followups *
     struct moved_secret *there = NULL;
     struct pair pair = {.secret = NULL};
     Redoubt__ItemVerdict verdict;
-    enum errc code = describe(context, followup->name, &there, err);
+    enum errc code = service_secret_describe(context->client, followup->name, &there, err);
 
+    code = code == ERR_RESOURCE_NOT_FOUND ? OK : code;
     if (code != OK && !service_ends_all(code)) {
         followups_refuse(followups, context, followup, err->message);
         return OK;

@@ -25,7 +25,8 @@ struct followup *followups_find(const struct followups *followups, const char *a
     return NULL;
 }
 
-bool followup_is_outdated(const struct followup *followup) {
+/* Returns true if the secret's local replica is missing or out of date. */
+static bool followup_is_outdated(const struct followup *followup) {
     return followup->kind == FOLLOWUP_PULL || followup->kind == FOLLOWUP_DROP;
 }
 

@@ -65,8 +65,6 @@ void followups_end(struct followups *followups, struct followup *followup);
 void followups_refuse(struct followups *followups, const struct cloud_context *context,
                       struct followup *followup, const char *reason);
 
-/* Returns true if the secret's local replica is missing or out of date. */
-bool followup_is_outdated(const struct followup *followup);
 /* Returns the time up to which all changes have arrived, taking open follow-ups into account. */
 int64_t followups_complete_ms(const struct followups *followups);
 void followups_report(const struct followups *followups, struct ship_unreadable *ret);

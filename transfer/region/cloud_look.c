@@ -1,5 +1,6 @@
 #include "transfer/region/cloud_look.h"
 
+#include "base/bytes.h"
 #include "model/policy_pattern.h"
 #include "storage/origin.h"
 #include "storage/view_names.h"
@@ -36,18 +37,13 @@ struct looking {
     bool is_whole;  /* examine every entry, not only the changed ones */
     unsigned pages;
     int64_t newest_ms, last_ms;
-    /* The hashes of the listed names. */
-    uint64_t *seen; /* owned */
-    size_t n_seen, room;
+    struct buf seen; /* the uint64_t hashes of the listed names */
     struct err *err;
 };
 
 static uint64_t hash_name(const char *name) {
-    uint64_t hash = 0xcbf29ce484222325;
+    const uint64_t hash = fnv1a(FNV1A_START, name, strlen(name));
 
-    for (const char *at = name; *at != '\0'; at++) {
-        hash = (hash ^ (uint8_t)*at) * 0x100000001b3;
-    }
     return hash ^ hash >> 29;
 }
 
@@ -58,24 +54,18 @@ static int by_number(const void *a, const void *b) {
 }
 
 static bool note_name(struct looking *looking, const char *name) {
-    if (looking->n_seen == looking->room) {
-        const size_t room = looking->room > 0 ? 2 * looking->room : PAGE;
-        uint64_t *seen = reallocarray(looking->seen, room, sizeof(*seen));
-        if (seen == NULL) {
-            return false;
-        }
-        looking->seen = seen;
-        looking->room = room;
-    }
-    looking->seen[looking->n_seen++] = hash_name(name);
-    return true;
+    const uint64_t hash = hash_name(name);
+
+    buf_append(&looking->seen, &hash, sizeof(hash));
+    return !looking->seen.failed;
 }
 
 static bool was_seen(const struct looking *looking, const char *name) {
     const uint64_t hash = hash_name(name);
 
-    return looking->n_seen > 0 && bsearch(&hash, looking->seen, looking->n_seen,
-                                          sizeof(*looking->seen), by_number) != NULL;
+    return looking->seen.len > 0 &&
+           bsearch(&hash, looking->seen.data, looking->seen.len / sizeof(hash), sizeof(hash),
+                   by_number) != NULL;
 }
 
 static bool is_wanted(const struct cloud_context *context, const char *name) {
@@ -278,8 +268,8 @@ static enum errc check_many(struct looking *looking) {
     return tally.n_missing > MANY && tally.n_missing * 2 > tally.n
                ? err_set(looking->err, ERR_INVALID_REQUEST,
                          "%" PRIu64 " of %" PRIu64
-                         " secrets are not there any more. Their replicas here stay. Are these the "
-                         "credentials of the right account? Else promote the replicas",
+                         " secrets are missing in AWS, so their replicas are kept. Check that the "
+                         "credentials are for the right account. If they are, promote the replicas",
                          tally.n_missing, tally.n)
                : OK;
 }
@@ -353,16 +343,18 @@ static bool forget_unlisted(struct looking *looking) {
 /* Follows up on the replicas and links whose secrets have left the list. This is skipped while the
  * set of names is unchanged. */
 static enum errc look_for_gone(struct looking *looking) {
-    uint64_t names = looking->n_seen;
+    uint64_t *seen = (void *)looking->seen.data;
+    const size_t n_seen = looking->seen.len / sizeof(*seen);
+    uint64_t names = n_seen;
     enum errc code;
 
-    for (size_t i = 0; i < looking->n_seen; i++) {
-        names += looking->seen[i];
+    for (size_t i = 0; i < n_seen; i++) {
+        names += seen[i];
     }
-    if (looking->n_seen > 0) {
-        qsort(looking->seen, looking->n_seen, sizeof(*looking->seen), by_number);
+    if (n_seen > 0) {
+        qsort(seen, n_seen, sizeof(*seen), by_number);
     }
-    looking->look->n_listed = looking->n_seen;
+    looking->look->n_listed = n_seen;
     if (!forget_unlisted(looking) && names == looking->look->names && !looking->is_whole) {
         return OK;
     }
@@ -454,8 +446,10 @@ enum errc cloud_look(const struct cloud_context *context, struct cloud_look *loo
                               .is_whole = is_whole,
                               .is_to_end = is_whole || now_ms >= look->end_at_ms,
                               .err = err};
-    enum errc code = read_all(&looking, now_ms);
+    enum errc code;
 
+    buf_init(&looking.seen, SIZE_MAX);
+    code = read_all(&looking, now_ms);
     look->n_brought = looking.following.n_brought;
     if (looking.following.doubts_list) {
         look->names = look->end_at_ms = 0;
@@ -472,6 +466,6 @@ enum errc cloud_look(const struct cloud_context *context, struct cloud_look *loo
         look->complete_ms = followups_complete_ms(&look->followups);
         code = cloud_say_complete(context, look->complete_ms, err);
     }
-    free(looking.seen);
+    buf_fini(&looking.seen);
     return code;
 }

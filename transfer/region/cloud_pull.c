@@ -264,7 +264,7 @@ static bool is_usable(const struct cloud_context *context, struct moved_secret *
         fail(pull, pull->is_missing ? PULL_BEHIND : PULL_REFUSED, secret->problem);
     } else if (!pull->accepts_older && here != NULL &&
                secret->record->changed_ms < here->changed_ms) {
-        fail(pull, PULL_BEHIND, "The service hands over an older state than the replica has.");
+        fail(pull, PULL_BEHIND, "The service returns an older state than the replica has.");
     }
     return pull->outcome == PULL_READ;
 }
@@ -321,7 +321,8 @@ static enum errc bring(const struct cloud_context *context, struct moved_secret 
     judge_verdict(context, (*secret)->record->name, verdict, pull);
     if (pull->outcome == PULL_READ && !pull->accepts_older &&
         lacks_listed_change((*secret)->record, bringing)) {
-        fail(pull, PULL_BEHIND, "The service lists a later change than it hands over.");
+        fail(pull, PULL_BEHIND,
+             "The service lists a recent change, but still returns the older state.");
     }
     return OK;
 }

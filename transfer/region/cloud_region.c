@@ -131,7 +131,7 @@ static enum errc get_client(struct cloud_region *region, struct service_client *
     }
     if (!count_calls(region, service)) {
         return err_set(err, ERR_LIMIT_EXCEEDED,
-                       "the budget of %llu calls a day is used up; it grows again by the minute",
+                       "the budget of %llu calls a day is used up; it refills gradually",
                        (unsigned long long)region->address.calls_per_day);
     }
     if (*client == NULL) {
@@ -161,7 +161,7 @@ static enum errc still_leads(void *arg, struct err *err) {
     const struct cloud_region *region = arg;
     enum errc code = node_confirm_leading(*region->options->node, region->options->world);
 
-    return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "this node does not lead any more");
+    return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "this node is no longer the leader");
 }
 
 /* --- the reader --- */
@@ -263,7 +263,9 @@ static bool is_away(struct cloud_region *region, char reason[SHIP_ERROR + 1]) {
     CHECK(pthread_mutex_lock(&region->lock) == 0);
     is_looked_at = region->is_looked_at;
     (void)snprintf(reason, SHIP_ERROR + 1, "%s",
-                   region->reason[0] != '\0' ? region->reason : "what it has is being looked at");
+                   region->reason[0] != '\0'
+                       ? region->reason
+                       : "the first scan of the secrets in AWS has not finished");
     CHECK(pthread_mutex_unlock(&region->lock) == 0);
     return !is_looked_at;
 }
@@ -365,7 +367,7 @@ void cloud_region_take(struct cloud_region *region, struct peer_call *call) {
         ticker_wake(&region->writer);
     } else {
         call->code = ERR_BUSY;
-        (void)snprintf(call->error, sizeof(call->error), "too many calls wait");
+        (void)snprintf(call->error, sizeof(call->error), "too many batches are queued for AWS");
         peer_client_give_back(region->options->client, call);
     }
 }

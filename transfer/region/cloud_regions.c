@@ -164,8 +164,9 @@ static bool take(void *arg, struct peer_call *call) {
     if (strcmp(call->path, WIRE_PATH) != 0) {
         const bool asks_notices = strcmp(call->path, "/v1/promotions/notices") == 0;
         answer(regions, call, asks_notices ? 200 : 404,
-               asks_notices ? "{\"notices\":\"none\"}"
-                            : "this region is AWS Secrets Manager, which cannot be asked that");
+               asks_notices
+                   ? "{\"notices\":\"none\"}"
+                   : "this region is AWS Secrets Manager, which does not support this request");
         return true;
     }
     CHECK(pthread_mutex_lock(&regions->lock) == 0);
@@ -175,7 +176,7 @@ static bool take(void *arg, struct peer_call *call) {
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
     if (region == NULL) {
-        answer(regions, call, 503, "it is being closed");
+        answer(regions, call, 503, "the connection to AWS is being closed");
     }
     return true;
 }

@@ -123,7 +123,7 @@ static Redoubt__Verdict recordable(const struct cloud_context *context, struct r
         return REDOUBT__VERDICT__VERDICT_LATER;
     }
     LOG_WARN("cloud.left", F_STR("region", context->name), F_STR("secret", memo->name),
-             F_STR("detail", "AWS keeps refusing to remove the replica. Delete it there"));
+             F_STR("detail", "AWS keeps refusing to remove the replica. Delete it in AWS"));
     memo->is_scheduled = false;
     memo->refusal = 0;
     return REDOUBT__VERDICT__VERDICT_APPLIED;
@@ -166,7 +166,8 @@ static enum errc run_item(const struct replica_batch *batch, Redoubt__WireItem *
 
     if (!item->has_kind || item->account == NULL || item->name == NULL || item->suffix == NULL ||
         (is_upsert && item->secret == NULL)) {
-        return err_set(err, ERR_MALFORMED, "an item without a name");
+        return err_set(err, ERR_MALFORMED,
+                       "an item lacks its kind, account, name, suffix or secret");
     }
     code = read_link(batch->context, item, &link);
     if (code != OK) {

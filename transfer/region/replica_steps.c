@@ -116,22 +116,16 @@ static bool is_behind(const struct writing *writing) {
 }
 
 enum errc writing_look(struct writing *writing) {
-    json_t *answer = NULL;
     enum errc code;
 
     writing->read_ms = writing_now_ms(writing);
-    code = service_call(writing->write->client, "DescribeSecret",
-                        json_pack("{s:s}", "SecretId", writing->item->name), &answer, writing->err);
     moved_secret_free(writing->there);
-    writing->there = code == OK ? service_secret_read(answer) : NULL;
+    code = service_secret_describe(writing->write->client, writing->item->name, &writing->there,
+                                   writing->err);
     writing->is_marked = writing->has_changed = false;
     writing->labels.n = 0;
-    json_decref(answer);
     if (code != OK && code != ERR_RESOURCE_NOT_FOUND) {
         return writing_refuse(writing, "DescribeSecret", code);
-    }
-    if (code == OK && writing->there == NULL) {
-        return err_default(writing->err, ERR_NO_MEMORY);
     }
     if (writing->there != NULL) {
         writing->is_marked = replica_mark_read(writing->there->record, &writing->mark);
@@ -177,26 +171,33 @@ enum errc writing_require(struct writing *writing, const char *operation, json_t
     return judge_required(writing, operation, request(writing, operation, in));
 }
 
-static json_t *value_of(const struct writing *writing, const char *id, const char **ret_member) {
+static const Redoubt__WireValue *find_value(const struct writing *writing, const char *id) {
     for (size_t i = 0; i < writing->item->n_values; i++) {
-        const Redoubt__WireValue *value = writing->item->values[i];
-        struct buf text;
-        json_t *json;
-        if (strcmp(value->version_id, id) != 0) {
-            continue;
+        if (strcmp(writing->item->values[i]->version_id, id) == 0) {
+            return writing->item->values[i];
         }
-        if (value->kind == REDOUBT__VALUE_KIND__VALUE_STRING) {
-            *ret_member = "SecretString";
-            return json_stringn((const char *)value->plaintext.data, value->plaintext.len);
-        }
-        *ret_member = "SecretBinary";
-        buf_init(&text, LIMIT_VALUE_MOST * 2);
-        base64_encode(&text, value->plaintext.data, value->plaintext.len);
-        json = json_stringn((const char *)text.data, text.len);
-        buf_fini(&text);
-        return json;
     }
     return NULL;
+}
+
+static json_t *value_of(const struct writing *writing, const char *id, const char **ret_member) {
+    const Redoubt__WireValue *value = find_value(writing, id);
+    struct buf text;
+    json_t *json;
+
+    if (value == NULL) {
+        return NULL;
+    }
+    if (value->kind == REDOUBT__VALUE_KIND__VALUE_STRING) {
+        *ret_member = "SecretString";
+        return json_stringn((const char *)value->plaintext.data, value->plaintext.len);
+    }
+    *ret_member = "SecretBinary";
+    buf_init(&text, LIMIT_VALUE_MOST * 2);
+    base64_encode(&text, value->plaintext.data, value->plaintext.len);
+    json = json_stringn((const char *)text.data, text.len);
+    buf_fini(&text);
+    return json;
 }
 
 /* A removal has no revision of its own. */
@@ -379,15 +380,6 @@ enum errc writing_put_versions(struct writing *writing) {
     return code;
 }
 
-static bool has_value(const struct writing *writing, const char *id) {
-    for (size_t i = 0; i < writing->item->n_values; i++) {
-        if (strcmp(writing->item->values[i]->version_id, id) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A NULL `to` removes the label. */
 static enum errc move_label(struct writing *writing, const char *label, const char *to) {
     const char *at = stages_find(&writing->labels, label);
@@ -400,7 +392,8 @@ static enum errc move_label(struct writing *writing, const char *label, const ch
     code = request(writing, "UpdateSecretVersionStage",
                    json_pack("{s:s,s:s,s:s*,s:s*}", "SecretId", writing->item->name, "VersionStage",
                              label, "RemoveFromVersionId", at, "MoveToVersionId", to));
-    if (to != NULL && version_find(writing->there->record, to) == NULL && !has_value(writing, to) &&
+    if (to != NULL && version_find(writing->there->record, to) == NULL &&
+        find_value(writing, to) == NULL &&
         (code == ERR_RESOURCE_NOT_FOUND || code == ERR_INVALID_PARAMETER)) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_NEED_VALUES;
         return OK;

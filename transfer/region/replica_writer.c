@@ -407,7 +407,7 @@ static enum errc remove_replica(struct writing *writing) {
     } else if (is_there) {
         LOG_WARN("cloud.left", F_STR("region", service_client_region(writing->write->client)),
                  F_STR("secret", name),
-                 F_STR("detail", "somebody has changed the replica there, so it stays"));
+                 F_STR("detail", "somebody has changed the replica in AWS, so it is not deleted"));
         code = writing_require(writing, "UntagResource",
                                json_pack("{s:s,s:[s]}", "SecretId", name, "TagKeys", REPLICA_TAG));
     }

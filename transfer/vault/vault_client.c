@@ -20,18 +20,19 @@ struct meaning {
 static const struct meaning *find_meaning(long status) {
     static const struct meaning meanings[] = {
         {403, ERR_ACCESS_DENIED, false, "permission denied"},
-        {404, ERR_RESOURCE_NOT_FOUND, false, "nothing is there"},
-        {412, ERR_UNAVAILABLE, true, "this node does not have the latest data yet"},
-        {429, ERR_THROTTLING, true, "it allows no more calls at the moment"},
-        {472, ERR_UNAVAILABLE, false, "it is a secondary for disaster recovery; ask the primary"},
-        {473, ERR_UNAVAILABLE, true, "this node is a standby"},
+        {404, ERR_RESOURCE_NOT_FOUND, false, "the path does not exist"},
+        {412, ERR_UNAVAILABLE, true, "the Vault node does not have the latest data yet"},
+        {429, ERR_THROTTLING, true, "its rate limit is reached"},
+        {472, ERR_UNAVAILABLE, false,
+         "it is a disaster recovery secondary; use the primary's address"},
+        {473, ERR_UNAVAILABLE, true, "the Vault node is a standby"},
         {500, ERR_INTERNAL_SERVICE, true, "internal server error"},
-        {502, ERR_UNAVAILABLE, true, "what Vault depends on has failed"},
+        {502, ERR_UNAVAILABLE, true, "a service that Vault depends on has failed"},
         {503, ERR_UNAVAILABLE, true, "it is sealed or under maintenance"},
-        {504, ERR_UNAVAILABLE, true, "what stands before Vault got no answer in time"},
+        {504, ERR_UNAVAILABLE, true, "a proxy in front of Vault timed out"},
     };
     static const struct meaning redirection = {
-        0, ERR_UNAVAILABLE, false, "it refers to another address; use the active node's"};
+        0, ERR_UNAVAILABLE, false, "it redirects the request; use the address of the active node"};
     static const struct meaning refusal = {0, ERR_INVALID_REQUEST, false, "refused"};
 
     for (size_t i = 0; i < ARRAY_LEN(meanings); i++) {
@@ -153,7 +154,7 @@ static enum errc call(struct vault_client *client, const struct vault_read *read
         return err_default(err, ERR_NO_MEMORY);
     }
     if (answer.body.len == answer.body.cap) { /* the body may have been cut off */
-        return err_set(err, ERR_LIMIT_EXCEEDED, "%s: Vault's answer is too long", read->path);
+        return err_set(err, ERR_LIMIT_EXCEEDED, "%s: Vault's response is too long", read->path);
     }
     if (code == OK) {
         return judge(client, read, &answer, attempt, err);
@@ -213,7 +214,7 @@ static enum errc find_data(const struct vault_client *client, const struct buf *
 
     if (raw_json_check(answer->data, answer->len, &whole, NULL) != OK ||
         !raw_json_member(&whole, "data", ret)) {
-        return err_set(err, ERR_UNAVAILABLE, "what answers at %s is no Vault", client->place->url);
+        return err_set(err, ERR_UNAVAILABLE, "the server at %s is not Vault", client->place->url);
     }
     return OK;
 }

@@ -16,7 +16,8 @@ static enum errc take_engine(const struct raw_json *data, const char *path,
 
     if (!raw_json_member(data, "path", &mount) || raw_json_kind(&mount) != RAW_STRING ||
         !raw_json_member(data, "type", &type)) {
-        return err_set(err, ERR_UNAVAILABLE, "Vault does not say what is at %s", path);
+        return err_set(err, ERR_UNAVAILABLE, "Vault's response does not describe the engine at %s",
+                       path);
     }
     if (!raw_json_string(&mount, &text)) {
         return err_default(err, ERR_NO_MEMORY);
@@ -24,11 +25,12 @@ static enum errc take_engine(const struct raw_json *data, const char *path,
     len = (size_t)snprintf(ret->mount, sizeof(ret->mount), "%s", (const char *)text.data);
     secret_fini(&text);
     if (len == 0 || len >= sizeof(ret->mount) || strncmp(ret->mount, path, len - 1) != 0) {
-        return err_set(err, ERR_UNAVAILABLE, "Vault calls the engine at %s by another name", path);
+        return err_set(err, ERR_UNAVAILABLE, "Vault reports a mount path that does not match %s",
+                       path);
     }
     if (!raw_json_is(&type, "kv") && !raw_json_is(&type, "generic")) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "the engine at %s has no secrets to import: it is no key/value engine",
+                       "the engine at %s has no secrets to import: it is not a key/value engine",
                        ret->mount);
     }
     ret->has_versions = raw_json_member(data, "options", &options) &&
@@ -52,12 +54,12 @@ enum errc vault_engine_find(struct vault_client *client, const char *path, struc
     code = vault_client_read(client, &read, &data, &reason);
     if (code == ERR_ACCESS_DENIED) {
         code = err_set(err, code,
-                       "Vault has no engine at %s, or the token has ended, or its policies give it "
-                       "nothing there (%s)",
+                       "Vault has no engine at %s, or the token has expired, or its policies allow "
+                       "nothing in that engine (%s)",
                        path, reason.message);
     } else if (code == ERR_RESOURCE_NOT_FOUND || code == ERR_INVALID_REQUEST) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "what answers at %s is no Vault, or wants another address (%s)",
+                       "the server at %s is not Vault, or expects another address (%s)",
                        client->place->url, reason.message);
     } else if (code != OK) {
         *err = reason;

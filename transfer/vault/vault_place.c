@@ -25,7 +25,7 @@ static enum errc set_url(struct vault_place *place, const char *address, struct 
         return err_set(err, ERR_INVALID_PARAMETER, "Vault's address %s", reason.message);
     }
     if (url.has_query) {
-        return err_set(err, ERR_INVALID_PARAMETER, "Vault's address must have no '?'");
+        return err_set(err, ERR_INVALID_PARAMETER, "Vault's address must not contain '?'");
     }
     (void)snprintf(place->url, sizeof(place->url), "%s://%s%s", url.is_https ? "https" : "http",
                    url.host, url.path);
@@ -103,7 +103,7 @@ static enum errc set_token(struct vault_place *place, const struct secret *given
         place->token[token.len] = '\0';
         if (strlen(place->token) != token.len || !is_one_word(place->token)) {
             code = err_set(err, ERR_INVALID_PARAMETER,
-                           "Vault's token is empty, or has characters that no token has");
+                           "Vault's token is empty or contains invalid characters");
         }
     }
     secret_fini(&token);
@@ -112,8 +112,7 @@ static enum errc set_token(struct vault_place *place, const struct secret *given
 
 static enum errc set_headers(struct vault_place *place, const char *name_space, struct err *err) {
     if (name_space != NULL && !is_one_word(name_space)) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "Vault's namespace has characters that no namespace has");
+        return err_set(err, ERR_INVALID_PARAMETER, "Vault's namespace contains invalid characters");
     }
     /* Vault Agent can require X-Vault-Request as a defence against forged requests. */
     if (!add_header(place, "X-Vault-Request", "true") ||

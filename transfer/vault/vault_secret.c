@@ -117,7 +117,7 @@ static bool take_tags(struct moved_secret *secret, const struct raw_json *metada
             is_tag(&key, &value)) {
             is_good = moved_secret_tag(secret, (const char *)key.data, (const char *)value.data);
         } else if (is_good) {
-            moved_secret_note(secret, "Its metadata \"%s\" does not fit into a tag.",
+            moved_secret_note(secret, "Its metadata \"%s\" is not valid as a tag and is left out.",
                               (const char *)key.data);
         }
         secret_fini(&key);
@@ -140,15 +140,16 @@ static enum errc take_metadata(struct reading *reading, const struct raw_json *d
     record->has_changed_ms = record->changed_ms > 0;
     take_word(data, "delete_version_after", word);
     if (word[0] != '\0' && strcmp(word, "0s") != 0) {
-        moved_secret_note(reading->secret, "Vault deletes each version after %s; here they stay.",
-                          word);
+        moved_secret_note(reading->secret,
+                          "Vault deletes each version after %s, but Redoubt does not.", word);
     }
     if (raw_json_member(data, "custom_metadata", &metadata) &&
         raw_json_kind(&metadata) == RAW_OBJECT && !take_tags(reading->secret, &metadata)) {
         return err_default(err, ERR_NO_MEMORY);
     }
     if (!raw_json_member(data, "versions", &versions)) {
-        return err_set(err, ERR_UNAVAILABLE, "%s: Vault does not tell its versions", reading->path);
+        return err_set(err, ERR_UNAVAILABLE, "%s: Vault's response has no list of versions",
+                       reading->path);
     }
     return take_versions(reading, &versions, err);
 }
@@ -169,7 +170,7 @@ static enum errc read_value(struct reading *reading, struct version *version, st
     }
     if (code == OK &&
         (!raw_json_member(&data, "data", &value) || raw_json_kind(&value) != RAW_OBJECT)) {
-        return err_set(err, ERR_UNAVAILABLE, "%s: Vault gives no value", place);
+        return err_set(err, ERR_UNAVAILABLE, "%s: Vault's response has no value", place);
     }
     if (code == ERR_LIMIT_EXCEEDED || (code == OK && value.len > LIMIT_VALUE_MOST)) {
         version->state = VERSION_TOO_LONG;
@@ -278,7 +279,7 @@ static void refuse(struct reading *reading) {
         moved_secret_refuse(reading->secret, "It has metadata in Vault, but no value yet.");
     } else if (latest->state == VERSION_DELETED) {
         moved_secret_refuse(reading->secret,
-                            "Its latest version is deleted. Bring it back with `vault kv undelete "
+                            "Its latest version is deleted. Restore it with `vault kv undelete "
                             "-mount=%.*s -versions=%lu %s`.",
                             len, mount, latest->number, reading->path);
     } else if (latest->state == VERSION_DESTROYED) {
@@ -308,7 +309,7 @@ static enum errc settle(struct reading *reading, struct err *err) {
     note_versions(reading, VERSION_DELETED, "deleted in Vault");
     note_versions(reading, VERSION_DESTROYED, "destroyed in Vault");
     note_versions(reading, VERSION_TOO_LONG, "longer than a value may be");
-    note_versions(reading, VERSION_UNREAD, "older than those that a secret keeps");
+    note_versions(reading, VERSION_UNREAD, "beyond the number of versions that a secret keeps");
     return OK;
 }
 

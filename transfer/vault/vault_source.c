@@ -114,18 +114,18 @@ static enum errc list_folder(struct vault_source *source, struct vault_client *c
         source->n_found += count_paths(&secrets);
         if (source->folders.failed || source->secrets.failed) {
             code = err_set(&reason, ERR_NO_MEMORY,
-                           "there are more names than fit into memory; import one folder after the "
-                           "other");
+                           "there are more names than fit into memory; import one folder at a time "
+                           "with --path");
         }
         unlock(source);
     }
     buf_fini(&folders);
     buf_fini(&secrets);
-    return code == OK
-               ? OK
-               : err_set(err, code, "%s%s", reason.message,
-                         code == ERR_ACCESS_DENIED ? "; the token's policy needs \"list\" there"
-                                                   : "");
+    return code == OK ? OK
+                      : err_set(err, code, "%s%s", reason.message,
+                                code == ERR_ACCESS_DENIED
+                                    ? "; the token's policy needs \"list\" on that path"
+                                    : "");
 }
 
 static struct moved_secret *make_secret(const struct vault_source *source, const char *path) {
@@ -137,7 +137,7 @@ static struct moved_secret *make_secret(const struct vault_source *source, const
     }
     secret = moved_secret_new(name);
     if (secret != NULL && !secret_name_is_valid(name)) {
-        moved_secret_refuse(secret, "Names have letters, digits and /_+=.@- only.");
+        moved_secret_refuse(secret, "A name may contain only letters, digits and /_+=.@-");
     }
     free(name);
     return secret;
@@ -162,7 +162,8 @@ static enum errc read_secret(const struct vault_source *source, struct vault_cli
     }
     moved_secret_free(secret);
     return err_set(err, code, "%s%s", reason.message,
-                   code == ERR_ACCESS_DENIED ? "; the token's policy needs \"read\" there" : "");
+                   code == ERR_ACCESS_DENIED ? "; the token's policy needs \"read\" on that path"
+                                             : "");
 }
 
 /* --- the threads --- */
@@ -178,7 +179,7 @@ static enum errc ask_again(const struct vault_source *source, struct vault_clien
 
     if (code == ERR_ACCESS_DENIED) {
         return err_set(err, ERR_EXPIRED_TOKEN,
-                       "Vault does not take the token any more: it has ended or was revoked");
+                       "Vault no longer accepts the token: it has expired or was revoked");
     }
     return code == OK ? OK : err_set(err, code, "%s", reason.message);
 }
@@ -432,7 +433,7 @@ static enum errc start_threads(struct vault_source *source, struct err *err) {
     }
     return source->n_threads > 0
                ? OK
-               : err_set(err, ERR_UNAVAILABLE, "the machine has no thread for the import");
+               : err_set(err, ERR_UNAVAILABLE, "cannot start a thread for the import");
 }
 
 enum errc vault_source_open(const struct vault_source_options *options, struct source **ret,

@@ -127,39 +127,40 @@ static void refuse(const char *text, const char *place, const char *why) {
 static void test_refusals(void **state) {
     refuse("", "line 1, column 1: ", "empty");
     refuse(" \n ", "line 2, column 2: ", "empty");
-    refuse("{\"a\": \"hunter2\",\n}", "line 2, column 1: ", "comma too many");
-    refuse("[1,\n 2, ]", "line 2, column 5: ", "comma too many");
+    refuse("{\"a\": \"hunter2\",\n}", "line 2, column 1: ", "trailing comma");
+    refuse("[1,\n 2, ]", "line 2, column 5: ", "trailing comma");
     refuse("{\"a\": \"hunter2\"\n \"b\": 1}", "line 2, column 2: ", "comma or the closing");
     refuse("{\"\xc3\xa9\": 'hunter2'}", "line 1, column 7: ", "double quotes");
     refuse("{a: \"hunter2\"}", "line 1, column 2: ", "a name is expected");
     refuse("{\"a\" \"hunter2\"}", "line 1, column 6: ", "colon");
-    refuse("{\"a\": \"hunter2}", "line 1, column 7: ", "no end");
+    refuse("{\"a\": \"hunter2}", "line 1, column 7: ", "no closing quote");
     refuse("{\"a\": \"hunter2\n\"}", "line 1, column 15: ", "line break");
     refuse("{\"a\": \"hunter2\t\"}", "line 1, column 15: ", "escape");
-    refuse("{\"a\": \"hunter2\"", "line 1, column 1: ", "no end");
+    refuse("{\"a\": \"hunter2\"", "line 1, column 1: ", "not closed");
     refuse("// hunter2\n{}", "line 1, column 1: ", "comments");
-    refuse("{}\n{}", "line 2, column 1: ", "behind the end");
+    refuse("{}\n{}", "line 2, column 1: ", "after the JSON value");
     refuse("\"C:\\dir\"", "line 1, column 4: ", "escape");
     refuse("\"\\u12", "line 1, column 2: ", "escape");
     refuse("\"\\", "line 1, column 2: ", "escape");
-    refuse("\"\\ud83d\"", "line 1, column 2: ", "half a character");
-    refuse("\"\\ud83d\\u0041\"", "line 1, column 2: ", "half a character");
-    refuse("\"\\udd11\"", "line 1, column 2: ", "half a character");
+    refuse("\"\\ud83d\"", "line 1, column 2: ", "unpaired surrogate");
+    refuse("\"\\ud83d\\u0041\"", "line 1, column 2: ", "unpaired surrogate");
+    refuse("\"\\udd11\"", "line 1, column 2: ", "unpaired surrogate");
     refuse("\"\xe9t\xe9\"", "line 1, column 2: ", "UTF-8");
     refuse("\"\xe2\x82", "line 1, column 2: ", "UTF-8");
     refuse("[True]", "line 1, column 2: ", "value is expected");
     refuse("[tru", "line 1, column 2: ", "value is expected");
     refuse("[truer]", "line 1, column 6: ", "comma");
     refuse("[", "line 1, column 2: ", "ends where");
-    refuse("007", "line 1, column 1: ", "no such number");
-    refuse("1.", "line 1, column 1: ", "no such number");
-    refuse("-", "line 1, column 1: ", "no such number");
-    refuse("1e+", "line 1, column 1: ", "no such number");
+    refuse("007", "line 1, column 1: ", "invalid number");
+    refuse("1.", "line 1, column 1: ", "invalid number");
+    refuse("-", "line 1, column 1: ", "invalid number");
+    refuse("1e+", "line 1, column 1: ", "invalid number");
     refuse("+1", "line 1, column 1: ", "value is expected");
 }
 
 static void test_names_that_come_twice(void **state) {
-    refuse("{\"a\": 1,\n\"b\": 2,\n \"\\u0061\": 3, \"b\": 4}", "line 3, column ", "comes twice");
+    refuse("{\"a\": 1,\n\"b\": 2,\n \"\\u0061\": 3, \"b\": 4}", "line 3, column ",
+           "duplicate name");
     refuse("[{\"hunter2\": {},\n \"\": {\"x\": 1,\n\"y\": 2, \"x\": 3}}]",
            "line 3, column 9: ", "first in line 2");
     (void)check("{\"a\": {\"a\": 1, \"b\": {\"a\": 1}}, \"b\": [{\"a\": 1}, {\"a\": 1}]}");

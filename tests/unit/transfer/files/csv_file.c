@@ -65,12 +65,12 @@ static void test_password_managers(void **state) {
 /* Such a row is named by its line, and the rows around it are imported. */
 static void test_rows_that_do_not_fit(void **state) {
     expect("name,value\na,hunter2,c\nd,e\n", "(line 2)!\nd=e\n", "more fields than the header");
-    expect("name,value\na,\"hunter2\nb,c\nd,e\n", "(line 2)!\nb=c\nd=e\n", "no other quote");
-    expect("name,value\n\"a\",\"hunter2\n\"b\",\"c\"\n", "(line 2)!\nb=c\n", "no other quote");
-    expect("name,value\na,\"hunter2\nb,c\nd,\"\"\"e\"\n", "(line 2)!\nb=c\nd=\"e\n", "no other");
+    expect("name,value\na,\"hunter2\nb,c\nd,e\n", "(line 2)!\nb=c\nd=e\n", "no closing quote");
+    expect("name,value\n\"a\",\"hunter2\n\"b\",\"c\"\n", "(line 2)!\nb=c\n", "no closing quote");
+    expect("name,value\na,\"hunter2\nb,c\nd,\"\"\"e\"\n", "(line 2)!\nb=c\nd=\"e\n", "no closing");
     expect("name,value\na,\"x\\\"hunter2\"\n\nb,c\n", "(line 2)!\nb=c\n", "follows the quote");
     expect("name,value\na,\xe9\nb,c\n", "(line 2)!\nb=c\n", "not UTF-8");
-    expect("name,value,\xe9\na,b\n", NULL, "line 1: this is no UTF-8");
+    expect("name,value,\xe9\na,b\n", NULL, "line 1: the text is not UTF-8");
     expect("name,value\na,\nb,c\n", "a!\nb=c\n", "empty");
 }
 
@@ -78,7 +78,8 @@ static void test_the_inside_of_a_damaged_value_is_no_row(void **state) {
     expect("name,value\na,\"x\nhunter2,y\nz\"!\nb,c\n", "(lines 2 to 4)!\nb=c\n", "follows");
     expect("name,value\na,\"x\"y\nhunter2\nhunter2,z\"\nb,c\n", "(lines 2 to 4)!\nb=c\n",
            "follows");
-    expect("name,value\nb,c\na,\"x\nhunter2\nhunter2", "b=c\n(lines 3 to 5)!\n", "no other quote");
+    expect("name,value\nb,c\na,\"x\nhunter2\nhunter2", "b=c\n(lines 3 to 5)!\n",
+           "no closing quote");
     expect("name,value\na,-----BEGIN KEY-----\nhunter2\n", "a=-----BEGIN KEY-----\n(line 3)!\n",
            "has no end");
     expect("name,url,username,password,note\na,,u,p,PIN\nis hunter2, I think\n",

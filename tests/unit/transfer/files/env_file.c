@@ -32,7 +32,7 @@ static void test_values_of_several_lines(void **state) {
     expect("K='a\n#b\n'\n", "K=a\n#b\n\n", NULL);
     expect("K=\"-----BEGIN KEY-----\\nMII=\\n\"\n", "K=-----BEGIN KEY-----\nMII=\n\n",
            "PEM block that has no end");
-    expect("K=\"a\\nb\"\n", "K=a\nb\n", "Each \\n in line 1 is a line break");
+    expect("K=\"a\\nb\"\n", "K=a\nb\n", "Each \\n in line 1 became a line break");
     expect("K=-----BEGIN KEY-----\nMII=\n", NULL, "line 1: a value of several lines");
 }
 
@@ -47,28 +47,28 @@ static void test_what_programs_differ_on(void **state) {
     expect("A=C:\\dir\n", NULL, "backslash");
     expect("A=\"C:\\dir\"\n", NULL, "write \\\\ for each");
     expect("A='C:\\dir\\'\n", NULL, "double quotes");
-    expect("A='it'\\''s'\n", NULL, "behind the quote");
-    expect("A=\"a\"b\n", NULL, "behind the quote");
-    expect("A=\"a\"#b\n", NULL, "behind the quote");
-    expect("A=Server=x;Port=1\n", NULL, "a shell reads more");
-    expect("A=1 B=2\n", NULL, "a shell reads more");
-    expect("export A=b c\n", NULL, "a shell reads more");
-    expect("A=~/key\n", NULL, "a shell reads more");
-    expect("A= b\nC=d \t\nE=f\n", "A=b\nC=d\nE=f\n", "Blanks beside the value in line 2");
+    expect("A='it'\\''s'\n", NULL, "follows the value's closing quote");
+    expect("A=\"a\"b\n", NULL, "follows the value's closing quote");
+    expect("A=\"a\"#b\n", NULL, "follows the value's closing quote");
+    expect("A=Server=x;Port=1\n", NULL, "a shell would expand");
+    expect("A=1 B=2\n", NULL, "a shell would expand");
+    expect("export A=b c\n", NULL, "a shell would expand");
+    expect("A=~/key\n", NULL, "a shell would expand");
+    expect("A= b\nC=d \t\nE=f\n", "A=b\nC=d\nE=f\n", "Blanks around the value in line 2");
 }
 
 static void test_what_is_no_variable(void **state) {
     expect("A=b\nhunter2\n", NULL, "line 2: there is no =");
     expect("A: b\n", NULL, "there is no =");
     expect("=b\n", NULL, "no name");
-    expect("set A=b\n", NULL, "a blank stands in the name");
+    expect("set A=b\n", NULL, "the name contains a blank");
     expect("A+=b\n", NULL, "only shells");
-    expect("A=\"hunter2\nB=c\n", NULL, "line 1: the quote");
-    expect("A='hunter2\nB=c\n", NULL, "line 1: the quote");
+    expect("A=\"hunter2\nB=c\n", NULL, "line 1: the value has no closing quote");
+    expect("A='hunter2\nB=c\n", NULL, "line 1: the value has no closing quote");
     expect("A=\xe2\x80\x9chunter2\xe2\x80\x9d\n", NULL, "word processor");
     expect("A=ENC[AES256_GCM,data:x]\nsops_mac=ENC[x]\n", NULL, "sops");
     expect("A=b\nB=c\nA=d\n", NULL, "lines 1 and 3 name the same secret");
-    expect(" \n", NULL, "nothing in it");
+    expect(" \n", NULL, "the file is empty");
 }
 
 #define LINE_64 "hunter2AbCdEfGhIjKlMnOpQrStUvWxYz0123456789+/aBcDeFgHiJkLmNoPqRs"

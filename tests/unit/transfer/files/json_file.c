@@ -47,26 +47,26 @@ static void test_what_is_missing(void **state) {
     expect("{\"SecretValues\": [{\"Name\": \"a\", \"SecretString\": \"b\"}], \"Errors\":"
            "[{\"SecretId\": \"arn:aws:secretsmanager:eu-west-1:123456789012:secret:c-AbCdEf\","
            "\"ErrorCode\": \"AccessDeniedException\"}]}",
-           "a=b\nc!\n", "could not give");
+           "a=b\nc!\n", "could not return");
     expect("[{\"Name\": \"a\"}]", "a!\n", "no SecretString");
     expect("[{\"SecretString\": \"a\"}]", "!\n", "no name");
     expect("[{\"Name\": \"a\", \"SecretBinary\": \"hunter2!\"}]", "a!\n", "base64");
     expect("[{\"Name\": \"a\", \"SecretString\": \"b\", \"VersionStages\": [\"AWSPREVIOUS\"]}]",
-           "a!\n", "current");
+           "a!\n", "not AWSCURRENT");
     expect("[{\"Name\": \"a\", \"SecretString\": \"b\", \"KmsKeyId\": \"c\"}]", "a=b\n",
            "\"KmsKeyId\" is left out");
 }
 
 static void test_other_documents(void **state) {
     expect("{\"SecretList\": [{\"Name\": \"a\"}]}", NULL, "batch-get-secret-value");
-    expect("{\"SecretValues\": [], \"NextToken\": \"x\"}", NULL, "not whole");
+    expect("{\"SecretValues\": [], \"NextToken\": \"x\"}", NULL, "incomplete");
     expect("{\"apiVersion\": \"v1\", \"kind\": \"Secret\"}", NULL, "import kubernetes");
     expect("{\"encrypted\": false, \"items\": []}", NULL, "Bitwarden");
     expect("{\"a\": \"ENC[]\", \"sops\": {}}", NULL, "sops");
     expect("{\"lease_id\": \"\", \"data\": {}}", NULL, "Vault");
     expect("\n[\"hunter2\"]", NULL, "line 2: an object with Name");
     expect("\"hunter2\"", NULL, "line 1: an object of names");
-    expect("{\"a\": \"hunter2\",\n\"a\": 1}", NULL, "line 2, column 1: the name comes twice");
+    expect("{\"a\": \"hunter2\",\n\"a\": 1}", NULL, "line 2, column 1: duplicate name");
     expect("[{\"Name\": \"a\", \"SecretString\": \"b\"},\n{\"Name\": \"a\", \"value\": \"c\"}]",
            NULL, "lines 1 and 2");
 }
@@ -119,8 +119,9 @@ static void test_exports_with_a_structure_of_their_own(void **state) {
 static void test_one_secret(void **state) {
     expect_as(SECRET_FILE_JSON, "app", " {\"a\": null,\n \"b\": 1.0}\n",
               "app={\"a\": null,\n \"b\": 1.0}\n", NULL);
-    expect_as(SECRET_FILE_JSON, "app", "[{\"Name\": \"a\", \"value\": \"b\"}]", NULL, "only one");
-    expect_as(SECRET_FILE_JSON, "app", "{\"a\": 1}\n{\"b\": 1}", NULL, "line 2: only one");
+    expect_as(SECRET_FILE_JSON, "app", "[{\"Name\": \"a\", \"value\": \"b\"}]", NULL,
+              "exactly one");
+    expect_as(SECRET_FILE_JSON, "app", "{\"a\": 1}\n{\"b\": 1}", NULL, "line 2: --as needs");
 }
 
 int main(void) {

@@ -87,7 +87,7 @@ static void test_no_value_is_dropped_in_silence(void **state) {
     expect("kind: Secret\nmetadata: {name: a}\ndata: {b: Yg==}\nstringdata: {c: hunter2}\n",
            "a={\"b\":\"b\"}\n", "\"stringdata\" is left out");
     expect("kind: Secret\nmetadata: {name: a}\ndata: {b: /wAB, c: hunter2!}\n",
-           "a!\na/b=0xff0001\n", "\"c\" is no base64");
+           "a!\na/b=0xff0001\n", "\"c\" is not base64");
 }
 
 static void test_what_is_refused(void **state) {
@@ -95,11 +95,11 @@ static void test_what_is_refused(void **state) {
     expect("kind: Secret\nsops: {mac: x}\n", NULL, "sops");
     expect("kind: Secret\nmetadata:\n  name: {{ .name }}\n", NULL, "line 3: ");
     expect("{{- if .a }}\nkind: Secret\n", NULL, "helm template");
-    expect("kind: List\nitems: {kind: Secret}\n", NULL, "are no list");
+    expect("kind: List\nitems: {kind: Secret}\n", NULL, "are not a list");
     expect("{\"kind\": \"Secret\" \"a\": \"hunter2\"}", NULL, "line 1, column 19: a comma");
-    expect("password: hunter2\n", NULL, "line 1: this is no manifest");
+    expect("password: hunter2\n", NULL, "line 1: this is not a Kubernetes manifest");
     expect("kind: Secret\nstringData:\n  a: hunter2\n  a: b\n", NULL,
-           "line 4, column 1: the name comes twice in this object, first in line 3");
+           "line 4, column 1: duplicate name in this object, first in line 3");
     expect("kind: Secret\nstringData:\n\ta: hunter2\n", NULL, "line 3: YAML does not allow");
     expect("kind: Secret\na: \"hunter2\n", NULL, "line ");
     expect("kind: Secret\na: b\x01\n", NULL, "line 2: ");

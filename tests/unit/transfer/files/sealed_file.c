@@ -167,9 +167,9 @@ static void test_what_does_not_open_it(void **state) {
     assert_int_equal(code, ERR_INVALID_PARAMETER);
     assert_int_equal(
         read_file(path_of("c"), &(struct sealed_file_key){.pem = path_of("key.pem")}, &code), 0);
-    assert_non_null(strstr(err.message, "wants its passphrase"));
+    assert_non_null(strstr(err.message, "needs its passphrase"));
     assert_int_equal(read_file(path_of("key.pub"), &by_passphrase, &code), 0);
-    assert_non_null(strstr(err.message, "no file of redoubt export secrets"));
+    assert_non_null(strstr(err.message, "not written by `redoubt export secrets`"));
     write_file(path_of("d"), &(struct sealed_file_key){.pem = path_of("key.pub")}, 0);
     assert_int_equal(read_file(path_of("d"), &by_passphrase, &code), 0);
     assert_non_null(strstr(err.message, "--private-key"));

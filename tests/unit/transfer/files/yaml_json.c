@@ -41,7 +41,7 @@ static void test_merge_keys(void **state) {
     expect(SECRET "stringData:\n  <<: [{a: b, <<: {e: f}}, {a: x, c: d}, {}]\n  \"<<\": <<\n",
            "s={\"<<\":\"<<\",\"a\":\"b\",\"e\":\"f\",\"c\":\"d\"}\n", NULL);
     expect(SECRET "stringData:\n  <<:\n    a: b\n    c: d\n  e: f\n  e: hunter2\n", NULL,
-           "line 8, column 1: the name comes twice in this object, first in line 7");
+           "line 8, column 1: duplicate name in this object, first in line 7");
     expect(SECRET "stringData: {<<: hunter2}\n", NULL, "must be a mapping");
 }
 
@@ -52,7 +52,7 @@ static void test_tags(void **state) {
            "s={\"d\":\"b\",\"a\":\"aaab\",\"b\":\"012\",\"c\":\"\"}\n", NULL);
     expect(SECRET "data: {a: !!binary /wAB}\nstringData: {b: !!binary /wAC}\n",
            "s/a=0xff0001\ns/b=0xff0002\n", "binary key");
-    expect(SECRET "stringData: {a: !!binary hunter2!}\n", "s!\n", "as !!binary has to be");
+    expect(SECRET "stringData: {a: !!binary hunter2!}\n", "s!\n", "which !!binary requires");
     expect(SECRET "stringData: {a: !hunter2 x}\n", "s!\n", "a YAML tag that is not known");
     expect("kind: Stack\nspec: {a: !Ref b}\n---\n" SECRET "stringData: {a: b}\n",
            "s={\"a\":\"b\"}\n", NULL);
@@ -65,7 +65,8 @@ static void test_repeated_keys(void **state) {
     expect("kind: Pod\nspec:\n  a: {b: 1, b: 2}\n---\nkind: Secret\nmetadata:\n  name: s\n"
            "  labels:\n    app: x\n    app: y\n    team: t\n    app: z\nstringData: {a: b}\n",
            "s={\"a\":\"b\"} team:t app:z\n", NULL);
-    expect(SECRET "stringData: {a: b}\n" SECRET "stringData: {a: hunter2}\n", NULL, "comes twice");
+    expect(SECRET "stringData: {a: b}\n" SECRET "stringData: {a: hunter2}\n", NULL,
+           "duplicate name");
 }
 
 static void expect_built(struct buf *text, const char *secrets, const char *said) {

@@ -128,12 +128,12 @@ static void test_words(void **state) {
          "Vault says 400, one; [31mtwo", ERR_INVALID_REQUEST},
         {PLAIN_ANSWER("400", "", "{\"errors\":[\"bad token " TOKEN "\"]}"),
          "Vault says 400, refused", ERR_INVALID_REQUEST},
-        {PLAIN_ANSWER("404", "", "{\"errors\":[]}"), "nothing is there", ERR_RESOURCE_NOT_FOUND},
-        {PLAIN_ANSWER("472", "", ""), "ask the primary", ERR_UNAVAILABLE},
+        {PLAIN_ANSWER("404", "", "{\"errors\":[]}"), "does not exist", ERR_RESOURCE_NOT_FOUND},
+        {PLAIN_ANSWER("472", "", ""), "the primary's address", ERR_UNAVAILABLE},
         {PLAIN_ANSWER("307", "Location: http://127.0.0.1:1/\r\n", ""), "active node",
          ERR_UNAVAILABLE},
-        {PLAIN_ANSWER("200", "", "<html>Welcome</html>"), "no Vault", ERR_UNAVAILABLE},
-        {PLAIN_ANSWER("200", "", "{\"data\":"), "no Vault", ERR_UNAVAILABLE},
+        {PLAIN_ANSWER("200", "", "<html>Welcome</html>"), "not Vault", ERR_UNAVAILABLE},
+        {PLAIN_ANSWER("200", "", "{\"data\":"), "not Vault", ERR_UNAVAILABLE},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
