@@ -31,7 +31,7 @@ from programs import find_program  # noqa: E402
 REGION = "us-east-1"
 VALUE_BYTES, WINDOW_SECONDS, CHANGED_OFTEN = 1024, 20, 20000
 TRANSACTION = 1000  # keys that etcd gets at a time
-LONGEST_SECONDS = 3600  # of any command
+LONGEST_SECONDS = 3600  # the timeout for any command
 MIB = 1024 * 1024
 QUANTILES = ("p50", "p99", "p99.9")
 
@@ -42,7 +42,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 
 
 def processor_seconds(pid: object) -> float:
-    """Of a process, and of those that it started and that have ended."""
+    """Returns the CPU time of a process and of its children that have ended."""
     try:
         return sum(map(int, pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15])) / TICKS
     except OSError:
@@ -156,7 +156,7 @@ class Region(Cluster):
 
 
 def finished(process: "subprocess.Popen[str]") -> str:
-    """What a generator printed. Where the machine cannot keep up, some requests fail: it has told how many."""
+    """Returns a generator's output. If the machine cannot keep up, some requests fail, and the output counts them."""
     out, _ = process.communicate(timeout=LONGEST_SECONDS)
     assert process.returncode in (0, 1) and "failures" in out, out
     return out

@@ -44,7 +44,7 @@ def compare(servers: list[Server], operation: str, options: argparse.Namespace) 
 
 
 def wait_until_calm(servers: list[Server]) -> None:
-    """What a server does after its turn, such as merging tables, must not be charged to the next one."""
+    """A server's background work after its turn, such as compaction, must not be charged to the next server."""
     for _ in range(100):
         before = sum(server.processor_seconds() for server in servers)
         time.sleep(0.1)

@@ -51,7 +51,7 @@ def main() -> None:
         print(f"{'':34}{FEW:>9} secrets{many:>11} secrets")
         for what, ms in in_browser(cluster, "paint", LAST=f"many/{many - 1:06}").items():
             print(f"{what:34}{few[what]:>14} ms{ms:>16} ms")
-        time.sleep(WATCHED_SECONDS)  # what the secrets have left to do
+        time.sleep(WATCHED_SECONDS)  # lets the background work for the new secrets end
         costs = []
         for look in (lambda: time.sleep(WATCHED_SECONDS), lambda: in_browser(cluster, "watch", SECONDS=str(WATCHED_SECONDS))):
             before, began = processor_seconds(cluster), time.monotonic()

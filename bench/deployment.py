@@ -18,7 +18,7 @@ from cluster import BINARY, Cluster, eventually, wait_in_sync  # noqa: E402, F40
 
 PRIMARY, AWAY, OTHER = REGIONS = "us-east-1", "us-west-2", "eu-west-1"
 NICE = ["nice", "-n", "10"]
-STEP_MS = 5  # of the rotation function
+STEP_MS = 5  # the duration of each step of the rotation function
 
 
 class Deployment(Cluster):

@@ -23,13 +23,13 @@ VALUE_BYTES = 200
 @dataclasses.dataclass
 class Measurement:
     rate: float  # requests a second
-    cpu_us: float  # of all the server's processes, for a request
+    cpu_us: float  # per request, summed over the server's processes
     p50_us: float
     p99_us: float
 
 
 def processor_seconds(pid: int) -> float:
-    """Of the process and its children."""
+    """Returns the CPU time of the process and its children."""
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()
     children = pathlib.Path(f"/proc/{pid}/task/{pid}/children")
     others = children.read_text(encoding="ascii").split() if children.exists() else []

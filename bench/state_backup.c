@@ -1,6 +1,6 @@
-/* What backups cost without a server around them: the state of a store to a folder, the same with
- * a hundredth changed, and a store made of it again. Beside them, as the reference, the same files
- * copied and synced by a plain loop.
+/* Measures backups without a server: a full backup of a store to a folder, another after a
+ * hundredth has changed, and a restore. The reference is a plain loop that copies and syncs the
+ * same files.
  *
  *   state_backup [SECRETS]     (default 100000, of 1 KiB each)
  *

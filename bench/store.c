@@ -84,7 +84,7 @@ static void reset_peak(void) {
     (void)close(fd);
 }
 
-/* Of this process, both kinds, milliseconds: where neighbours make the clock say little. */
+/* Returns this process's CPU time, which a busy machine distorts less than the wall clock. */
 static uint64_t cpu_ms(void) {
     struct timespec used;
 

@@ -1,5 +1,5 @@
-/* What benchmarks of a node's store share: a folder to work in, a store full of secrets, and rows
- * that say what a step took.
+/* Helpers for the benchmarks of a node's store: a scratch folder, a store full of secrets, and rows
+ * that report the cost of a step.
  *
  * A failure ends the program; nothing here is for production. One thread. */
 #ifndef BENCH_STORE_H

@@ -1,5 +1,5 @@
-# What makes an overflow harder to use. Each flag only where the compiler has it for this processor, and where a packager's own flags do not
-# say it already.
+# Compiler flags that make an overflow harder to exploit. A flag is added only if the compiler supports it for this processor, and the
+# packager's own flags do not set it already.
 include(CheckCCompilerFlag)
 foreach(flag -fstack-protector-strong -fcf-protection)
   string(MAKE_C_IDENTIFIER "REDOUBT_HAS${flag}" has)

@@ -1,4 +1,4 @@
-{{/* What the two containers share. The pod's name chooses its configuration, for `kubectl exec` too. */}}
+{{/* Both containers share these settings. The pod's name chooses its configuration, for `kubectl exec` too. */}}
 {{- define "redoubt.container" -}}
 {{- with .top.Values -}}
 image: {{ printf "%s%s" .image.repository (empty .image.digest | ternary (printf ":%s" (.image.tag | default $.top.Chart.AppVersion)) (printf "@%s" .image.digest)) | quote }}
