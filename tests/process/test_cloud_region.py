@@ -166,7 +166,7 @@ def test_replicas_stay_when_most_secrets_are_gone_at_once(places):
         wait_value(place.here, name, "value")
     place.service.write_key(place.service.other_key, "many")
     proxy.rule = lambda call: "ExpiredTokenException" if call.key == place.service.key[0] else None
-    eventually(lambda: "11 of 11 secrets are not there any more" in status_of(place.home, "eu-central-2").get("error", ""), every=0.3,
+    eventually(lambda: "11 of 11 secrets are missing in AWS" in status_of(place.home, "eu-central-2").get("error", ""), every=0.3,
                what="a word on it")
     assert {value_of(place.here, name) for name in names} == {"value"}
     region_command(place.home, "remove", "eu-central-2", "--force")
