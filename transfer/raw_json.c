@@ -248,8 +248,7 @@ static int compare_names(const void *left, const void *right) {
     return order != 0 ? order : (a->at > b->at) - (a->at < b->at);
 }
 
-/* Pops the names of the innermost object, which begin at the offset `from`, and refuses duplicates.
- */
+/* Pops the innermost object's names, from the offset `from` on, and refuses duplicates. */
 static bool check_names(struct reader *reader, size_t from) {
     const size_t n = (reader->names.len - from) / sizeof(struct name);
     struct name *names;

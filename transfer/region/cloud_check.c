@@ -56,8 +56,8 @@ static enum errc decide(const struct cloud_context *context, struct proposal *pr
     return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "%s", errc_sentence(code));
 }
 
-/* The replica has a change that this region lost when it was restored. Record that as a comparison
- * of the two regions would. */
+/* Reports a replica that has a change which this region lost in a restore. The command is the one
+ * that a comparison of two regions uses. */
 static enum errc tell_newer(const struct cloud_context *context, const char *account,
                             const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                             struct err *err) {

@@ -20,8 +20,7 @@ struct replica_mark {
     char account[LIMIT_ACCOUNT + 1];
     char suffix[LIMIT_ARN_SUFFIX + 1];
     uint64_t generation, revision; /* the link's generation, the replica's revision */
-    /* The fingerprint in hexadecimal. It is empty during a change, and after an interrupted
-     * change. */
+    /* The hexadecimal fingerprint is empty during a change, and after an interrupted change. */
     char fingerprint[REPLICA_FINGERPRINT + 1];
     /* The hash of the KMS key that the link set last, in hexadecimal. It is empty if unknown. */
     char key[REPLICA_KEY + 1];
@@ -36,8 +35,7 @@ void replica_mark_write(const struct replica_mark *mark, char out[REPLICA_MARK])
 void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]);
 /* Hashes the labels with their version ids, the description, and all tags except the mark. */
 void replica_fingerprint(const Redoubt__Secret *secret, char out[REPLICA_FINGERPRINT + 1]);
-/* Returns a short hash of one attribute of a secret, such as a tag. `kind` names the attribute's
- * type. */
+/* Returns a short hash of one attribute of a secret, such as a tag. `kind` is its type. */
 uint32_t replica_fact(char kind, const char *name, const char *value);
 
 #endif
