@@ -132,8 +132,7 @@ static enum errc learn_id(struct local_node *node, struct err *err) {
     return code;
 }
 
-/* A server that was started on an empty folder leaves an uninitialized store, which does not count.
- */
+/* A server that was started on an empty folder leaves an uninitialized store. Ignore that store. */
 static enum errc has_store(const struct local_node *node, bool *ret, struct err *err) {
     char path[PATH_MAX];
     struct engine *engine = NULL;

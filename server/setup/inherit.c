@@ -64,8 +64,7 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     return OK;
 }
 
-/* Key files are copied. A helper program or a hardware token must already exist on the new machine.
- */
+/* Key files are copied. A helper program or hardware token must exist on the new machine. */
 static enum errc add_root_key(struct setup *setup, const struct config *config, struct err *err) {
     struct root_source source;
     enum errc code = OK;

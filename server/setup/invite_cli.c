@@ -396,7 +396,8 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
     for (size_t i = 0; i < invite.n; i++) {
         invite.guests[i].hosts = machines[i];
     }
-    /* With an absolute path, folders in inherited settings are also absolute. */
+    /* The configuration is loaded by its absolute path, so that the folders in inherited settings
+     * are absolute too. */
     code = server_open_local(&cli->server, realpath(given, path) != NULL ? path : given, err);
     invite.config = cli->server.config;
     code = code == OK ? check_request(&invite, err) : code;

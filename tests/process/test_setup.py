@@ -162,7 +162,9 @@ def test_an_invitation_is_good_once_and_tells_nobody_else(machines):
 def test_an_invitation_ends(machines):
     a, b = machines[:2]
     a.init().start()
-    invitation, _ = a.invite(b.host, f"{WEST}={machines[2].host}")
+    rows = json.loads(a.run("invite", b.host, f"{WEST}={machines[2].host}", "--json").stdout)["invitations"]
+    assert [(row["host"], row["region"]) for row in rows] == [(b.host, EAST), (machines[2].host, WEST)]
+    invitation = rows[0]["invitation"]
     files = list((a.folder / "data" / "invitations").iterdir())
     for path in files:
         data = path.read_bytes()
