@@ -19,19 +19,18 @@ struct walk {
     enum failover_list list;
     const char *region;
     struct failover_page *page;
-    /* The last secret that was looked at. */
+    /* The position of the last secret that was scanned. */
     char account[LIMIT_ACCOUNT + 1];
     uint64_t seq;
     unsigned looked_at;
-    uint64_t effort; /* that is left for lists */
+    uint64_t effort; /* the remaining budget of view_list */
     bool is_full;
     enum errc code;
 };
 
 /* ---- one secret ---- */
 
-/* Beside the primaries that are to be deleted: that was decided, and comes back when it is taken
- * back. */
+/* A primary that is scheduled for deletion needs no decision. RestoreSecret lists it again. */
 static bool is_listed(enum failover_list list, const char *region, const Redoubt__Secret *secret) {
     switch (list) {
     case FAILOVER_REPLICAS:
@@ -47,7 +46,7 @@ static bool is_listed(enum failover_list list, const char *region, const Redoubt
     return false;
 }
 
-/* As many names as there is room for, and how many more there are. */
+/* Writes as many region names as fit, and counts the rest. */
 static void list_regions(const struct view_links *links, char out[FAILOVER_TEXT]) {
     enum { MORE = 24 };
     size_t len = 0;
@@ -62,7 +61,7 @@ static void list_regions(const struct view_links *links, char out[FAILOVER_TEXT]
     }
 }
 
-/* How often the secret has changed since that revision. */
+/* Counts the secret's changes after revision `since`. Skipped revisions do not count. */
 static enum errc count_changes(const struct walk *walk, const Redoubt__Secret *secret,
                                uint64_t since, uint64_t *ret) {
     Redoubt__Gaps *gaps = NULL;
@@ -95,7 +94,7 @@ static enum errc add_successor(const struct walk *walk, const Redoubt__Secret *s
     return code;
 }
 
-/* How far the secret is on its way back to where it came from. */
+/* Adds the status of the secret's replication back to its former region. */
 static enum errc add_link(const struct walk *walk, const Redoubt__Secret *secret,
                           struct failover_row *row) {
     Redoubt__Link *link = NULL;
@@ -162,7 +161,7 @@ static bool look_at(void *arg, const Redoubt__Secret *secret, const char *primar
 struct changes_walk {
     const struct view *view;
     struct failover_page *page;
-    struct name_place at; /* the last name that was looked at */
+    struct name_place at; /* the last name that was scanned */
     unsigned looked_at;
     bool is_full;
     enum errc code;
@@ -232,7 +231,7 @@ enum errc lost_changes_load(const struct view *view, const char *after, struct f
     return walk.code == OK ? code : walk.code;
 }
 
-/* ---- all of them ---- */
+/* ---- all accounts ---- */
 
 static bool look_at_account(void *arg, const char *account) {
     struct walk *walk = arg;
@@ -245,7 +244,7 @@ static bool look_at_account(void *arg, const char *account) {
     struct list_cursor cursor = {.effort = walk->effort};
     enum errc code;
 
-    if (strcmp(walk->account, account) == 0) { /* the page before ended in it */
+    if (strcmp(walk->account, account) == 0) { /* the previous page ended in this account */
         cursor.at.is_set = true;
         cursor.at.seq = walk->seq;
     }
@@ -253,7 +252,7 @@ static bool look_at_account(void *arg, const char *account) {
     code = view_list(walk->view, account, &query, &cursor, look_at, walk);
     walk->code = walk->code == OK ? code : walk->code;
     walk->effort = cursor.effort;
-    if (cursor.has_more && !walk->is_full) { /* a long way without finding one */
+    if (cursor.has_more && !walk->is_full) { /* the budget ran out before the page was full */
         walk->seq = cursor.at.seq;
         walk->is_full = true;
     }
@@ -276,8 +275,7 @@ enum errc failover_page_load(const struct view *view, enum failover_list list, c
     if (after[0] != '\0' && !failover_place_read(after, walk.account, &walk.seq)) {
         return ERR_MALFORMED;
     }
-    /* The account where the page before ended is looked at again, from there on; it may have gone
-     * meanwhile. */
+    /* Finish the account in which the previous page ended, even if it has been deleted since. */
     (void)snprintf(first, sizeof(first), "%s", walk.account);
     if (first[0] == '\0' || look_at_account(&walk, first)) {
         code = view_each_account(view, first, look_at_account, &walk);

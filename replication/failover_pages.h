@@ -1,9 +1,8 @@
-/* The lists of replication/failover_report.h, read from a view of the state a page at a time, over
- * all accounts.
+/* Reads the lists of replication/failover_report.h from a view, a page at a time, for all accounts.
  *
- * A page looks at LIMIT_LIST_SCAN secrets at most, so that no call takes long, and may be empty
- * without being the last. Replicas are found by the index and cost what they are; the other two
- * lists look at every secret. Any thread. */
+ * A page scans at most LIMIT_LIST_SCAN secrets, so that no call takes long. A page can therefore be
+ * empty without being the last. Replicas are found through the index, and the other lists need a
+ * full scan. Any thread may call the functions. */
 #ifndef REPLICATION_FAILOVER_PAGES_H
 #define REPLICATION_FAILOVER_PAGES_H
 
@@ -11,27 +10,27 @@
 #include "storage/view.h"
 
 enum failover_list {
-    FAILOVER_REPLICAS, /* of secrets of `region` */
-    FAILOVER_STALE,    /* primaries here, with a row for each successor; `region` is ignored */
-    FAILOVER_PROMOTED, /* promoted from `region`, and not its replica again */
-    /* For failover_row_find alone: its replica in `region` was changed or removed in a time that is
-       lost here. */
+    FAILOVER_REPLICAS, /* replicas whose primary is in `region` */
+    FAILOVER_STALE,    /* former primaries, with a row for each successor; ignores `region` */
+    FAILOVER_PROMOTED, /* secrets promoted from `region` that are not replicas again */
+    /* Secrets whose replica in `region` was changed or removed during a period that this region has
+       lost. Only failover_row_find takes this list. */
     FAILOVER_CHANGED,
 };
 
-/* From behind `after` on, which is "" or a page's `next`. Fills rows, n and next. ERR_MALFORMED:
- * `after` is neither. */
+/* Fills `rows`, `n` and `next`. Returns ERR_MALFORMED unless `after` is "" or a page's `next`. */
 MUSTCHECK enum errc failover_page_load(const struct view *view, enum failover_list list,
                                        const char *region, const char *after,
                                        struct failover_page *ret);
-/* The same of replicas elsewhere that were changed or removed in a time that this region has lost:
- * a row each, with `reason` for what can be done. */
+/* Loads a page of the remote replicas that were changed or removed during a period that this region
+ * has lost. Each row's `reason` tells the operator what to do. */
 MUSTCHECK enum errc lost_changes_load(const struct view *view, const char *after,
                                       struct failover_page *ret);
-/* Is the row's secret in the list now? In FAILOVER_STALE the row gets the first successor. */
+/* Sets *ret if the row's secret is in the list now. For FAILOVER_STALE, it also sets the row's
+ * region to the first successor. */
 MUSTCHECK enum errc failover_row_find(const struct view *view, enum failover_list list,
                                       const char *region, struct failover_row *row, bool *ret);
-/* What this region has heard of `region`. */
+/* Fills the page's members that describe the last report from `region`. */
 MUSTCHECK enum errc failover_heard_load(const struct view *view, const char *region,
                                         struct failover_page *ret);
 

@@ -16,10 +16,10 @@
 
 enum {
     TICK_MS = 1000,
-    ROUND_MS = 15 * 1000, /* between two rounds, at least: a usual scrape interval */
-    ROUND_REST = 200,     /* times the cost of the last round: half a percent of a core */
-    CHEAP_MS = 100,       /* a request can repeat a round that costs less at any time */
-    REFRESH_REST = 20,    /* times the cost of another round, before a request can repeat it */
+    ROUND_MS = 15 * 1000, /* the shortest pause between rounds: a usual scrape interval */
+    ROUND_REST = 200,     /* pause for 200 times a round's duration, to use 0.5% of a core */
+    CHEAP_MS = 100,       /* a request may always repeat a round that was faster than this */
+    REFRESH_REST = 20,    /* a slower round is repeatable after 20 times its duration */
     POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,
@@ -40,7 +40,7 @@ struct census {
     uint64_t requested, served; /* tickets */
     uint64_t refresh_from_ms;
     struct sample samples[SAMPLES]; /* a ring */
-    size_t n_samples;               /* ever taken */
+    size_t n_samples;               /* all samples ever taken */
 };
 
 struct question {
@@ -54,7 +54,7 @@ struct round {
     struct census *census;
     struct census_result result;
     struct question questions[LIMIT_PEERS]; /* in the order of result.peers */
-    struct buf fingerprints;                /* of the secrets that were promoted in this region */
+    struct buf fingerprints; /* one for each secret that was promoted in this region */
     bool has_too_many;
     uint64_t cost_ms; /* the time for the scan and for the peers that answered */
     /* The state of the scan. */
@@ -128,7 +128,7 @@ uint64_t census_increase(struct census *census, enum census_counter counter, uns
 
 /* --- the scan --- */
 
-/* AWS Secrets Manager cannot answer the question. */
+/* AWS Secrets Manager is skipped, because it cannot be asked about duplicate primaries. */
 static void add_peer(void *arg, const struct peer_region *region) {
     struct census_result *result = arg;
 
@@ -255,7 +255,7 @@ static void forget(struct census *census) {
     }
 }
 
-/* Sets the gauges for the states of links that `redoubt status` reads from the same report. */
+/* Sets the replication gauges from the report that `redoubt status` uses too. */
 static enum errc publish_links(const struct service *service) {
     struct replication_report *report = calloc(1, sizeof(*report));
     enum errc code = report != NULL ? replication_regions_read(service, report) : ERR_NO_MEMORY;
@@ -290,7 +290,7 @@ static void assume_answer(struct round *round, size_t at) {
     struct census_peer *peer = &round->result.peers[at];
     struct question *question = &round->questions[at];
 
-    (void)snprintf(peer->unchecked, sizeof(peer->unchecked), "it has not answered yet");
+    (void)snprintf(peer->unchecked, sizeof(peer->unchecked), "the region has not answered yet");
     for (size_t i = 0; i < before->n_peers; i++) {
         if (strcmp(before->peers[i].region, peer->region) == 0) {
             *peer = before->peers[i];
@@ -354,9 +354,9 @@ static bool take_answer(struct round *round, size_t at) {
         peer->duplicates = get_le64(call->response.data);
         peer->kept = get_le64(call->response.data + sizeof(uint64_t));
     } else if (call != NULL && call->code == OK && call->status == 404) {
-        why = "it runs a former release";
+        why = "the region runs an older release";
     } else {
-        why = "it does not answer";
+        why = "the region does not answer";
     }
     if (is_answered && peer->duplicates > 0 && peer->duplicates != round->questions[at].known) {
         log_duplicates(peer, &call->response);

@@ -17,10 +17,11 @@ struct census;
 
 struct census_peer {
     char region[LIMIT_REGION_NAME + 1];
-    /* Secrets that were promoted in this region and are writable in the peer too. Without an answer
-     * this is the last known number, or that of the promotions which the peer has not heard of. */
+    /* Secrets that were promoted in this region and are writable in the peer too. If the peer does
+     * not answer, this is the last known number or the number of promotion notices that the peer
+     * has not received, whichever is larger. */
     uint64_t duplicates;
-    uint64_t kept; /* further such secrets, of which an administrator has decided that both stay */
+    uint64_t kept;              /* further duplicates, which an administrator chose to keep */
     char unchecked[CENSUS_WHY]; /* why the number may be wrong; "" if it is right */
 };
 
@@ -28,10 +29,10 @@ struct census_result {
     int64_t counted_ms; /* wall clock; 0 if no round has succeeded since this node became leader */
     uint64_t promoted_elsewhere; /* primaries with a successor, which wait for a decision */
     uint64_t rotations_failing;
-    uint64_t copies_failed; /* in other accounts */
+    uint64_t copies_failed; /* copies in other accounts */
     /* Secrets whose policy denies reads, or only other actions, to everybody (lockout.h). */
     uint64_t locked, partly_locked;
-    char locked_names[CENSUS_NAMES];       /* the first few of `locked`, with commas */
+    char locked_names[CENSUS_NAMES];       /* the first few names, comma-separated */
     struct census_peer peers[LIMIT_PEERS]; /* empty if no secret was promoted in this region */
     size_t n_peers;
 };
@@ -50,17 +51,17 @@ enum census_counter {
 /* Starts the thread. Borrows the service, whose node and peer client must run until census_free.
  * Returns owned, or NULL without memory. */
 struct census *census_start(const struct service *service);
-/* Cancels the calls to peers and waits for the thread. Takes NULL too. */
+/* Cancels the calls to peers and waits for the thread. Accepts NULL. */
 void census_free(struct census *census);
 
 /* Requests a new round, unless the last one was too expensive to repeat so soon. Returns a ticket
  * for census_is_done. */
 uint64_t census_refresh(struct census *census);
-/* True when the result is as new as the request with this ticket can get it. */
+/* True when the request with this ticket has been served or declined. */
 bool census_is_done(struct census *census, uint64_t ticket);
 void census_read(struct census *census, struct census_result *ret);
 
-/* How much the counter has risen in about the last `minutes`, which is at most 15. */
+/* Returns how much the counter has risen in about the last `minutes`, which is at most 15. */
 uint64_t census_increase(struct census *census, enum census_counter counter, unsigned minutes);
 
 #endif

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { REFRESH_MS = 1200 }; /* well below the time that other regions wait for this one */
+enum { REFRESH_MS = 1200 }; /* well below the timeout of the regions that ask for the results */
 
 static struct census *census_of(const struct service *service) {
     return service->telemetry != NULL ? service->telemetry->census : NULL;
@@ -80,7 +80,8 @@ void overview_refresh_begin(const struct service *service, struct overview_refre
     }
 }
 
-/* The leader compares a peer on request if it has no result, or if the result has differences. */
+/* On request, the leader compares its replicas in a peer again if there is no result yet, or if the
+ * last result had differences. */
 static bool awaits_comparison(const struct service *service, const struct overview_refresh *refresh,
                               unsigned place) {
     const int64_t open = metric_now_at(METRIC_COMPARE_OPEN, place, -1);

@@ -13,11 +13,11 @@ void overview_node_checks_read(const struct service *service, const struct node_
 /* A request to the leader's background checks for new results. */
 struct overview_refresh {
     uint64_t ticket;                  /* from census_refresh */
-    int64_t comparisons[LIMIT_PEERS]; /* rounds that had ended before, by the metrics' place */
-    uint64_t until_ms;                /* monotonic: the older results stand after this time */
+    int64_t comparisons[LIMIT_PEERS]; /* finished comparisons of each peer, by metric slot */
+    uint64_t until_ms;                /* monotonic; after this time the older results are used */
 };
 void overview_refresh_begin(const struct service *service, struct overview_refresh *ret);
-/* True when the new results are there, or the time for them is over. */
+/* True when the new results have arrived, or the wait for them has timed out. */
 bool overview_refresh_is_over(const struct service *service,
                               const struct overview_refresh *refresh);
 

@@ -1,4 +1,4 @@
-/* How replication stands, as it is told at the administrator's listener. Pure; any thread. */
+/* The state of replication, as the administrative API reports it. */
 #ifndef API_STATUS_REPLICATION_REPORT_H
 #define API_STATUS_REPLICATION_REPORT_H
 
@@ -10,33 +10,34 @@
 
 enum {
     REPLICATION_ERROR = 256,
-    REPLICATION_LINKS = 64,                /* of one answer */
-    REPLICATION_REGIONS = 2 * LIMIT_PEERS, /* peers, and names that are none any more */
+    REPLICATION_LINKS = 64,                /* the most rows in one response */
+    REPLICATION_REGIONS = 2 * LIMIT_PEERS, /* current and former peers */
 };
 
-/* Another region, as this one's leader sees it. Ages and waits are in milliseconds; -1: there is
- * none. */
+/* Replication to another region, as this region's leader sees it. Durations are in milliseconds,
+ * and -1 if they do not apply. */
 struct replication_region {
     char region[LIMIT_REGION_NAME + 1];
     bool is_peer;
     bool is_paused;
-    bool is_unconfirmed; /* one of the two regions may have gone back in time, and what that one has
-                            is being checked; no link to it is InSync */
-    uint64_t waiting; /* secrets, removals included, of which it has not acknowledged the latest */
-    uint64_t failed;  /* secrets that it cannot have until somebody acts */
-    int64_t lag_ms;   /* age of the oldest change that waits; 0: it has all */
-    char outage[16];  /* "": none; "unreachable", "refused", "unable" */
+    /* Either region may have gone back in time, so the replicas are being verified. No link is
+     * InSync meanwhile. */
+    bool is_unconfirmed;
+    uint64_t waiting; /* secrets and removals that the region has not acknowledged yet */
+    uint64_t failed;  /* secrets whose replication has failed and needs an operator */
+    int64_t lag_ms;   /* the age of the oldest waiting change; 0 if none is waiting */
+    char outage[16];  /* "unreachable", "refused", "unable", or "" without an outage */
     int64_t outage_ms;
     int64_t retry_ms;
-    char error[REPLICATION_ERROR + 1]; /* the last one, also when its outage is over */
+    char error[REPLICATION_ERROR + 1]; /* the last error; kept after the outage ends */
     int64_t error_ms;
-    /* Of a region that is AWS Secrets Manager; -1 of others. */
-    int64_t seen_ms;     /* since all that had changed there was here */
-    int64_t calls_today; /* of its API, since midnight UTC */
-    uint64_t unreadable; /* secrets that it refuses to hand over or to describe */
+    /* These members apply only if the region is AWS Secrets Manager. */
+    int64_t seen_ms;     /* all changes in AWS that are older than this have arrived */
+    int64_t calls_today; /* calls to AWS's API since midnight UTC */
+    uint64_t unreadable; /* secrets that AWS refuses to return or describe */
 };
 
-/* A secret that a region which is AWS Secrets Manager refuses to hand over or to describe. */
+/* A secret that AWS Secrets Manager refuses to return or describe. */
 struct replication_unreadable {
     char region[LIMIT_REGION_NAME + 1];
     char name[LIMIT_NAME + 1];
@@ -50,9 +51,9 @@ struct replication_link {
     char region[LIMIT_REGION_NAME + 1];
     enum link_status status;
     char message[LINK_MESSAGE + 1]; /* StatusMessage of the API */
-    uint64_t acked, revision;       /* what the replica has, and what there is */
-    int64_t lag_ms; /* since the oldest change that is not there, or since it failed; 0: none */
-    /* Of one in progress to a region that has an outage: the region's. */
+    uint64_t acked, revision;       /* the revisions of the replica and of the primary */
+    int64_t lag_ms; /* the age of the oldest unsent change, or of the failure; else 0 */
+    /* These are copied from the region if the link is InProgress during an outage. */
     char error[REPLICATION_ERROR + 1];
     int64_t retry_ms;
 };
@@ -65,7 +66,7 @@ struct replication_copy {
     char to_name[LIMIT_NAME + 1];
     enum account_status status;
     char message[LINK_MESSAGE + 1]; /* StatusMessage of the API */
-    int64_t lag_ms;                 /* as of a link */
+    int64_t lag_ms;                 /* see struct replication_link */
 };
 
 struct replication_report {
@@ -74,13 +75,13 @@ struct replication_report {
     size_t n_regions;
     struct replication_link links[REPLICATION_LINKS]; /* the worst first */
     size_t n_links;
-    uint64_t copies_waiting, copies_failed; /* in other accounts, with `links`; at most some 1000 */
-    struct replication_copy copies[REPLICATION_LINKS]; /* what has failed first */
+    uint64_t copies_waiting, copies_failed;            /* set with `links`; counted up to 4096 */
+    struct replication_copy copies[REPLICATION_LINKS]; /* failed copies come first */
     size_t n_copies;
-    struct replication_unreadable unreadable[REPLICATION_LINKS]; /* some of them */
+    struct replication_unreadable unreadable[REPLICATION_LINKS]; /* may be incomplete */
     size_t n_unreadable;
-    bool has_more;              /* links that are as bad were left out */
-    struct backup_brief backup; /* of this region: with `regions` */
+    bool has_more;              /* some links or copies did not fit */
+    struct backup_brief backup; /* this region's backups */
 };
 
 extern const struct json_struct replication_region_json;

@@ -1,5 +1,5 @@
-/* How rotation stands, as it is told at the administrator's listener. Times are milliseconds since
- * 1970; 0: there is none. Pure; any thread. */
+/* The state of rotations, as the administrative API reports it. Times are milliseconds since 1970,
+ * and 0 if they do not apply. Pure; any thread. */
 #ifndef API_STATUS_ROTATION_REPORT_H
 #define API_STATUS_ROTATION_REPORT_H
 

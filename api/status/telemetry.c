@@ -220,7 +220,7 @@ enum errc telemetry_open(struct telemetry *telemetry, struct err *err) {
     telemetry_reload(telemetry);
     code = metrics_register_collector(collect, telemetry);
     if (code != OK) {
-        return err_set(err, code, "too many collectors of metrics");
+        return err_set(err, code, "too many metrics collectors are registered");
     }
     telemetry->is_open = true;
     telemetry->census = census_start(telemetry->service);
