@@ -57,14 +57,14 @@ static const struct json_member page_members[] = {
      .of = &difference_json},
 };
 const struct json_struct compare_page_json = JSON_STRUCT(page_members);
-/* Each difference names them too. */
+/* The members "from" and "to", which each difference repeats. */
 static const struct json_struct ends_json = {sizeof(SELF), page_members, 2};
-/* All but the differences. */
+/* All members except the differences. */
 static const struct json_struct head_json = {sizeof(SELF), page_members,
                                              ARRAY_LEN(page_members) - 1};
 
-void compare_difference_write(struct buf *out, const struct compare_page *page,
-                              const struct difference *difference) {
+static void difference_write(struct buf *out, const struct compare_page *page,
+                             const struct difference *difference) {
     buf_append_str(out, "{");
     json_struct_write_members(out, &ends_json, page);
     buf_append_str(out, ",");
@@ -82,12 +82,12 @@ void compare_page_write(struct buf *out, const struct compare_page *page) {
     buf_append_str(out, ",\"differences\":[");
     for (size_t i = 0; i < page->n; i++) {
         buf_append_str(out, i > 0 ? "," : "");
-        compare_difference_write(out, page, &page->items[i]);
+        difference_write(out, page, &page->items[i]);
     }
     buf_append_str(out, "]}");
 }
 
-/* Another region may have written it, and an operator's terminal shows it: names are names. */
+/* The page may come from another region and is shown on a terminal, so its names are validated. */
 static bool names_are_valid(const struct compare_page *page) {
     for (size_t i = 0; i < page->n; i++) {
         const struct difference *difference = &page->items[i];

@@ -37,9 +37,6 @@ struct compare_page {
 extern const struct json_struct compare_page_json; /* but for what is checked and added here: */
 /* Appends an object (look at out->failed). */
 void compare_page_write(struct buf *out, const struct compare_page *page);
-/* One difference as an object; appends. */
-void compare_difference_write(struct buf *out, const struct compare_page *page,
-                              const struct difference *difference);
 /* ERR_MALFORMED, ERR_NO_MEMORY. *ret is the caller's to compare_page_fini when it returns OK. */
 MUSTCHECK enum errc compare_page_read(const uint8_t *data, size_t len, struct compare_page *ret);
 void compare_page_fini(struct compare_page *page);

@@ -74,10 +74,6 @@ bool failover_place_read(const char *text, char account[LIMIT_ACCOUNT + 1], uint
     return true;
 }
 
-void failover_ref_write(struct buf *out, const struct failover_ref *ref) {
-    buf_printf(out, "%s:%s-%s\n", ref->account, ref->name, ref->suffix);
-}
-
 static bool read_ref(const char *text, size_t len, struct failover_ref *ret) {
     enum { AROUND = LIMIT_ACCOUNT + 1 + 1 + LIMIT_ARN_SUFFIX };
     const char *suffix = text + len - LIMIT_ARN_SUFFIX;

@@ -1,9 +1,10 @@
-/* What an operator is told of a region that was lost, or has come back: pages of secrets. Pure; any
- * thread.
+/* Pages of secrets for an operator who deals with a lost or returning region. Pure; any thread.
  *
- * Four lists: replicas here whose primary's region is lost; primaries here that another region has
- * promoted its replicas of; secrets here that were promoted from such a region; and replicas
- * elsewhere about which this region has lost something, a row each. */
+ * There are four lists:
+ * - local replicas whose primary is in the lost region;
+ * - former primaries: local secrets whose replicas another region has promoted;
+ * - local secrets that were promoted from a given region;
+ * - remote replicas with a change that this region has lost. */
 #ifndef REPLICATION_FAILOVER_REPORT_H
 #define REPLICATION_FAILOVER_REPORT_H
 
@@ -12,14 +13,14 @@
 #include "replication/ship_board.h"
 
 enum {
-    FAILOVER_PLACE_TEXT = LIMIT_ACCOUNT + 1 + 20, /* "ACCOUNT:NUMBER": the last secret looked at */
-    FAILOVER_NEXT_TEXT = LIMIT_ACCOUNT + 1 + LIMIT_NAME, /* that, or "ACCOUNT/NAME" */
+    FAILOVER_PLACE_TEXT = LIMIT_ACCOUNT + 1 + 20,        /* the cursor "ACCOUNT:NUMBER" */
+    FAILOVER_NEXT_TEXT = LIMIT_ACCOUNT + 1 + LIMIT_NAME, /* the longer cursor "ACCOUNT/NAME" */
     FAILOVER_REF_TEXT =
         LIMIT_ACCOUNT + 1 + LIMIT_NAME + 1 + LIMIT_ARN_SUFFIX, /* "ACCOUNT:NAME-SUFFIX" */
     FAILOVER_TEXT = 1024,
 };
 
-/* A secret by its names. */
+/* Identifies a secret. The suffix tells it from an earlier secret with the same name. */
 struct failover_ref {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
@@ -28,41 +29,39 @@ struct failover_ref {
 
 struct failover_row {
     struct failover_ref ref;
-    uint64_t revision; /* here; of a replica: what it has of its primary */
+    uint64_t revision; /* the local revision; a replica has the one last received */
     int64_t changed_ms;
-    /* Of the other one, where there is one. */
+    /* These members describe the secret's counterpart in another region, if there is one. */
     char region[LIMIT_REGION_NAME + 1];
-    bool is_told;            /* the next two are known */
-    uint64_t revision_there; /* when it was promoted */
-    uint64_t missed;         /* changes since then: revisions may jump */
-    int64_t promoted_ms;     /* 0: not told */
-    bool is_given; /* a replica of it takes the name here, before the deletion's window ends */
-    char lost[16]; /* here: "change" that the replica has, or its "removal" */
-    /* Regions of remaining replicas; how far a return is ("InSync", ...); or why not. */
-    char replicas[FAILOVER_TEXT];
-    char status[16];
-    char reason[FAILOVER_TEXT];
+    bool is_told;            /* `revision_there` and `missed` are known */
+    uint64_t revision_there; /* the counterpart's revision when it was promoted */
+    uint64_t missed;         /* local changes after that revision; revisions can have gaps */
+    int64_t promoted_ms;     /* 0 if unknown */
+    bool is_given;           /* AWS's secret will take the name before the recovery window ends */
+    char lost[16];           /* the lost event: a "change" or the replica's "removal" */
+    char replicas[FAILOVER_TEXT]; /* the regions that still have a replica */
+    char status[16];              /* the status of a return, such as "InSync" */
+    char reason[FAILOVER_TEXT];   /* why the replication or the action has failed */
 };
 
 struct failover_page {
     struct failover_row rows[LIMIT_BATCH_ITEMS];
     size_t n;
-    char
-        next[FAILOVER_NEXT_TEXT + 1]; /* what to ask for the next page with; "": this is the last */
-    /* With the first page of replicas. */
-    bool answers;        /* the region that is said to be lost takes commands */
-    bool is_aws;         /* it is AWS Secrets Manager */
-    int64_t heard_ms;    /* when it told last, by our clock; 0: never */
-    int64_t complete_ms; /* what it had changed by then, by its clock, is here */
+    char next[FAILOVER_NEXT_TEXT + 1]; /* the next page's cursor; "" on the last page */
+    /* The first page of replicas describes the region that is said to be lost. */
+    bool answers;        /* the region still accepts writes */
+    bool is_aws;         /* the region is AWS Secrets Manager */
+    int64_t heard_ms;    /* the time of its last report, by the local clock; 0 if never */
+    int64_t complete_ms; /* its changes up to this time, by its own clock, have arrived */
     bool was_heard;
-    uint64_t waiting;                  /* and so many changes were not */
-    struct ship_unreadable unreadable; /* of AWS: only those whose replica is missing or outdated */
-    /* If the region did not answer, the other peers were asked (api/admin/witnesses.h). */
+    uint64_t waiting;                  /* unsent changes in its last report */
+    struct ship_unreadable unreadable; /* AWS secrets whose replica is missing or outdated */
+    /* If the region did not answer, the other peers were asked whether they reach it. */
     char reached_by[LIMIT_REGION_NAME + 1];      /* a peer that finds it alive */
     char unknown_witness[LIMIT_REGION_NAME + 1]; /* the first peer that could not say */
     uint64_t unknown_witnesses;                  /* how many could not say */
-    /* With pages of former primaries: the region's level records one successor of a secret, and
-     * more than one peer may have promoted it. */
+    /* Set on pages of former primaries if the region's level records only one promotion of a
+     * secret, although several peers may have promoted it. */
     bool may_omit_regions;
 };
 
@@ -70,14 +69,12 @@ extern const struct json_struct failover_row_json;
 extern const struct json_struct failover_page_json;
 extern const struct json_struct failover_unreadable_json; /* struct ship_unreadable */
 
-/* "ACCOUNT:NUMBER", a place in the order of creation. False: it is none. */
+/* Parses the cursor "ACCOUNT:NUMBER", a position in creation order. False if it is malformed. */
 MUSTCHECK bool failover_place_read(const char *text, char account[LIMIT_ACCOUNT + 1],
                                    uint64_t *ret);
 
-/* "ACCOUNT:NAME-SUFFIX", a line each, as it goes into admin_ask.secrets. */
-void failover_ref_write(struct buf *out, const struct failover_ref *ref);
-/* They become the rows of a page that is all zero. ERR_MALFORMED: none, more than
- * LIMIT_BATCH_ITEMS, or something else. */
+/* Parses lines of the form "ACCOUNT:NAME-SUFFIX" into the rows of a zeroed page. Returns
+ * ERR_MALFORMED unless there are 1 to LIMIT_BATCH_ITEMS valid lines. */
 MUSTCHECK enum errc failover_refs_read(const char *text, struct failover_page *ret);
 
 #endif

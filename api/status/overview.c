@@ -1,6 +1,11 @@
 #include "api/status/overview.h"
 
+#include "cluster/raft/transport/member.h"
+
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define SELF struct overview_node_checks
 static const struct json_member node_checks_members[] = {
@@ -126,6 +131,24 @@ static const struct json_member overview_members[] = {
 };
 const struct json_struct overview_json = JSON_STRUCT(overview_members);
 #undef SELF
+
+const char *overview_node_host(const struct overview_node *node, char out[LIMIT_ADDRESS + 1]) {
+    struct member_address address;
+    char port[6];
+    const bool is_known = member_address_parse(node->address, &address) == OK &&
+                          member_address_split(address.peer, out, port);
+
+    return is_known ? out : "-";
+}
+
+const char *overview_node_name(const struct overview_node *node, char out[OVERVIEW_NODE_NAME]) {
+    char text[LIMIT_ADDRESS + 1];
+    const char *host = overview_node_host(node, text);
+
+    (void)snprintf(out, OVERVIEW_NODE_NAME,
+                   strcmp(host, "-") != 0 ? "%016" PRIx64 " (%s)" : "%016" PRIx64, node->id, host);
+    return out;
+}
 
 void overview_region_fini(struct overview_region *region) {
     free(region->others);

@@ -134,7 +134,7 @@ function Findings({ status }: { status: Status }) {
       {status.notices === undefined
         ? <p class="well"><Badge tone="warn">!</Badge> The deployment was only partly checked, because the node that answered runs an older release.</p>
         : status.problems.length === 0 && <p class="well"><Badge tone="good">✓</Badge> No problems.</p>}
-      {status.notices?.map((notice, i) => <p key={i} class="quiet">Notice for {notice.region}: {notice.what} ({notice.fix}).</p>)}
+      {status.notices?.map((notice, i) => <p key={i} class="quiet">Notice for {notice.region}: {notice.what} {notice.fix}</p>)}
     </>
   );
 }

@@ -96,7 +96,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          problems: quorum_at_risk
+          problems: node_down node_outdated node_duplicate
           summary: Region {{ $labels.region }} is down to {{ $value }} voters, and stops if it loses another one.
           description: Run `redoubt node list` to see which nodes are missing. Bring them back or replace them.
 

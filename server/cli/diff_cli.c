@@ -1,58 +1,36 @@
-#include "server/cli/diff_cli.h"
-
+/* `redoubt region diff A B`: lists the replicas that differ from their primaries, in both
+ * directions. It never shows a value. */
 #include "base/print.h"
 #include "replication/compare_report.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/options.h"
-#include "server/cli/server_place.h"
+#include "server/command/command.h"
+#include "server/command/progress.h"
 
 #include <inttypes.h>
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-/* From the region of the primaries to that of their replicas. */
+enum { PAGE_MAX = 2 * 1024 * 1024 };
+
+/* The exit statuses follow diff(1). */
+enum { DIFF_DIFFERENT = 1, DIFF_TROUBLE = 2 };
+
+/* The comparison of the primaries in `from` with their replicas in `to`. */
 struct direction {
-    const char *from, *to;
-    bool is_untold; /* a former release does not say what it does not compare */
-    struct compare_unsettled unsettled;
+    const char *operation, *from, *to;
+    bool lacks_counts; /* an older release does not count the replicas that it skips */
+    struct compare_unsettled skipped;
 };
 
-/* One call of the program. */
 struct diff {
-    struct config *config;
-    const char *other;    /* the region that is not the configuration's */
-    struct admin_ask how; /* but for the place */
-    bool is_json;
-    bool wants_all; /* what was not compared counts, too */
-    struct direction directions[2];
-    /* So far. */
-    uint64_t links;
-    uint64_t differences;
-    uint64_t renewed;
+    uint64_t replicas, differences, renewed;
 };
-
-/* --- what is shown --- */
-
-static void print_row_json(const struct diff *diff, const struct compare_page *page,
-                           const struct difference *difference) {
-    struct buf text;
-
-    buf_init(&text, ADMIN_ANSWER_MAX);
-    compare_difference_write(&text, page, difference);
-    if (diff->differences > 0) {
-        print(stdout, ",\n");
-    }
-    print(stdout, "%.*s", (int)text.len, (const char *)text.data);
-    buf_fini(&text);
-}
 
 static void print_line(const struct compare_page *page, const struct difference *difference) {
-    const char *name = difference->place.name;
-
+    progress_clear();
     print(stdout, "%-8s %s -> %s  %s %s-%s  ", difference_name(difference->kind), page->from,
-          page->to, difference->place.account, name, difference->suffix);
+          page->to, difference->place.account, difference->place.name, difference->suffix);
     if (difference->revision == 0) {
-        print(stdout, "no link knows the replica\n");
+        print(stdout, "no primary replicates to this replica\n");
     } else if (difference->replica_revision == 0) {
         print(stdout, "revision %" PRIu64 ", no replica\n", difference->revision);
     } else {
@@ -61,201 +39,148 @@ static void print_line(const struct compare_page *page, const struct difference 
     }
 }
 
-static void show(struct diff *diff, struct direction *direction, const struct compare_page *page) {
-    for (size_t i = 0; i < page->n; i++) {
-        if (diff->is_json) {
-            print_row_json(diff, page, &page->items[i]);
-        } else {
-            print_line(page, &page->items[i]);
-        }
-        diff->differences++;
+static void add_page(struct cli *cli, const struct compare_page *page, struct direction *direction,
+                     struct diff *diff) {
+    for (size_t i = 0; !cli->is_json && i < page->n; i++) {
+        print_line(page, &page->items[i]);
     }
-    diff->links += page->links;
+    diff->differences += page->n;
+    diff->replicas += page->links;
     diff->renewed += page->renewed;
-    direction->is_untold = direction->is_untold || !page->has_unsettled;
-    direction->unsettled.waiting += page->unsettled.waiting;
-    direction->unsettled.failed += page->unsettled.failed;
+    direction->lacks_counts |= !page->has_unsettled;
+    direction->skipped.waiting += page->unsettled.waiting;
+    direction->skipped.failed += page->unsettled.failed;
     (void)fflush(stdout);
-}
-
-/* JSON that was begun is an object whatever happened. */
-static void end_json(const struct diff *diff, enum errc code) {
-    print(stdout, "],\"replicas\":%" PRIu64 ",\"renewed\":%" PRIu64 ",\"not_compared\":[",
-          diff->links, diff->renewed);
-    for (size_t i = 0; i < ARRAY_LEN(diff->directions); i++) {
-        const struct direction *direction = &diff->directions[i];
-        print(stdout, "%s{\"from\":\"%s\",\"to\":\"%s\"", i > 0 ? "," : "", direction->from,
-              direction->to);
-        if (!direction->is_untold) {
-            print(stdout, ",\"waiting\":%" PRIu64 ",\"failed\":%" PRIu64,
-                  direction->unsettled.waiting, direction->unsettled.failed);
-        }
-        print(stdout, "}");
-    }
-    print(stdout, "],\"done\":%s}\n", code == OK ? "true" : "false");
-}
-
-static bool is_complete(const struct direction *direction) {
-    return !direction->is_untold && direction->unsettled.waiting == 0 &&
-           direction->unsettled.failed == 0;
-}
-
-static void show_rest(const struct direction *direction) {
-    if (direction->is_untold) {
-        print(stdout, "Not compared, %s -> %s: %s runs a release that does not say how many.\n",
-              direction->from, direction->to, direction->from);
-    } else if (!is_complete(direction)) {
-        print(stdout,
-              "Not compared, %s -> %s: %" PRIu64 " InProgress, %" PRIu64
-              " Failed. See `redoubt replication status` in %s.\n",
-              direction->from, direction->to, direction->unsettled.waiting,
-              direction->unsettled.failed, direction->from);
+    if (!cli->is_json) {
+        progress_show("replicas compared", diff->replicas, 0);
     }
 }
 
-static void show_sum(const struct diff *diff) {
-    if (diff->renewed > 0) {
-        print(stdout, "%" PRIu64 " are made good: look again when their links are InSync.\n",
-              diff->renewed);
-    }
-    print(stdout, "%" PRIu64 " %s InSync, %s.\n", diff->links,
-          diff->links == 1 ? "replica that was" : "replicas that were",
-          count_text((char[COUNT_TEXT]){""}, diff->differences, "difference", "differences"));
-    for (size_t i = 0; i < ARRAY_LEN(diff->directions); i++) {
-        show_rest(&diff->directions[i]);
-    }
-}
-
-/* --- what is asked --- */
-
-static enum errc ask(const struct diff *diff, const char *path, const struct name_place *after,
-                     struct compare_page *ret, struct err *err) {
-    struct admin_ask asked = diff->how;
-    bool is_unclear = false; /* it is done twice without harm */
-    struct buf answer;
-    enum errc code;
-
-    compare_place_write(after, asked.after);
-    code = admin_client_ask(diff->config->data, path, &asked,
-                            asked.after[0] != '\0' ? &is_unclear : NULL, &answer, err);
-    if (code == OK && compare_page_read(answer.data, answer.len, ret) != OK) {
-        code = err_set(err, ERR_MALFORMED, "the server's answer cannot be read");
-    }
-    buf_fini(&answer);
-    return code;
-}
-
-/* All pieces of one direction. */
-static enum errc walk(struct diff *diff, const char *path, struct direction *direction,
-                      struct err *err) {
+/* Unlike pager_run, this does not retry the first page, so an unreachable region fails at once. */
+static enum errc compare(struct cli *cli, struct direction *direction, struct diff *diff,
+                         struct err *err) {
+    AUTO(json_text_release) json_t *json = NULL;
     struct name_place after = {.name = ""};
-    bool is_done = false;
 
-    while (!is_done) {
-        struct compare_page page;
-        enum errc code = ask(diff, path, &after, &page, err);
+    do {
+        AUTO(compare_page_fini) struct compare_page page = {.items = NULL};
+        AUTO(buf_fini) struct buf text;
+        buf_init(&text, PAGE_MAX);
+        const enum errc code = (json == NULL ? server_call : server_retry)(
+            &cli->server, direction->operation, cli->request, &json, err);
         if (code != OK) {
             return code;
         }
-        show(diff, direction, &page);
-        is_done = page.is_done;
-        if (!is_done && name_place_compare(&page.next, &after) <= 0) {
-            compare_page_fini(&page);
-            return err_set(err, ERR_MALFORMED, "region %s does not come to an end", diff->other);
+        if (!json_text_write(&text, json, JSON_COMPACT) ||
+            compare_page_read(text.data, text.len, &page) != OK ||
+            (!page.is_done && name_place_compare(&page.next, &after) <= 0)) {
+            return err_set(err, ERR_MALFORMED, "%s has sent an invalid page of the comparison",
+                           direction->from);
         }
+        for (size_t i = 0; i < page.n; i++) {
+            out_row(cli, json_array_get(member_get(json, "differences"), i));
+        }
+        add_page(cli, &page, direction, diff);
         after = page.next;
-        compare_page_fini(&page);
-    }
+        member_set_text(cli->request, "after", page.after);
+    } while (member_get(cli->request, "after") != NULL);
     return OK;
 }
 
-static int compare(struct diff *diff) {
-    struct err err;
-    enum errc code;
-
-    if (diff->is_json) {
-        print(stdout, "{\"differences\":[");
-    }
-    code = walk(diff, "/v1/regions/compare", &diff->directions[0], &err);
-    if (code == OK) {
-        code = walk(diff, "/v1/regions/compared", &diff->directions[1], &err);
-    }
-    if (diff->is_json) {
-        end_json(diff, code);
-    }
-    if (code != OK) {
-        (void)cli_fail(&err);
-        return DIFF_TROUBLE;
-    }
-    if (!diff->is_json) {
-        show_sum(diff);
-    }
-    if (diff->differences > 0) {
-        return DIFF_DIFFERENT;
-    }
-    return !diff->wants_all ||
-                   (is_complete(&diff->directions[0]) && is_complete(&diff->directions[1]))
-               ? DIFF_EQUAL
-               : DIFF_INCOMPLETE;
+static bool is_complete(const struct direction *direction) {
+    return !direction->lacks_counts && direction->skipped.waiting + direction->skipped.failed == 0;
 }
 
-/* --- the words --- */
+static void report_skipped(struct cli *cli, const struct direction *direction) {
+    AUTO(json_text_release) json_t *row = MEMBERS("from", direction->from, "to", direction->to);
 
-/* A flag that is given puts its word into admin_ask.how. */
-static void add_word(struct admin_ask *how, const char *flag, const char *word) {
-    size_t len = strlen(how->how);
-
-    if (flag != NULL) {
-        int more =
-            snprintf(how->how + len, sizeof(how->how) - len, "%s%s", len > 0 ? " " : "", word);
-        CHECK(more > 0 && (size_t)more < sizeof(how->how) - len);
+    if (!direction->lacks_counts) {
+        member_set(row, "waiting", json_integer((json_int_t)direction->skipped.waiting));
+        member_set(row, "failed", json_integer((json_int_t)direction->skipped.failed));
+    }
+    out_row(cli, row);
+    if (!cli->is_json && !is_complete(direction)) {
+        cli_sentence(cli,
+                     direction->lacks_counts
+                         ? "Not compared, {from} -> {to}: an unknown number, because {from} runs "
+                           "an older release."
+                         : "Not compared, {from} -> {to}: {waiting} InProgress, {failed} Failed. "
+                           "See `redoubt replication status` in {from}.",
+                     row);
     }
 }
 
-static bool choose_other(struct diff *diff, const char *a, const char *b) {
-    const char *own = diff->config->region;
+static void print_totals(const struct diff *diff) {
+    char replicas[COUNT_TEXT], differences[COUNT_TEXT];
 
-    diff->other = strcmp(a, own) == 0 ? b : a;
-    if ((strcmp(a, own) != 0 && strcmp(b, own) != 0) || strcmp(a, b) == 0) {
-        print(stderr,
-              "redoubt: the configuration is that of a node in %s, which is none of the two "
-              "regions\n",
-              own);
-        return false;
+    if (diff->renewed > 0) {
+        print(stdout, "Repairing %s. Compare again when replication has caught up.\n",
+              count_text(replicas, diff->renewed, "replica", "replicas"));
     }
-    diff->directions[0] = (struct direction){.from = own, .to = diff->other};
-    diff->directions[1] = (struct direction){.from = diff->other, .to = own};
-    return snprintf(diff->how.region, sizeof(diff->how.region), "%s", diff->other) <
-           (int)sizeof(diff->how.region);
+    print(stdout, "Compared %s InSync, and found %s.\n",
+          count_text(replicas, diff->replicas, "replica that was", "replicas that were"),
+          count_text(differences, diff->differences, "difference", "differences"));
 }
 
-int diff_cli(const char *name, int argc, char **argv) {
-    const char *path = NULL, *json = NULL, *values = NULL, *heal = NULL, *orphans = NULL,
-               *complete = NULL;
-    const struct option_slot slots[] = {
-        {"config", &path, OPTION_SERVER},          {"json", &json, OPTION_FLAG},
-        {"values", &values, OPTION_FLAG},          {"heal", &heal, OPTION_FLAG},
-        {"remove-orphans", &orphans, OPTION_FLAG}, {"complete", &complete, OPTION_FLAG}};
-    struct diff diff = {.links = 0};
-    struct err err;
-    int status = DIFF_TROUBLE;
+static enum errc run_diff(struct cli *cli, struct err *err) {
+    const char *own = cli->server.region, *a = arg_text(cli, "a"), *b = arg_text(cli, "b");
+    const char *other = strcmp(a, own) == 0 ? b : a;
+    struct direction directions[] = {
+        {.operation = "CompareReplicas", .from = own, .to = other},
+        {.operation = "CompareReplicasHere", .from = other, .to = own}};
+    struct diff diff = {.replicas = 0};
+    bool has_skipped = false;
+    enum errc code = OK;
 
-    if (argc < 3 || argv[1][0] == '-' || argv[2][0] == '-' ||
-        !read_options(argc - 2, argv + 2, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
+    if ((strcmp(a, own) == 0) == (strcmp(b, own) == 0)) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "the server is in %s, so exactly one of the two regions must be %s", own,
+                       own);
     }
-    add_word(&diff.how, values, COMPARE_VALUES);
-    add_word(&diff.how, heal != NULL ? heal : orphans, COMPARE_HEAL);
-    add_word(&diff.how, orphans, COMPARE_ORPHANS);
-    diff.is_json = json != NULL;
-    diff.wants_all = complete != NULL;
-    if (server_place_open(path, &diff.config, &err) != OK) {
-        (void)cli_fail(&err);
-        return DIFF_TROUBLE;
+    member_set_text(cli->request, "region", other);
+    if (arg_on(cli, "remove-orphans")) {
+        member_set_text(cli->request, "how",
+                        arg_on(cli, "values") ? COMPARE_WORDS : COMPARE_HEAL " " COMPARE_ORPHANS);
     }
-    if (choose_other(&diff, argv[1], argv[2])) {
-        status = compare(&diff);
+    out_list(cli, "differences");
+    for (size_t i = 0; code == OK && i < ARRAY_LEN(directions); i++) {
+        code = compare(cli, &directions[i], &diff, err);
     }
-    config_free(diff.config);
-    return status;
+    progress_clear();
+    if (code == OK && !cli->is_json) {
+        print_totals(&diff);
+    }
+    out_member(cli, "replicas", json_integer((json_int_t)diff.replicas));
+    out_member(cli, "renewed", json_integer((json_int_t)diff.renewed));
+    out_list(cli, "not_compared");
+    for (size_t i = 0; (code == OK || cli->is_json) && i < ARRAY_LEN(directions); i++) {
+        report_skipped(cli, &directions[i]);
+        has_skipped |= !is_complete(&directions[i]);
+    }
+    out_member(cli, "done", json_boolean(code == OK));
+    cli->status = diff.differences > 0                     ? DIFF_DIFFERENT
+                  : has_skipped && arg_on(cli, "complete") ? EXIT_FINDINGS
+                                                           : EXIT_SUCCESS;
+    return code;
 }
+
+const struct command diff_commands[] = {
+    {.words = "region diff",
+     .summary = "Compare the replicas between two regions with their primaries",
+     .description =
+         "The server must be in one of the two regions. Only replicas that are InSync are "
+         "compared. Exits with 0 if they match, with 1 if any differs, and with 2 if the "
+         "comparison fails.",
+     .args =
+         ARGS(OPERAND(ARG_REGION, "a", "A", "One region"),
+              OPERAND(ARG_REGION, "b", "B", "The other region"), OPT_SERVER,
+              OPT_SWITCH("values", "Also decrypt and compare the values", .member = "how",
+                         .word = COMPARE_VALUES),
+              OPT_SWITCH("heal", "Replicate again where that repairs a difference", .member = "how",
+                         .word = COMPARE_HEAL),
+              OPT_SWITCH("remove-orphans", "Heal, and delete replicas that have no primary"),
+              OPT_SWITCH("complete", "Exit with 3 if any replica could not be compared"), OPT_JSON),
+     .example = "us-east-1 eu-west-1 --values",
+     .run = run_diff,
+     .failure_status = DIFF_TROUBLE},
+    {0}};

@@ -1,788 +1,553 @@
-#include "server/cli/failover_cli.h"
-
-#include "api/admin/admin_wire.h"
-#include "base/check.h"
+/* `redoubt region rejoin` and `redoubt region return`: list and resolve the secrets that two
+ * regions have after a promotion. The commands never choose between regions, because only the
+ * operator knows which region the clients use. */
+#include "base/iso_time.h"
 #include "base/print.h"
-#include "model/secret_id.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/lists_wait.h"
-#include "server/cli/notices_cli.h"
-#include "server/cli/options.h"
-#include "server/cli/rejoin_advice.h"
-#include "server/cli/server_place.h"
+#include "replication/failover_report.h"
+#include "server/command/command.h"
+#include "server/command/progress.h"
 
 #include <inttypes.h>
-#include <stdio.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 enum {
-    NAMES_MAX = 1000,
-    CHANGES_SHOWN = 50, /* to a person; --json has all */
-    /* Of names in one request: as JSON and with all around it they stay within its limit. */
+    CHANGES_SHOWN = 50, /* in the table; --json has all */
+    /* The names of one request take at most this many bytes, which leaves room for JSON escapes. */
     NAMES_TEXT = LIMIT_ADMIN_BODY / 2,
-    /* Of secrets in one request. Each may put two entries into the outbox, and the shipper is told
-       a page of entries one by one. With more it searches the whole outbox after each request. */
-    ACTED_MAX = LIMIT_BATCH_ITEMS / 2,
-    TIME_TEXT = 32,
-    UNKNOWN_TEXT = 16 * 1024, /* a line for each peer */
+    /* Each secret of a request may add two outbox entries. If a request adds more than a batch of
+     * entries, the shipper must scan the whole outbox. */
+    SECRETS_MAX = LIMIT_BATCH_ITEMS / 2,
+    POLL_MS = 250,
+    POLLS_MAX = 10 * 60 * 1000 / POLL_MS,
+    FAILURES_MAX = 3, /* enough attempts to outlast an election in the other region */
 };
 
-/* One call of the program. */
-struct failover_cli {
-    const char *config_path, *json, *region, *account, *names, *force; /* NULL: not given */
-    bool is_all;
-    struct config *config;      /* owned */
-    struct failover_page *page; /* owned: what was answered last */
-    bool is_unclear;            /* something was asked again that may have been done */
-    bool is_partial;            /* a region has not told all that the answer depends on */
-    bool may_omit_regions;      /* a page of former primaries said so, and it had rows */
-    const char *comma;          /* between the secrets of the JSON */
-    /* The names, cut apart, and how many secrets each of them is. */
-    char *texts; /* owned */
-    char *items[NAMES_MAX];
-    unsigned found[NAMES_MAX];
-    size_t n_names;
+/* --- decisions --- */
+
+/* An operation that is applied to the named secrets of a list, or to all of them. */
+struct decision {
+    const char *names, *all; /* the two options that choose this decision */
+    const char *list, *operation;
+    bool takes_force;
+    bool is_by_region;           /* a request names the region of its rows */
+    const char *verb, *sentence; /* the report before and after the count; see cli_sentence */
 };
 
-/* ---- asking ---- */
+static const struct decision rejoin_decisions[] = {
+    {.names = "keep",
+     .all = "keep-all",
+     .list = "ListStaleSecrets",
+     .operation = "KeepStaleSecrets",
+     .verb = "Kept",
+     .sentence = " in {here}."},
+    {.names = "delete",
+     .all = "delete-all",
+     .list = "ListStaleSecrets",
+     .operation = "DeleteStaleSecrets",
+     .verb = "Scheduled",
+     .sentence = " for deletion in 30 days. RestoreSecret cancels a deletion."},
+    {.names = "send",
+     .all = "send-all",
+     .list = "ListLostChanges",
+     .operation = "OverwriteLostChanges",
+     .takes_force = true,
+     .is_by_region = true,
+     .verb = "Overwriting",
+     .sentence = " with the state in {here}. To follow progress: redoubt replication status"},
+};
+static const struct decision return_decision = {
+    .names = "overwrite",
+    .all = "all",
+    .list = "ListPromotedSecrets",
+    .operation = "ReturnSecrets",
+    .takes_force = true,
+    .verb = "Replicating",
+    .sentence = " to {region}. To follow progress: redoubt region return {region}"};
 
-/* The answer is in cli->page. */
-static enum errc ask(struct failover_cli *cli, const char *path, const struct admin_ask *question,
-                     struct err *err) {
-    return admin_client_fetch(cli->config->data, path, question, &cli->is_unclear,
-                              &failover_page_json, cli->page, err);
-}
-
-typedef enum errc page_fn(struct failover_cli *cli, void *arg, struct err *err);
-
-/* Every page of a list, until one fails. */
-static enum errc each_page(struct failover_cli *cli, const char *path, bool force, page_fn *look,
-                           void *arg, struct err *err) {
-    struct admin_ask question = {.force = force};
-    enum errc code;
-
-    if (cli->region != NULL) {
-        (void)snprintf(question.region, sizeof(question.region), "%s", cli->region);
-    }
-    do {
-        code = ask(cli, path, &question, err);
-        if (code == OK) {
-            (void)snprintf(question.after, sizeof(question.after), "%s", cli->page->next);
-            code = look(cli, arg, err);
-        }
-    } while (code == OK && question.after[0] != '\0');
-    return code;
-}
-
-/* ---- telling ---- */
-
-static void write_time(int64_t ms, char out[TIME_TEXT]) {
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm parts;
-
-    if (ms <= 0 || gmtime_r(&seconds, &parts) == NULL ||
-        strftime(out, TIME_TEXT, "%Y-%m-%d %H:%M:%S UTC", &parts) == 0) {
-        (void)snprintf(out, TIME_TEXT, "?");
-    }
-}
-
-static void print_json_rows(struct failover_cli *cli) {
-    for (size_t i = 0; i < cli->page->n; i++) {
-        print_json_row(cli->comma, &failover_row_json, &cli->page->rows[i]);
-        cli->comma = ",";
-    }
-}
-
-/* A list of secrets; each that something was done with has a "reason" if that failed. */
-static void begin_json(const struct failover_cli *cli) {
-    print(stdout, "{\"region\":\"%s\",\"secrets\":[",
-          cli->region != NULL ? cli->region : cli->config->region);
-}
-
-/* What was begun is an object whatever happened. */
-static int end_json(const struct failover_cli *cli, enum errc code, const struct err *err) {
-    const bool is_done = code == OK && !cli->is_unclear && !cli->is_partial;
-
-    print(stdout, "\n],%s\"done\":%s}\n", cli->may_omit_regions ? "\"may_omit_regions\":true," : "",
-          is_done ? "true" : "false");
-    return cli_end(code, err);
-}
-
-/* ---- promote ---- */
-
-struct promotion {
-    bool is_dry;
-    bool has_begun;
-    uint64_t n;
-    /* As of the first page. */
-    bool answers, is_aws;
-    int64_t heard_ms, complete_ms;
-    uint64_t waiting, unknown_witnesses;
-    char reached_by[LIMIT_REGION_NAME + 1], unknown_witness[LIMIT_REGION_NAME + 1];
+struct batch {
+    const struct decision *decision;
+    json_t *names;      /* owned: how many secrets each given name matches; NULL selects all */
+    const char *region; /* the region of the next request, or NULL */
+    struct buf lines;   /* the secrets of the next request */
+    size_t n_lines;
+    uint64_t n_done;
+    uint64_t n_given; /* deleted secrets whose names pass to replicas from AWS */
 };
 
-static void print_json_head(const struct failover_cli *cli, const struct promotion *promotion) {
-    print(stdout, "{\"region\":\"%s\",\"dry_run\":%s,\"answers\":%s", cli->region,
-          promotion->is_dry ? "true" : "false", promotion->answers ? "true" : "false");
-    if (promotion->heard_ms > 0) {
-        print(stdout, ",\"heard_ms\":%" PRId64 ",\"complete_ms\":%" PRId64 ",\"waiting\":%" PRIu64,
-              promotion->heard_ms, promotion->complete_ms, promotion->waiting);
-    }
-    if (promotion->reached_by[0] != '\0') {
-        print(stdout, ",\"reached_by\":\"%s\"", promotion->reached_by);
-    }
-    if (promotion->unknown_witnesses > 0) {
-        print(stdout, ",\"unknown_witness\":\"%s\",\"unknown_witnesses\":%" PRIu64,
-              promotion->unknown_witness, promotion->unknown_witnesses);
-    }
-    if (cli->page->unreadable.n_outdated > 0) {
-        print_json_row(",\"unreadable\":", &failover_unreadable_json, &cli->page->unreadable);
-    }
-    print(stdout, ",\"secrets\":[");
+static bool is_chosen(const struct cli *cli, const struct decision *decision) {
+    return arg_given(cli, decision->names) || arg_on(cli, decision->all);
 }
 
-static enum errc promoted_page(struct failover_cli *cli, void *arg, struct err *err) {
-    struct promotion *promotion = arg;
-
-    if (!promotion->has_begun) {
-        promotion->has_begun = true;
-        promotion->answers = cli->page->answers;
-        promotion->is_aws = cli->page->is_aws;
-        promotion->heard_ms = cli->page->heard_ms;
-        promotion->complete_ms = cli->page->complete_ms;
-        promotion->waiting = cli->page->waiting;
-        promotion->unknown_witnesses = cli->page->unknown_witnesses;
-        memcpy(promotion->reached_by, cli->page->reached_by, sizeof(promotion->reached_by));
-        memcpy(promotion->unknown_witness, cli->page->unknown_witness,
-               sizeof(promotion->unknown_witness));
-        lists_print_unreadable(cli->region, cli->page);
-        if (cli->json != NULL) {
-            print_json_head(cli, promotion);
-        }
-    }
-    promotion->n += cli->page->n;
-    if (cli->json != NULL) {
-        print_json_rows(cli);
-    }
-    return OK;
+static bool is_selected(const struct cli *cli, const struct batch *batch, const json_t *row) {
+    return (!arg_given(cli, "account") || member_is(row, "account", arg_text(cli, "account"))) &&
+           (batch->names == NULL ||
+            json_object_get(batch->names, member_text(row, "name")) != NULL);
 }
 
-static void print_heard(const struct failover_cli *cli, const struct promotion *promotion) {
-    char complete[TIME_TEXT];
-    int64_t behind_s = (promotion->heard_ms - promotion->complete_ms) / 1000;
+/* A secret has a row for each other region. Its rows are adjacent, and on the same page. */
+static bool repeats_secret(const json_t *rows, size_t i) {
+    const json_t *row = json_array_get(rows, i),
+                 *before = i > 0 ? json_array_get(rows, i - 1) : NULL;
 
-    if (promotion->heard_ms <= 0) {
-        print(stdout, "%s never told how much of it is here.\n", cli->region);
-        return;
-    }
-    write_time(promotion->complete_ms, complete);
-    print(stdout, "What is here of %s is complete as of %s", cli->region, complete);
-    if (behind_s > 0) {
-        print(stdout, " (%" PRId64 " s before it was last heard)", behind_s);
-    } else {
-        print(stdout, " (when it was last heard)");
-    }
-    print(stdout, "; %" PRIu64 " %s waiting.\n", promotion->waiting,
-          promotion->waiting == 1 ? "change was" : "changes were");
+    return member_is(before, "name", member_text(row, "name")) &&
+           member_is(before, "account", member_text(row, "account"));
 }
 
-static void print_promotion(const struct failover_cli *cli, const struct promotion *promotion) {
-    const char *noun = promotion->n == 1 ? "replica" : "replicas";
+static enum errc count_names(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    const struct batch *batch = pager->arg;
+    const json_t *rows = member_get(page, "secrets"), *row;
+    size_t i;
 
-    if (promotion->n == 0) {
-        print(stdout, "No replica of a secret of %s is here%s.\n", cli->region,
-              promotion->is_dry ? "" : " any more");
-        return;
-    }
-    print_heard(cli, promotion);
-    if (promotion->unknown_witnesses > 0 && promotion->reached_by[0] == '\0') {
-        print(stdout, "%s%s could not say whether %s is alive. It may only be cut off from %s.\n",
-              promotion->unknown_witness, promotion->unknown_witnesses > 1 ? " and others" : "",
-              cli->region, cli->config->region);
-    }
-    if (promotion->is_dry) {
-        print(stdout, "%" PRIu64 " %s of it would become standalone. Nothing was changed.\n",
-              promotion->n, noun);
-        if (promotion->answers) {
-            print(stdout, "It answers now: it is not lost, and a promotion needs --force.\n");
-        } else if (promotion->reached_by[0] != '\0') {
-            print(stdout, "%s still reaches it: it is not lost, and a promotion needs --force.\n",
-                  promotion->reached_by);
-        }
-        return;
-    }
-    print(stdout, "%" PRIu64 " %s of it %s now.\n", promotion->n, noun,
-          promotion->n == 1 ? "is a standalone secret" : "are standalone secrets");
-    if (cli->is_unclear) {
-        print(stdout, "An answer was lost on the way: up to %d more are, and are not counted.\n",
-              LIMIT_BATCH_ITEMS);
-    }
-    if (promotion->is_aws) {
-        print(stdout,
-              "%s keeps its own. To make them replicas of these: `redoubt region return %s`.\n",
-              cli->region, cli->region);
-    } else {
-        print(stdout, "%s learns of it when it comes back: `redoubt region rejoin` there.\n",
-              cli->region);
-    }
-}
-
-/* ---- names ---- */
-
-static bool name_is_meant(struct failover_cli *cli, const struct failover_ref *ref,
-                          size_t *ret_at) {
-    if (cli->account != NULL && strcmp(cli->account, ref->account) != 0) {
-        return false;
-    }
-    for (size_t i = 0; i < cli->n_names; i++) {
-        if (strcmp(cli->items[i], ref->name) == 0) {
-            *ret_at = i;
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool cut_names(struct failover_cli *cli) {
-    char *rest = NULL;
-
-    cli->texts = strdup(cli->names);
-    for (char *name = cli->texts != NULL ? strtok_r(cli->texts, ",", &rest) : NULL; name != NULL;
-         name = strtok_r(NULL, ",", &rest)) {
-        if (cli->n_names == NAMES_MAX) {
-            return false;
-        }
-        cli->items[cli->n_names++] = name;
-    }
-    return cli->n_names > 0;
-}
-
-static bool is_same_secret(const struct failover_ref *a, const struct failover_ref *b) {
-    return strcmp(a->name, b->name) == 0 && strcmp(a->account, b->account) == 0;
-}
-
-static enum errc count_page(struct failover_cli *cli, void *arg, struct err *err) {
-    for (size_t i = 0; i < cli->page->n; i++) {
-        size_t at = 0;
-        /* A secret with several replicas has a row for each. */
-        if (name_is_meant(cli, &cli->page->rows[i].ref, &at) &&
-            (i == 0 || !is_same_secret(&cli->page->rows[i].ref, &cli->page->rows[i - 1].ref))) {
-            cli->found[at]++;
+    json_array_foreach(rows, i, row) {
+        if (is_selected(cli, batch, row) && !repeats_secret(rows, i)) {
+            json_t *count = json_object_get(batch->names, member_text(row, "name"));
+            (void)json_integer_set(count, json_integer_value(count) + 1);
         }
     }
     return OK;
 }
 
-/* Every name is one secret, before anything is done with any. */
-static enum errc check_names(struct failover_cli *cli, const char *list, struct err *err) {
-    enum errc code = OK;
+/* Checks that each name matches exactly one secret, before any secret is changed. */
+static enum errc check_names(struct cli *cli, struct batch *batch, struct pager pager,
+                             struct err *err) {
+    const char *name = arg_text(cli, batch->decision->names);
+    const json_t *count;
+    enum errc code;
 
-    if (!cut_names(cli)) {
-        return err_set(err, ERR_INVALID_PARAMETER, "give 1 to %d names, with commas between them",
-                       NAMES_MAX);
+    batch->names = json_object();
+    for (size_t len; *name != '\0'; name += len + (name[len] == ',')) {
+        len = strcspn(name, ",");
+        if (len > 0 &&
+            json_object_setn_new_nocheck(batch->names, name, len, json_integer(0)) != 0) {
+            return err_default(err, ERR_NO_MEMORY);
+        }
     }
-    code = each_page(cli, list, false, count_page, NULL, err);
-    for (size_t i = 0; code == OK && i < cli->n_names; i++) {
-        if (cli->found[i] == 0) {
-            code = err_set(err, ERR_RESOURCE_NOT_FOUND, "%s is not in the list: nothing was done",
-                           cli->items[i]);
-        } else if (cli->found[i] > 1) {
-            code = err_set(err, ERR_INVALID_PARAMETER,
-                           "%s is a secret of several accounts: say which with --account; nothing "
-                           "was done",
-                           cli->items[i]);
+    if (json_object_size(batch->names) == 0) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "--%s needs one or more names, separated by commas", batch->decision->names);
+    }
+    pager.on_page = count_names;
+    code = pager_run(cli, &pager, err);
+    json_object_foreach(batch->names, name, count) {
+        if (code == OK && json_integer_value(count) == 0) {
+            code = err_set(err, ERR_RESOURCE_NOT_FOUND,
+                           "%s is not in the list, so nothing was changed. To see the list, run "
+                           "the command without --%s",
+                           name, batch->decision->names);
+        } else if (code == OK && json_integer_value(count) > 1) {
+            code = err_set(
+                err, ERR_INVALID_PARAMETER,
+                "%s exists in several accounts, so nothing was changed. Choose one with --account",
+                name);
         }
     }
     return code;
 }
 
-/* ---- acting on a list ---- */
-
-struct action {
-    const char *list, *path; /* what is asked for the secrets, and for what is done with them */
-    bool is_by_region;       /* that each row names */
-    const char *done;        /* said with how many */
-    size_t n_lines;          /* of the next request */
-    uint64_t n_done, n_failed;
-    uint64_t n_given; /* names that a region which is AWS takes */
-};
-
-static void take_outcomes(const struct failover_cli *cli, struct action *action) {
-    for (size_t i = 0; i < cli->page->n; i++) {
-        const struct failover_row *row = &cli->page->rows[i];
-        if (row->reason[0] == '\0') {
-            action->n_done += row->is_given ? 0 : 1;
-            action->n_given += row->is_given ? 1 : 0;
-        } else {
-            action->n_failed++;
-            print(stderr, "redoubt: %s (%s): %s\n", row->ref.name, row->ref.account, row->reason);
-        }
-    }
-}
-
-static enum errc act(struct failover_cli *cli, struct action *action, struct buf *lines,
-                     struct err *err) {
-    struct admin_ask question = {.force = cli->force != NULL};
+static enum errc send_batch(struct cli *cli, struct batch *batch, struct err *err) {
+    AUTO(json_text_release) json_t *request = NULL;
+    AUTO(json_text_release) json_t *response = NULL;
+    const json_t *row;
     enum errc code;
+    size_t i;
 
-    if (lines->len == 0) {
+    if (batch->n_lines == 0) {
         return OK;
     }
-    buf_append_u8(lines, '\0');
-    if (lines->failed) {
+    buf_append_u8(&batch->lines, '\0');
+    if (batch->lines.failed) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    if (cli->region != NULL) {
-        (void)snprintf(question.region, sizeof(question.region), "%s", cli->region);
+    request = MEMBERS("secrets", (const char *)batch->lines.data, "region", batch->region);
+    if (batch->decision->takes_force && arg_on(cli, "force")) {
+        member_set(request, "force", json_true());
     }
-    question.secrets = (char *)lines->data; /* borrowed: it is only written */
-    code = ask(cli, action->path, &question, err);
-    if (code == OK) {
-        take_outcomes(cli, action);
-        if (cli->json != NULL) {
-            print_json_rows(cli);
+    buf_reset(&batch->lines);
+    batch->n_lines = 0;
+    code = server_retry(&cli->server, batch->decision->operation, request, &response, err);
+    json_array_foreach(code == OK ? member_get(response, "secrets") : NULL, i, row) {
+        out_row(cli, row);
+        if (member_text(row, "reason")[0] == '\0') {
+            *(member_bool(row, "is_given") ? &batch->n_given : &batch->n_done) += 1;
+        } else {
+            progress_clear();
+            print(stderr, "redoubt: %s (%s): %s\n", member_text(row, "name"),
+                  member_text(row, "account"), member_text(row, "reason"));
+            cli->status = EXIT_FAILURE;
         }
     }
-    buf_reset(lines);
-    action->n_lines = 0;
     return code;
 }
 
-/* What is on its way back already, or there, is left alone. */
-static bool row_is_due(struct failover_cli *cli, const struct failover_row *row) {
-    size_t at = 0;
-
-    return (row->status[0] == '\0' || strcmp(row->status, "Failed") == 0) &&
-           (cli->is_all ? cli->account == NULL || strcmp(cli->account, row->ref.account) == 0
-                        : name_is_meant(cli, &row->ref, &at));
-}
-
-static enum errc act_on_page(struct failover_cli *cli, void *arg, struct err *err) {
-    struct failover_page *page = cli->page;
-    struct action *action = arg;
-    struct buf lines;
+static enum errc decide_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    struct batch *batch = pager->arg;
+    const bool is_by_region = batch->decision->is_by_region;
+    const json_t *rows = member_get(page, "secrets");
     enum errc code = OK;
 
-    /* The answers go into a page of their own. */
-    cli->page = calloc(1, sizeof(*cli->page));
-    if (cli->page == NULL) {
-        cli->page = page;
-        return err_default(err, ERR_NO_MEMORY);
-    }
-    buf_init(&lines, NAMES_TEXT + FAILOVER_REF_TEXT + 2);
-    for (size_t i = 0; code == OK && i < page->n; i++) {
-        const struct failover_row *row = &page->rows[i];
-        if (action->is_by_region && (i == 0 || strcmp(row->region, cli->region) != 0)) {
-            code = act(cli, action, &lines, err);
-            cli->region = row->region;
+    for (size_t i = 0; code == OK && i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        /* A secret whose return is InProgress or InSync needs nothing more. */
+        const bool is_due =
+            member_is(row, "status", "Failed") || member_text(row, "status")[0] == '\0';
+        if (is_by_region && (i == 0 || !member_is(row, "region", batch->region))) {
+            code = send_batch(cli, batch, err);
+            batch->region = member_text(row, "region");
         }
-        /* A secret that several regions have promoted has a row for each. */
-        if (!action->is_by_region && i > 0 && is_same_secret(&row->ref, &page->rows[i - 1].ref)) {
+        if (is_due && is_selected(cli, batch, row) && (is_by_region || !repeats_secret(rows, i))) {
+            buf_printf(&batch->lines, "%s:%s-%s\n", member_text(row, "account"),
+                       member_text(row, "name"), member_text(row, "suffix"));
+            batch->n_lines++;
+        }
+        if (code == OK && (batch->lines.len >= NAMES_TEXT || batch->n_lines == SECRETS_MAX)) {
+            code = send_batch(cli, batch, err);
+        }
+    }
+    return code == OK ? send_batch(cli, batch, err) : code;
+}
+
+static enum errc decide(struct cli *cli, const struct decision *decision, struct err *err) {
+    struct batch batch = {.decision = decision, .region = arg_text(cli, "region")};
+    struct pager pager = {.operation = decision->list,
+                          .list = "secrets",
+                          .unit = "secrets",
+                          .is_silent = true,
+                          .on_page = decide_page,
+                          .arg = &batch};
+    char many[COUNT_TEXT];
+    enum errc code = arg_given(cli, decision->names) ? check_names(cli, &batch, pager, err) : OK;
+
+    buf_init(&batch.lines, NAMES_TEXT + FAILOVER_REF_TEXT + 2);
+    out_list(cli, "secrets");
+    code = code == OK ? pager_run(cli, &pager, err) : code;
+    if (!cli->is_json && (batch.n_done > 0 || (code == OK && batch.n_given == 0))) {
+        print(stdout, "%s %s", decision->verb,
+              decision->is_by_region ? count_text(many, batch.n_done, "replica", "replicas")
+                                     : count_text(many, batch.n_done, "secret", "secrets"));
+        cli_sentence(cli, decision->sentence, NULL);
+    }
+    if (!cli->is_json && batch.n_given > 0) {
+        print(stdout,
+              "Scheduled %s for deletion in 30 days, or earlier if a replica from AWS takes the "
+              "name. Until then, RestoreSecret cancels a deletion.\n",
+              count_text(many, batch.n_given, "secret", "secrets"));
+    }
+    buf_fini(&batch.lines);
+    json_decref(batch.names);
+    return code;
+}
+
+/* --- rejoin --- */
+
+/* Waits until each peer has reported all of its promotions, and its replicas are verified. A peer
+ * that cannot be asked is added to `unknown`, as a member whose value is the reason. */
+static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *err) {
+    AUTO(json_text_release)
+    json_t *request = json_object(); /* asks about the peer after "region" */
+    AUTO(json_text_release) json_t *peer = NULL;
+    unsigned polls = 0, failures = 0;
+    enum errc code;
+
+    while ((code = server_call(&cli->server, "ReadPromotionNotices", request, &peer, err)) == OK &&
+           member_text(peer, "region")[0] != '\0') {
+        const char *region = member_text(peer, "region"), *reason = member_text(peer, "reason");
+        const bool is_verifying = member_is(peer, "state", "checked");
+        const bool is_busy =
+            (is_verifying || member_is(peer, "state", "tells")) && ++polls < POLLS_MAX;
+        if (is_busy && polls == 1) {
+            print(stderr,
+                  is_verifying ? "The replicas in %s are being checked: waiting.\n"
+                               : "%s is still reporting its promotions: waiting.\n",
+                  region);
+        }
+        if (is_busy || (member_is(peer, "state", "unknown") && ++failures < FAILURES_MAX)) {
+            (void)poll(NULL, 0, POLL_MS);
             continue;
         }
-        if (code == OK && row_is_due(cli, row)) {
-            failover_ref_write(&lines, &row->ref);
-            action->n_lines++;
+        if (!member_is(peer, "state", "told")) {
+            member_set_text(unknown, region,
+                            reason[0] != '\0' ? reason : "its report did not finish in time");
         }
-        if (lines.len >= NAMES_TEXT || action->n_lines == ACTED_MAX) {
-            code = act(cli, action, &lines, err);
-        }
+        member_set_text(request, "region", region);
+        polls = failures = 0;
     }
-    if (code == OK) {
-        code = act(cli, action, &lines, err);
-    }
-    if (action->is_by_region) {
-        cli->region = NULL;
-    }
-    buf_fini(&lines);
-    free(cli->page);
-    cli->page = page;
     return code;
 }
 
-static void print_done(const struct action *action, const char *done) {
-    if (action->n_done > 0 || action->n_given == 0) {
-        print(stdout, "%s: %" PRIu64 ".\n", done, action->n_done);
-    }
-    if (action->n_given > 0) {
-        print(stdout,
-              "To be deleted in 30 days, or as soon as AWS's secrets take their place. Until then "
-              "RestoreSecret takes that back: %" PRIu64 ".\n",
-              action->n_given);
-    }
-}
-
-/* With what was named, or all. */
-static int act_on_list(struct failover_cli *cli, struct action *action, const char *done) {
-    struct err err;
-    enum errc code = cli->is_all ? OK : check_names(cli, action->list, &err);
-    int status;
-
-    if (cli->json != NULL) {
-        begin_json(cli);
-    }
-    if (code == OK) {
-        code = each_page(cli, action->list, false, act_on_page, action, &err);
-    }
-    if (cli->json != NULL) {
-        status = end_json(cli, code, &err);
-    } else {
-        print_done(action, done);
-        status = cli_end(code, &err);
-    }
-    return action->n_failed == 0 ? status : EXIT_FAILURE;
-}
-
-/* ---- rejoin ---- */
-
-struct listing {
-    const char *path;
-    const char *member; /* its name in the JSON; begin_json writes that of the first one */
-    /* To a person: a row, and behind the last one what can be done about them. */
-    void (*show)(struct listing *listing, const struct failover_row *row);
-    void (*end)(const struct failover_cli *cli, const struct listing *listing);
-    uint64_t n, n_failed;
-    struct rejoin_advice *advice; /* borrowed; only the list of former primaries has one */
+/* A summary of the list of former primaries. */
+struct promotions {
+    json_t *regions; /* the regions that have promoted, as the names of its members */
+    bool has_replicas, may_omit_regions;
 };
 
-static enum errc listing_page(struct failover_cli *cli, void *arg, struct err *err) {
-    struct listing *listing = arg;
+static enum errc sum_up_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    struct promotions *promotions = pager->arg;
+    const json_t *row;
+    size_t i;
 
-    cli->may_omit_regions |= cli->page->may_omit_regions && cli->page->n > 0;
-    if (cli->json != NULL) {
-        print_json_rows(cli);
-        return OK;
-    }
-    for (size_t i = 0; i < cli->page->n; i++) {
-        listing->n++;
-        listing->show(listing, &cli->page->rows[i]);
-        if (listing->advice != NULL) {
-            rejoin_advice_add(listing->advice, &cli->page->rows[i]);
-        }
+    json_array_foreach(member_get(page, "secrets"), i, row) {
+        member_set(promotions->regions, member_text(row, "region"), json_true());
+        promotions->has_replicas |= member_text(row, "replicas")[0] != '\0';
+        promotions->may_omit_regions |= member_bool(page, "may_omit_regions");
     }
     return OK;
 }
 
-/* The lists, one after the other. */
-static int print_listings(struct failover_cli *cli, struct listing *listings, size_t n) {
-    struct err err;
-    enum errc code = OK;
+/* Scripts count on the three words of "2026-01-31 23:59:59 UTC". */
+static void promoted_cell(struct text_table *table, const json_t *row) {
+    char time[ISO_TIME];
 
-    if (cli->json != NULL) {
-        begin_json(cli);
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (cli->json != NULL && i > 0) {
-            print(stdout, "\n],\"%s\":[", listings[i].member);
-            cli->comma = "";
-        }
-        if (code == OK) {
-            code = each_page(cli, listings[i].path, false, listing_page, &listings[i], &err);
-        }
-        if (cli->json == NULL && code == OK) {
-            listings[i].end(cli, &listings[i]);
-        }
-    }
-    if (cli->json != NULL) {
-        return end_json(cli, code, &err);
-    }
-    return cli_end(code, &err);
+    iso_time(member_int(row, "promoted_ms"), time);
+    text_table_add(table, member_int(row, "promoted_ms") > 0 ? "%.10s %.8s UTC" : "?", time,
+                   time + strlen("2026-01-31T"));
 }
 
-static void show_stale(struct listing *listing, const struct failover_row *row) {
-    char when[TIME_TEXT], missed[24] = "?";
+static void missed_cell(struct text_table *table, const json_t *row) {
+    const bool is_known = member_get(row, "missed") != NULL &&
+                          member_int(row, "revision_there") <= member_int(row, "revision");
 
-    write_time(row->promoted_ms, when);
-    if (row->is_told && row->revision_there <= row->revision) {
-        (void)snprintf(missed, sizeof(missed), "%" PRIu64, row->missed);
-    }
-    if (listing->n == 1) {
-        print(stdout, "%-12s  %-40s  %-16s  %-23s  %-7s  %s\n", "ACCOUNT", "SECRET", "PROMOTED IN",
-              "AT", "MISSED", "REPLICAS LEFT");
-    }
-    print(stdout, "%-12s  %-40s  %-16s  %-23s  %-7s  %s\n", row->ref.account, row->ref.name,
-          row->region, when, missed, row->replicas[0] != '\0' ? row->replicas : "-");
+    text_table_add(table, is_known ? "%" PRId64 : "?", member_int(row, "missed"));
 }
 
-static void print_choices(const struct failover_cli *cli, const struct listing *listing) {
-    if (listing->n == 0) {
-        print(stdout, "No secret of this region %s.\n",
-              cli->is_partial ? "is known to live on elsewhere"
-                              : "was promoted elsewhere, or all was decided");
-        return;
+static void print_choices(struct cli *cli, const struct promotions *promotions) {
+    const size_t n_regions = json_object_size(promotions->regions);
+    const char *own = cli->server.region, *region, *separator = "\nSeveral regions have promoted: ";
+    const json_t *value;
+
+    print(stdout,
+          "\nEach of these secrets was promoted in another region, and also still exists in %s.\n"
+          "MISSED counts the changes in %s that never reached the promoted secret.\n"
+          "Rotation in %s is paused until you choose one of these for each secret:\n\n"
+          "  Replace it with a replica of the promoted secret. Run in %s:\n"
+          "      redoubt region return %s (--overwrite NAME,... | --all)\n"
+          "  Delete it in %s, with a recovery window of 30 days:\n"
+          "      redoubt region rejoin (--delete NAME,... | --delete-all)\n"
+          "  Keep both as independent secrets:\n"
+          "      redoubt region rejoin (--keep NAME,... | --keep-all)\n",
+          own, own, own,
+          n_regions == 1 && !promotions->may_omit_regions
+              ? json_object_iter_key(json_object_iter(promotions->regions))
+              : "the region that your clients use",
+          own, own);
+    if (n_regions > 1) {
+        json_object_foreach(promotions->regions, region, value) {
+            print(stdout, "%s%s", separator, region);
+            separator = ", ";
+        }
+        print(stdout, ". A secret has a row for each of them.\nReturn from the region that your "
+                      "clients have written to. Any other region would install old values.\n");
     }
-    rejoin_advice_print(listing->advice, cli->config->region, cli->may_omit_regions);
+    if (promotions->may_omit_regions) {
+        cli_sentence(cli,
+                     "\nThe list may be incomplete: below level 8, {here} records only one of the "
+                     "regions that promoted a secret.\nYour clients may use another region, which "
+                     "may have missed more changes.\nTo list what a region has promoted, run in "
+                     "that region: redoubt region return {here}",
+                     NULL);
+    }
+    if (promotions->has_replicas) {
+        cli_sentence(cli,
+                     "\nA secret with REPLICAS LEFT cannot be deleted or replaced. First promote "
+                     "those replicas,\nor remove them with RemoveRegionsFromReplication in {here}.",
+                     NULL);
+    }
 }
 
-/* Of some regions nobody knows what they have promoted: this is no answer to let clients in by.
- * `unknown` has a line for each. */
-static int print_unknown(const struct buf *unknown) {
-    const char *at = (const char *)unknown->data, *end = at + unknown->len;
+static void print_change_choices(const char *own, uint64_t n) {
+    char many[COUNT_TEXT];
 
+    if (n > CHANGES_SHOWN) {
+        print(stdout, "%" PRIu64 " more are not shown. --json lists all.\n", n - CHANGES_SHOWN);
+    }
+    print(stdout,
+          "\n%s changed or removed during a period that %s has lost.\n"
+          "Each replica stays Failed until you choose one of these:\n\n"
+          "  Overwrite or recreate the replica with the state in %s:\n"
+          "      redoubt region rejoin (--send NAME,... | --send-all)\n"
+          "  Keep the change by promoting the replica, and then run this command again:\n"
+          "      aws secretsmanager stop-replication-to-replica --region REGION --secret-id NAME\n"
+          "  Keep the removal:\n"
+          "      aws secretsmanager remove-regions-from-replication --region %s --secret-id NAME "
+          "--remove-replica-regions REGION\n",
+          count_text(many, n, "replica was", "replicas were"), own, own, own);
+}
+
+static enum errc list_conflicts(struct cli *cli, bool is_partial, struct err *err) {
+    AUTO(json_text_release) json_t *regions = json_object();
+    struct promotions promotions = {.regions = regions};
+    struct pager stale = {
+        .operation = "ListStaleSecrets",
+        .list = "secrets",
+        .unit = "promoted secrets",
+        .columns = COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"),
+                           COL("PROMOTED IN", "region"), COL_BY("AT", promoted_cell),
+                           COL_BY("MISSED", missed_cell), COL("REPLICAS LEFT", "replicas")),
+        .on_page = sum_up_page,
+        .arg = &promotions};
+    struct pager changes = {.operation = "ListLostChanges",
+                            .list = "secrets",
+                            .json_name = "lost_changes",
+                            .unit = "lost changes",
+                            .rows_max = CHANGES_SHOWN,
+                            .columns =
+                                COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"),
+                                        COL("REPLICA IN", "region"), COL("LOST HERE", "lost"))};
+    enum errc code = pager_run(cli, &stale, err);
+
+    if (code == OK && !cli->is_json && stale.n_rows > 0) {
+        print_choices(cli, &promotions);
+        print(stdout, "\n");
+    } else if (code == OK && !cli->is_json) {
+        cli_sentence(cli,
+                     is_partial ? "No promotion of a secret of {here} is known so far."
+                                : "No secret of {here} needs a decision about a promotion.",
+                     NULL);
+    }
+    out_list(cli, "lost_changes");
+    code = code == OK ? pager_run(cli, &changes, err) : code;
+    if (code == OK && !cli->is_json && changes.n_rows > 0) {
+        print_change_choices(cli->server.region, changes.n_rows);
+    } else if (code == OK && !cli->is_json) {
+        cli_sentence(cli,
+                     is_partial ? "No replica is known to have a change that {here} has lost."
+                                : "No replica has a change that {here} has lost.",
+                     NULL);
+    }
+    if (promotions.may_omit_regions) {
+        out_member(cli, "may_omit_regions", json_true());
+    }
+    return code;
+}
+
+static enum errc run_rejoin(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *unknown = json_object();
+    const struct decision *decision = NULL;
+    const json_t *reason;
+    const char *region;
+    enum errc code;
+
+    for (size_t i = 0; i < ARRAY_LEN(rejoin_decisions); i++) {
+        decision = is_chosen(cli, &rejoin_decisions[i]) ? &rejoin_decisions[i] : decision;
+    }
+    /* Named secrets are in the list already, so a decision about them need not wait. */
+    code = decision != NULL && arg_given(cli, decision->names) ? OK
+                                                               : wait_for_peers(cli, unknown, err);
+    if (code != OK) {
+        return code;
+    }
+    const bool is_partial = json_object_size(unknown) > 0;
+    out_text(cli, "region", cli->server.region);
+    code = decision != NULL ? decide(cli, decision, err) : list_conflicts(cli, is_partial, err);
+    out_member(cli, "done", json_boolean(code == OK && !cli->server.is_unclear && !is_partial));
+    if (code != OK || !is_partial) {
+        return code;
+    }
+    out_end(cli);
     (void)fflush(stdout);
-    print(stderr, "redoubt: this is not all. It is not known what there is in\n");
-    while (at < end) {
-        const char *newline = memchr(at, '\n', (size_t)(end - at));
-        CHECK(newline != NULL);
-        print(stderr, "%.*s\n", (int)(newline - at), at);
-        at = newline + 1;
+    print(stderr, "redoubt: the list is incomplete, because these regions could not be checked:\n");
+    json_object_foreach(unknown, region, reason) {
+        print(stderr, "  %s: %s\n", region, json_string_value(reason));
     }
-    print(stderr, "Keep clients away from this region until the same command succeeds.\n");
-    return EXIT_FAILURE;
+    print(stderr, "Keep clients away from %s until this command succeeds.\n", cli->server.region);
+    cli->status = EXIT_FAILURE;
+    return OK;
 }
 
-/* ---- rejoin: what was lost here ---- */
+/* --- return --- */
 
-static void show_change(struct listing *listing, const struct failover_row *row) {
-    if (listing->n == 1) {
-        print(stdout, "\n%-12s  %-40s  %-16s  %s\n", "ACCOUNT", "SECRET", "REPLICA IN",
-              "LOST HERE");
-    }
-    if (listing->n <= CHANGES_SHOWN) {
-        print(stdout, "%-12s  %-40s  %-16s  %s\n", row->ref.account, row->ref.name, row->region,
-              row->lost);
-    }
+static void return_cell(struct text_table *table, const json_t *row) {
+    const char *status = member_text(row, "status"), *reason = member_text(row, "reason");
+
+    text_table_add(table, "%s%s%s", status[0] != '\0' ? status : "-", reason[0] != '\0' ? ": " : "",
+                   reason);
 }
 
-static void print_change_choices(const struct failover_cli *cli, const struct listing *listing) {
-    const char *own = cli->config->region;
-
-    if (listing->n == 0) {
-        print(stdout, "%s\n",
-              cli->is_partial ? "No replica is known to have a change that this region has lost."
-                              : "No replica has a change that this region has lost.");
-        return;
-    }
-    if (listing->n > CHANGES_SHOWN) {
-        print(stdout, "and %" PRIu64 " more, which --json lists\n", listing->n - CHANGES_SHOWN);
-    }
-    print(stdout,
-          "\nReplicas that were changed or removed in a time that this region has lost: %" PRIu64
-          ". Each is Failed until you decide:\n\n"
-          "  send what is here   redoubt region rejoin --config FILE --send NAME,... | --send-all\n"
-          "  keep the change     aws secretsmanager stop-replication-to-replica --region REGION "
-          "--secret-id NAME; then this command lists the secret as promoted\n"
-          "  keep the removal    aws secretsmanager remove-regions-from-replication --region %s "
-          "--secret-id NAME --remove-replica-regions REGION\n",
-          listing->n, own);
+static bool note_failure(struct cli *cli, struct pager *pager, const json_t *row) {
+    *(bool *)pager->arg |= member_is(row, "status", "Failed");
+    return true;
 }
 
-static int list_stale(struct failover_cli *cli) {
-    struct rejoin_advice advice = {.n_regions = 0};
-    struct listing listings[] = {
-        {.path = "/v1/stale/list", .show = show_stale, .end = print_choices, .advice = &advice},
-        {.path = "/v1/stale/changes",
-         .member = "lost_changes",
-         .show = show_change,
-         .end = print_change_choices},
-    };
+static enum errc list_promoted(struct cli *cli, struct err *err) {
+    bool has_failed = false;
+    struct pager pager = {.operation = return_decision.list,
+                          .list = "secrets",
+                          .unit = "secrets",
+                          .columns = COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"),
+                                             COL_BY("RETURN", return_cell)),
+                          .on_row = note_failure,
+                          .arg = &has_failed};
+    const enum errc code = pager_run(cli, &pager, err);
 
-    return print_listings(cli, listings, ARRAY_LEN(listings));
+    if (code != OK || cli->is_json) {
+        return code;
+    }
+    cli_sentence(cli,
+                 pager.n_rows == 0
+                     ? "No secret in {here} was promoted from {region}."
+                     : "\nThese secrets were promoted from {region}. To replace the secrets in "
+                       "{region} with replicas of them:\n\n"
+                       "    redoubt region return {region} (--overwrite NAME,... | --all)\n\n"
+                       "--all includes the secrets that were kept in {region} with `redoubt region "
+                       "rejoin --keep`.",
+                 NULL);
+    if (has_failed) {
+        cli_sentence(
+            cli,
+            "\nIf a return fails because the name already exists, call DescribeSecret in {region} "
+            "to see why:\n"
+            "  - If that secret has replicas, call RemoveRegionsFromReplication.\n"
+            "  - If it has a copy in another account, call DisassociateCrossAccountReplica.\n"
+            "  - Otherwise check that {region} does not set `[peer] overwrite = false`.\n"
+            "Then repeat the return.",
+            NULL);
+    }
+    return OK;
 }
 
-/* ---- return ---- */
-
-static void show_returning(struct listing *listing, const struct failover_row *row) {
-    if (listing->n == 1) {
-        print(stdout, "%-12s  %-40s  %s\n", "ACCOUNT", "SECRET", "RETURN");
-    }
-    listing->n_failed += strcmp(row->status, "Failed") == 0 ? 1 : 0;
-    print(stdout, "%-12s  %-40s  %s%s%s\n", row->ref.account, row->ref.name,
-          row->status[0] != '\0' ? row->status : "-", row->reason[0] != '\0' ? ": " : "",
-          row->reason);
+static enum errc run_return(struct cli *cli, struct err *err) {
+    out_text(cli, "region", arg_text(cli, "region"));
+    const enum errc code = is_chosen(cli, &return_decision) ? decide(cli, &return_decision, err)
+                                                            : list_promoted(cli, err);
+    out_member(cli, "done", json_boolean(code == OK && !cli->server.is_unclear));
+    return code;
 }
 
-static void print_return_choices(const struct failover_cli *cli, const struct listing *listing) {
-    if (listing->n == 0) {
-        print(stdout, "No secret here was promoted from %s.\n", cli->region);
-        return;
-    }
-    print(stdout,
-          "\nThat is what was promoted here from %s. To replicate it there, over what it has:"
-          "\n\n  redoubt region return %s --config FILE --overwrite NAME,... | --all\n",
-          cli->region, cli->region);
-    print(stdout, "\n--all takes those too that %s has decided to keep.\n", cli->region);
-    if (listing->n_failed > 0) {
-        print(stdout,
-              "\nIf a name is said to exist in %s, DescribeSecret there shows what holds it. For "
-              "replicas, call\nRemoveRegionsFromReplication there. For a copy in another account, "
-              "call DisassociateCrossAccountReplica.\nThen ask again here. `[peer] overwrite = "
-              "false` there also forbids a return.\n",
-              cli->region);
-    }
-}
+#define OPT_NAMES(name, help) OPT(ARG_TEXT, name, "NAME,...", help, .group = 1)
+#define OPT_ALL(name, help)   OPT_SWITCH(name, help, .group = 1)
+#define OPT_ONE_ACCOUNT       OPT(ARG_TEXT, "account", "ACCOUNT", "Change only this account's secrets")
 
-static int list_returning(struct failover_cli *cli) {
-    struct listing listing = {
-        .path = "/v1/return/list", .show = show_returning, .end = print_return_choices};
-
-    return print_listings(cli, &listing, 1);
-}
-
-/* ---- the verbs ---- */
-
-static int run(struct failover_cli *cli, int (*verb)(struct failover_cli *cli, void *arg),
-               void *arg) {
-    struct err err;
-    int status;
-
-    cli->comma = "";
-    cli->page = calloc(1, sizeof(*cli->page));
-    if (cli->page == NULL) {
-        (void)err_default(&err, ERR_NO_MEMORY);
-        return cli_fail(&err);
-    }
-    status = server_place_open(cli->config_path, &cli->config, &err) == OK ? verb(cli, arg)
-                                                                           : cli_fail(&err);
-    config_free(cli->config);
-    free(cli->page);
-    free(cli->texts);
-    return status;
-}
-
-/* The word behind the verb, which names a region. */
-static bool take_region(struct failover_cli *cli, int *argc, char ***argv) {
-    cli->region = take_word(argc, argv);
-    return cli->region != NULL && region_name_is_valid(cli->region);
-}
-
-struct promote_words {
-    bool is_dry, is_forced, is_at_once;
-};
-
-static int promote(struct failover_cli *cli, void *arg) {
-    const struct promote_words *words = arg;
-    struct promotion promotion = {.is_dry = words->is_dry};
-    struct err err;
-    enum errc code =
-        !words->is_dry && !words->is_at_once
-            ? lists_wait(cli->config->data, cli->region, words->is_forced, cli->page, &err)
-            : OK;
-
-    if (code == OK) {
-        code = each_page(cli, words->is_dry ? "/v1/lost/list" : "/v1/lost/promote",
-                         words->is_forced, promoted_page, &promotion, &err);
-    }
-
-    if (cli->json != NULL && promotion.has_begun) {
-        return end_json(cli, code, &err);
-    }
-    if (promotion.has_begun) {
-        print_promotion(cli, &promotion);
-    }
-    if (code != OK && promotion.has_begun) {
-        print(stderr, "redoubt: it was broken off. The same command goes on with the rest.\n");
-    }
-    return cli_end(code, &err);
-}
-
-int failover_cli_promote(const char *name, int argc, char **argv) {
-    const char *dry_run = NULL, *force = NULL, *at_once = NULL;
-    struct failover_cli cli = {.region = NULL};
-    const struct option_slot slots[] = {{"config", &cli.config_path, OPTION_SERVER},
-                                        {"dry-run", &dry_run, OPTION_FLAG},
-                                        {"force", &force, OPTION_FLAG},
-                                        {"at-once", &at_once, OPTION_FLAG},
-                                        {"json", &cli.json, OPTION_FLAG}};
-    struct promote_words words;
-
-    if (!take_region(&cli, &argc, &argv) || !read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    words = (struct promote_words){
-        .is_dry = dry_run != NULL, .is_forced = force != NULL, .is_at_once = at_once != NULL};
-    return run(&cli, promote, &words);
-}
-
-static int list_or_act(struct failover_cli *cli, struct action *action) {
-    if (action->path == NULL) {
-        return list_stale(cli);
-    }
-    return act_on_list(cli, action, action->done);
-}
-
-/* What is named is known already; the whole list is known when every region has told. */
-static int rejoin(struct failover_cli *cli, void *arg) {
-    struct buf unknown;
-    struct err err;
-    enum errc code = OK;
-    int status;
-
-    buf_init(&unknown, UNKNOWN_TEXT);
-    if (cli->names == NULL) {
-        code = notices_cli_wait(cli->config->data, &unknown, &err);
-        cli->is_partial = unknown.len > 0;
-    }
-    status = code == OK ? list_or_act(cli, arg) : cli_fail(&err);
-    if (unknown.len > 0 && status == EXIT_SUCCESS) {
-        status = print_unknown(&unknown);
-    }
-    buf_fini(&unknown);
-    return status;
-}
-
-int failover_cli_rejoin(const char *name, int argc, char **argv) {
-    const char *keep = NULL, *keep_all = NULL, *delete = NULL, *delete_all = NULL, *send = NULL,
-               *send_all = NULL;
-    struct failover_cli cli = {.region = NULL};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER}, {"keep", &keep, OPTION_FREE},
-        {"keep-all", &keep_all, OPTION_FLAG},        {"delete", &delete, OPTION_FREE},
-        {"delete-all", &delete_all, OPTION_FLAG},    {"send", &send, OPTION_FREE},
-        {"send-all", &send_all, OPTION_FLAG},        {"json", &cli.json, OPTION_FLAG},
-        {"account", &cli.account, OPTION_FREE},      {"force", &cli.force, OPTION_FLAG}};
-    struct action action = {.list = "/v1/stale/list"};
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
-        (keep != NULL) + (keep_all != NULL) + (delete != NULL) + (delete_all != NULL) +
-                (send != NULL) + (send_all != NULL) >
-            1) {
-        return CLI_USAGE;
-    }
-    cli.is_all = keep_all != NULL || delete_all != NULL || send_all != NULL;
-    cli.names = keep != NULL ? keep : delete != NULL ? delete : send;
-    if (keep != NULL || keep_all != NULL) {
-        action.path = "/v1/stale/keep";
-        action.done = "Kept as they are";
-    } else if (delete != NULL || delete_all != NULL) {
-        action.path = "/v1/stale/delete";
-        action.done = "To be deleted in 30 days, unless RestoreSecret takes that back";
-    } else if (send != NULL || send_all != NULL) {
-        action = (struct action){.list = "/v1/stale/changes",
-                                 .path = "/v1/stale/send",
-                                 .is_by_region = true,
-                                 .done = "Replicas that get what is here"};
-    }
-    return run(&cli, rejoin, &action);
-}
-
-static int return_to(struct failover_cli *cli, void *arg) {
-    struct action *action = arg;
-
-    return action->path == NULL
-               ? list_returning(cli)
-               : act_on_list(cli, action,
-                             "On their way there (without names the command shows how far)");
-}
-
-int failover_cli_return(const char *name, int argc, char **argv) {
-    const char *all = NULL;
-    struct failover_cli cli = {.region = NULL};
-    const struct option_slot slots[] = {{"config", &cli.config_path, OPTION_SERVER},
-                                        {"overwrite", &cli.names, OPTION_FREE},
-                                        {"all", &all, OPTION_FLAG},
-                                        {"force", &cli.force, OPTION_FLAG},
-                                        {"json", &cli.json, OPTION_FLAG},
-                                        {"account", &cli.account, OPTION_FREE}};
-    struct action action = {.list = "/v1/return/list"};
-
-    if (!take_region(&cli, &argc, &argv) || !read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
-        (cli.names != NULL && all != NULL)) {
-        return CLI_USAGE;
-    }
-    cli.is_all = all != NULL;
-    action.path = cli.names != NULL || all != NULL ? "/v1/return/send" : NULL;
-    return run(&cli, return_to, &action);
-}
+const struct command failover_commands[] = {
+    {.words = "region rejoin",
+     .summary = "List and resolve conflicts after this region was lost or restored",
+     .description =
+         "Run this in the region that has come back, before clients use it. It lists the "
+         "secrets that other regions have promoted, and the replicas with changes that "
+         "this region has lost. It exits with 1 if a peer cannot be asked.",
+     .args = ARGS(OPT_SERVER, OPT_NAMES("keep", "Keep these secrets beside the promoted ones"),
+                  OPT_ALL("keep-all", "Keep all secrets that were promoted elsewhere"),
+                  OPT_NAMES("delete", "Delete these secrets in this region in 30 days"),
+                  OPT_ALL("delete-all", "Delete all secrets that were promoted elsewhere"),
+                  OPT_NAMES("send", "Overwrite the lost changes in these secrets' replicas"),
+                  OPT_ALL("send-all", "Overwrite the lost changes in all replicas"),
+                  OPT_SWITCH("force", "Send even if the other region cannot keep the old values"),
+                  OPT_ONE_ACCOUNT, OPT_JSON),
+     .example = "\n--keep app/db,app/cache",
+     .run = run_rejoin},
+    {.words = "region return",
+     .summary = "Replicate promoted secrets back to the region that they came from",
+     .description =
+         "Run this in the region that promoted the secrets. Without --overwrite or --all, "
+         "it lists them with the progress of their return. REGION keeps each overwritten "
+         "secret for 30 days: see `redoubt overwritten list`.",
+     .args =
+         ARGS(OPERAND(ARG_REGION, "region", "REGION", "The region that has come back",
+                      .member = "region"),
+              OPT_SERVER, OPT_NAMES("overwrite", "Replace these secrets in REGION with replicas"),
+              OPT_ALL("all", "Replace all secrets that were promoted from REGION"),
+              OPT_SWITCH("force", "Replace them even if REGION cannot keep the old values"),
+              OPT_ONE_ACCOUNT, OPT_JSON),
+     .example = "us-east-1\nus-east-1 --overwrite app/db",
+     .run = run_return},
+    {0}};

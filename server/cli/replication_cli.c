@@ -1,297 +1,234 @@
-#include "server/cli/replication_cli.h"
-
-#include "api/status/replication_report.h"
+/* `redoubt region status` and `redoubt replication status`: how far replication is behind. */
 #include "base/print.h"
 #include "base/world.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/age_text.h"
-#include "server/cli/options.h"
-#include "server/cli/server_place.h"
-#include "server/cli/text_table.h"
-#include "server/cli/watch.h"
+#include "server/command/age_text.h"
+#include "server/command/command.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-enum { WHY = LINK_MESSAGE + 64 };
+enum { STATE_TEXT = 64 };
 
-struct replication_cli {
-    const char *config_path, *secret, *account, *region, *watch, *json; /* NULL: not given */
-    const char *path;
-    void (*print)(const struct replication_report *report, FILE *out);
-};
+static const double AWS_CALL_DOLLARS = 0.05 / 10000;
 
-/* --- words --- */
-
-/* Nothing waits: no lag. */
-static const char *write_lag(char out[AGE_TEXT], int64_t ms) {
-    return age_text(out, ms > 0 ? ms : -1);
-}
-
-static void write_state(char out[WHY], const struct replication_region *region) {
+static const char *state_text(char out[STATE_TEXT], const json_t *region) {
     char age[AGE_TEXT];
 
-    if (!region->is_peer) {
-        (void)snprintf(out, WHY, "no peer");
-    } else if (region->is_paused) {
-        (void)snprintf(out, WHY, "paused");
-    } else if (region->outage[0] != '\0') {
-        (void)snprintf(out, WHY, "%s for %s", region->outage, age_text(age, region->outage_ms));
-    } else if (region->is_unconfirmed) {
-        (void)snprintf(out, WHY, "what it has is checked");
-    } else {
-        (void)snprintf(out, WHY, "%s",
-                       region->waiting > 0  ? "is sent"
-                       : region->failed > 0 ? "has all but what failed"
-                                            : "has all");
-    }
+    (void)snprintf(out, STATE_TEXT, "%.16s for %s", member_text(region, "outage"),
+                   age_text(age, member_int(region, "outage_ms")));
+    return !member_bool(region, "peer")           ? "no peer"
+           : member_bool(region, "paused")        ? "paused"
+           : member_get(region, "outage") != NULL ? out
+           : member_bool(region, "unconfirmed")   ? "verifying replicas"
+           : member_int(region, "waiting") > 0    ? "catching up"
+           : member_int(region, "failed") > 0     ? "in sync except for failures"
+                                                  : "in sync";
 }
 
-static const struct replication_region *find_region(const struct replication_report *report,
-                                                    const char *name) {
-    for (size_t i = 0; i < report->n_regions; i++) {
-        if (strcmp(report->regions[i].region, name) == 0) {
-            return &report->regions[i];
-        }
+static uint64_t sum_of_regions(const json_t *report, const char *member) {
+    const json_t *region;
+    uint64_t sum = 0;
+    size_t i;
+
+    json_array_foreach(member_get(report, "regions"), i, region) {
+        sum += (uint64_t)member_int(region, member);
     }
-    return NULL;
+    return sum;
 }
 
-/* What the API says, and of what it says nothing about, how it goes with the region. */
-static void write_why(char out[WHY], const struct replication_link *link,
-                      const struct replication_region *region) {
-    char state[WHY];
+static void lag_cell(struct text_table *table, const json_t *row) {
+    const int64_t ms = member_int(row, "lag_ms");
+    char age[AGE_TEXT];
 
-    if (link->message[0] != '\0' || region == NULL) {
-        (void)snprintf(out, WHY, "%s", link->message);
-        return;
-    }
-    write_state(state, region);
-    if (region->outage[0] != '\0' && region->error[0] != '\0') {
-        (void)snprintf(out, WHY, "%.64s: %s", state, region->error);
-    } else {
-        (void)snprintf(out, WHY, "%s", state);
-    }
+    text_table_add(table, "%s", age_text(age, ms > 0 ? ms : -1));
 }
 
-/* --- tables --- */
+static void print_unreadable(struct cli *cli, const json_t *report) {
+    const uint64_t n = sum_of_regions(report, "unreadable");
+    const json_t *named = member_get(report, "unreadable");
+    char many[COUNT_TEXT];
 
-/* What the region itself would lose with all its disks. */
-static void print_backup(const struct backup_brief *backup, FILE *out) {
-    char lag[AGE_TEXT], age[AGE_TEXT];
-
-    if (!backup->is_there) {
-        return;
-    }
-    print(out, "backup: log %s%s, last backup %s%s%s\n",
-          backup->lag_ms == UINT64_MAX ? "safe after the next backup"
-          : backup->lag_ms == 0        ? "all safe"
-                                       : age_text(lag, (int64_t)backup->lag_ms),
-          backup->lag_ms > 0 && backup->lag_ms < UINT64_MAX ? " behind" : "",
-          backup->newest_ms == 0 ? "none"
-                                 : age_text(age, world_wall_ms(world_system()) - backup->newest_ms),
-          backup->newest_ms == 0 ? "" : " ago",
-          backup->is_failing   ? "; it fails: see redoubt backup status"
-          : backup->is_damaged ? "; objects were missing or damaged: see redoubt backup status"
-                               : "");
-}
-
-/* AWS's price of a call, in dollars. */
-static const double CALL_COSTS = 0.05 / 10000;
-
-/* Those that are AWS Secrets Manager itself. */
-static void print_services(const struct replication_report *report, FILE *out) {
-    char age[AGE_TEXT], seen[WHY];
-
-    for (size_t i = 0; i < report->n_regions; i++) {
-        const struct replication_region *region = &report->regions[i];
-        if (region->calls_today < 0) {
-            continue;
-        }
-        (void)snprintf(seen, sizeof(seen),
-                       region->seen_ms < 0 ? "nothing of it was seen yet"
-                                           : "its secrets here are as it had them %s ago",
-                       age_text(age, region->seen_ms));
-        print(out,
-              "%s is AWS Secrets Manager: %s; %" PRId64 " calls today, which cost about $%.4f\n",
-              region->region, seen, region->calls_today, (double)region->calls_today * CALL_COSTS);
-    }
-}
-
-static void print_unreadable(const struct replication_report *report, FILE *out) {
-    struct text_table table;
-    uint64_t n = 0;
-
-    for (size_t i = 0; i < report->n_regions; i++) {
-        n += report->regions[i].unreadable;
-    }
     if (n == 0) {
         return;
     }
-    print(out, "%" PRIu64 " %s of AWS cannot be read, and %s tried again:\n", n,
-          n == 1 ? "secret" : "secrets", n == 1 ? "is" : "are");
-    text_table_init(&table, "REGION,SECRET,REASON");
-    for (size_t i = 0; i < report->n_unreadable; i++) {
-        const struct replication_unreadable *secret = &report->unreadable[i];
-        TEXT_ROW(&table, secret->region, secret->name, secret->reason);
-    }
-    text_table_end(&table, out);
-    if (n > report->n_unreadable) {
-        print(out, "The leader's log names the others (cloud.unreadable).\n");
+    print(cli->out, "%s in AWS cannot be read. The server keeps trying:\n",
+          count_text(many, n, "secret", "secrets"));
+    out_table(cli, COLUMNS(COL("REGION", "region"), COL("SECRET", "name"), COL("REASON", "reason")),
+              named);
+    if (n > json_array_size(named)) {
+        print(cli->out, "The leader's log names the others (cloud.unreadable).\n");
     }
 }
 
-static void print_regions(const struct replication_report *report, FILE *out) {
-    struct text_table table;
+/* --- region status --- */
 
-    text_table_init(&table, "REGION,STATE,WAITING,FAILED,LAG,NEXT TRY,LAST ERROR");
-    for (size_t i = 0; i < report->n_regions; i++) {
-        const struct replication_region *region = &report->regions[i];
-        char state[WHY], age[AGE_TEXT];
-        write_state(state, region);
-        text_table_add(&table, "%s", region->region);
-        text_table_add(&table, "%s", state);
-        text_table_add(&table, "%" PRIu64, region->waiting);
-        text_table_add(&table, "%" PRIu64, region->failed);
-        text_table_add(&table, "%s", write_lag(age, region->lag_ms));
-        text_table_add(&table, "%s", age_text(age, region->retry_ms));
-        if (region->error[0] != '\0') {
-            text_table_add(&table, "%s ago: %s", age_text(age, region->error_ms), region->error);
-        } else {
-            text_table_add(&table, "-");
+static void state_cell(struct text_table *table, const json_t *region) {
+    char state[STATE_TEXT];
+
+    text_table_add(table, "%s", state_text(state, region));
+}
+
+static void error_cell(struct text_table *table, const json_t *region) {
+    char age[AGE_TEXT];
+
+    text_table_add(table, member_get(region, "error") != NULL ? "%s ago: %s" : "-",
+                   age_text(age, member_int(region, "error_ms")), member_text(region, "error"));
+}
+
+static void print_aws_region(const json_t *region, FILE *out) {
+    const int64_t calls = member_int(region, "calls_today");
+    char age[AGE_TEXT];
+
+    print(out, "%s is AWS Secrets Manager: ", member_text(region, "region"));
+    if (member_get(region, "seen_ms") == NULL) {
+        print(out, "it has not been read yet");
+    } else {
+        print(out, "its replicas are complete as of %s ago",
+              age_text(age, member_int(region, "seen_ms")));
+    }
+    print(out, "; %" PRId64 " calls today, which cost about $%.4f\n", calls,
+          (double)calls * AWS_CALL_DOLLARS);
+}
+
+/* Shows how much the region would lose if all of its disks failed. */
+static void print_backup(const json_t *backup, FILE *out) {
+    const int64_t lag_ms = member_int(backup, "log_lag_ms"),
+                  newest_ms = member_int(backup, "newest_ms");
+    char lag[AGE_TEXT], age[AGE_TEXT];
+
+    print(out, "backup: log %s%s, last backup %s%s%s\n",
+          member_get(backup, "log_lag_ms") == NULL ? "not saved until the next backup"
+          : lag_ms == 0                            ? "up to date"
+                                                   : age_text(lag, lag_ms),
+          lag_ms > 0 ? " behind" : "",
+          newest_ms == 0 ? "none" : age_text(age, world_wall_ms(world_system()) - newest_ms),
+          newest_ms == 0 ? "" : " ago",
+          member_bool(backup, "failing") ? "; backups are failing: see redoubt backup status"
+          : member_bool(backup, "damaged")
+              ? "; objects were missing or damaged: see redoubt backup status"
+              : "");
+}
+
+static void print_regions(struct cli *cli, const json_t *report) {
+    const json_t *region;
+    size_t i;
+
+    cli_sentence(cli, "Replication from {region}:", report);
+    out_table(cli,
+              COLUMNS(COL("REGION", "region"), COL_BY("STATE", state_cell),
+                      COL_AS("WAITING", "waiting", COLUMN_COUNT),
+                      COL_AS("FAILED", "failed", COLUMN_COUNT), COL_BY("LAG", lag_cell),
+                      COL_AS("NEXT TRY", "retry_ms", COLUMN_AGE), COL_BY("LAST ERROR", error_cell)),
+              member_get(report, "regions"));
+    json_array_foreach(member_get(report, "regions"), i, region) {
+        if (member_get(region, "calls_today") != NULL) {
+            print_aws_region(region, cli->out);
         }
     }
-    print(out, "from %s to\n", report->region);
-    text_table_end(&table, out);
-    print_services(report, out);
-    print_unreadable(report, out);
-    print_backup(&report->backup, out);
-}
-
-static void add_link(struct text_table *table, const struct replication_report *report,
-                     const struct replication_link *link) {
-    char why[WHY], has[48], lag[AGE_TEXT], retry[AGE_TEXT];
-
-    write_why(why, link, find_region(report, link->region));
-    (void)snprintf(has, sizeof(has), "%" PRIu64 " of %" PRIu64, link->acked, link->revision);
-    TEXT_ROW(table, link->account, link->name, link->region, link_status_name(link->status), has,
-             write_lag(lag, link->lag_ms), age_text(retry, link->retry_ms), why);
-}
-
-static void print_copies(const struct replication_report *report, FILE *out) {
-    struct text_table table;
-    char lag[AGE_TEXT], to[LIMIT_ACCOUNT + LIMIT_NAME + 2];
-
-    if (report->n_copies == 0) {
-        return;
-    }
-    print(out, "to other accounts: %" PRIu64 " wait, %" PRIu64 " failed\n", report->copies_waiting,
-          report->copies_failed);
-    text_table_init(&table, "ACCOUNT,SECRET,TO,STATUS,LAG,WHY");
-    for (size_t i = 0; i < report->n_copies; i++) {
-        const struct replication_copy *copy = &report->copies[i];
-        (void)snprintf(to, sizeof(to), "%s %s", copy->to_account, copy->to_name);
-        TEXT_ROW(&table, copy->account, copy->name, to, account_status_name(copy->status),
-                 write_lag(lag, copy->lag_ms), copy->message);
-    }
-    text_table_end(&table, out);
-}
-
-static void print_links(const struct replication_report *report, FILE *out) {
-    uint64_t waiting = 0, failed = 0;
-    struct text_table table;
-
-    for (size_t i = 0; i < report->n_regions; i++) {
-        waiting += report->regions[i].waiting;
-        failed += report->regions[i].failed;
-    }
-    print(out, "from %s: %" PRIu64 " wait, %" PRIu64 " failed\n", report->region, waiting, failed);
-    print_unreadable(report, out);
-    if (report->n_links == 0) {
-        print_copies(report, out);
-        return;
-    }
-    text_table_init(&table, "ACCOUNT,SECRET,TO,STATUS,HAS,LAG,NEXT TRY,WHY");
-    for (size_t i = 0; i < report->n_links; i++) {
-        add_link(&table, report, &report->links[i]);
-    }
-    text_table_end(&table, out);
-    print_copies(report, out);
-    if (report->has_more) {
-        print(out, "and more: these are the worst\n");
+    print_unreadable(cli, report);
+    if (member_get(report, "backup") != NULL) {
+        print_backup(member_get(report, "backup"), cli->out);
     }
 }
 
-/* --- once, or again and again --- */
+/* --- replication status --- */
 
-static enum errc show(const struct replication_cli *cli, const struct config *config, FILE *out,
-                      struct err *err) {
-    static struct replication_report report;
-    static struct admin_ask ask; /* no secret value is ever in here */
-    enum errc code;
+static void revisions_cell(struct text_table *table, const json_t *link) {
+    text_table_add(table, "%" PRId64 " of %" PRId64, member_int(link, "acknowledged"),
+                   member_int(link, "revision"));
+}
 
-    (void)snprintf(ask.secret, sizeof(ask.secret), "%s", cli->secret ? cli->secret : "");
-    (void)snprintf(ask.account, sizeof(ask.account), "%s", cli->account ? cli->account : "");
-    (void)snprintf(ask.region, sizeof(ask.region), "%s", cli->region ? cli->region : "");
-    if (cli->json != NULL) {
-        return admin_client_print(config->data, cli->path, &ask, NULL, out, err);
+/* A link without a message of its own shows the state of its region, which print_links puts in
+ * "to". */
+static void why_cell(struct text_table *table, const json_t *link) {
+    const json_t *region = member_get(link, "to");
+    const bool has_error =
+        member_get(region, "outage") != NULL && member_get(region, "error") != NULL;
+    char state[STATE_TEXT];
+
+    if (member_get(link, "message") != NULL || region == NULL) {
+        text_table_add(table, "%s", member_text(link, "message"));
+    } else {
+        text_table_add(table, has_error ? "%s: %s" : "%s", state_text(state, region),
+                       member_text(region, "error"));
     }
-    code = admin_client_fetch(config->data, cli->path, &ask, NULL, &replication_json, &report, err);
-    if (code == OK) {
-        cli->print(&report, out);
+}
+
+static void copy_cell(struct text_table *table, const json_t *copy) {
+    text_table_add(table, "%s %s", member_text(copy, "to_account"), member_text(copy, "to_name"));
+}
+
+static void print_links(struct cli *cli, const json_t *report) {
+    json_t *links = member_get(report, "links"), *link, *region;
+    size_t i, k;
+
+    json_array_foreach(links, i, link) {
+        json_array_foreach(member_get(report, "regions"), k, region) {
+            if (member_is(region, "region", member_text(link, "region"))) {
+                member_set(link, "to", json_incref(region));
+            }
+        }
+    }
+    print(cli->out, "Replicas from %s: %" PRIu64 " waiting, %" PRIu64 " failed\n",
+          member_text(report, "region"), sum_of_regions(report, "waiting"),
+          sum_of_regions(report, "failed"));
+    print_unreadable(cli, report);
+    if (json_array_size(links) > 0) {
+        out_table(cli,
+                  COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"), COL("TO", "region"),
+                          COL("STATUS", "status"), COL_BY("HAS", revisions_cell),
+                          COL_BY("LAG", lag_cell), COL_AS("NEXT TRY", "retry_ms", COLUMN_AGE),
+                          COL_BY("WHY", why_cell)),
+                  links);
+    }
+    if (json_array_size(member_get(report, "copies")) > 0) {
+        cli_sentence(cli,
+                     "Copies to other accounts: {copies_waiting} waiting, {copies_failed} failed",
+                     report);
+        out_table(cli,
+                  COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"), COL_BY("TO", copy_cell),
+                          COL("STATUS", "status"), COL_BY("LAG", lag_cell), COL("WHY", "message")),
+                  member_get(report, "copies"));
+    }
+    if (member_bool(report, "more")) {
+        print(cli->out, "The list is too long, so only the worst cases are shown.\n");
+    }
+}
+
+static enum errc run_report(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *report = NULL;
+    const enum errc code =
+        server_call(&cli->server, cli->command->operation, cli->request, &report, err);
+
+    if (code == OK && cli->is_json) {
+        out_json(cli, report);
+    } else if (code == OK) {
+        (strcmp(cli->command->operation, "ListReplicas") == 0 ? print_links
+                                                              : print_regions)(cli, report);
     }
     return code;
 }
 
-struct watched {
-    const struct replication_cli *cli;
-    const struct config *config;
-};
+#define OPT_PEER                                                                                   \
+    OPT(ARG_TEXT, "region", "NAME", "Show only replication to this region", .member = "region")
 
-static enum errc write_page(void *arg, FILE *out, struct err *err) {
-    const struct watched *watched = arg;
-
-    return show(watched->cli, watched->config, out, err);
-}
-
-static int run(const struct replication_cli *cli) {
-    struct config *config = NULL;
-    struct err err;
-    int status = EXIT_SUCCESS;
-
-    if (server_place_open(cli->config_path, &config, &err) != OK) {
-        return cli_fail(&err);
-    }
-    if (cli->watch != NULL) {
-        status = watch_page(write_page, &(struct watched){cli, config});
-    } else if (show(cli, config, stdout, &err) != OK) {
-        status = cli_fail(&err);
-    }
-    config_free(config);
-    return status;
-}
-
-int replication_cli_status(const char *name, int argc, char **argv) {
-    struct replication_cli cli = {.path = "/v1/replication/links", .print = print_links};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER}, {"secret", &cli.secret, OPTION_FREE},
-        {"account", &cli.account, OPTION_FREE},      {"region", &cli.region, OPTION_FREE},
-        {"watch", &cli.watch, OPTION_FLAG},          {"json", &cli.json, OPTION_FLAG},
-    };
-
-    return read_options(argc, argv, slots, ARRAY_LEN(slots)) ? run(&cli) : CLI_USAGE;
-}
-
-int replication_cli_regions(const char *name, int argc, char **argv) {
-    struct replication_cli cli = {.path = "/v1/replication/regions", .print = print_regions};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER},
-        {"region", &cli.region, OPTION_FREE},
-        {"watch", &cli.watch, OPTION_FLAG},
-        {"json", &cli.json, OPTION_FLAG},
-    };
-
-    return read_options(argc, argv, slots, ARRAY_LEN(slots)) ? run(&cli) : CLI_USAGE;
-}
+const struct command replication_commands[] = {
+    {.words = "region status",
+     .summary = "Show how far replication to each peer is behind, and why",
+     .args = ARGS(OPT_SERVER, OPT_PEER, OPT_WATCH, OPT_JSON),
+     .example = "--region eu-west-1 --watch",
+     .operation = "ReadReplication",
+     .run = run_report},
+    {.words = "replication status",
+     .summary = "List the replicas that are not in sync, the worst first",
+     .description = "HAS shows the revision of the replica and the revision of its primary.",
+     .args = ARGS(OPT_SERVER,
+                  OPT(ARG_SECRET, "secret", "NAME|ARN", "Show all replicas of this secret",
+                      .member = "secret"),
+                  OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account, as twelve digits",
+                      .member = "account", .exits_1 = true),
+                  OPT_PEER, OPT_WATCH, OPT_JSON),
+     .example = "--secret app/db",
+     .operation = "ListReplicas",
+     .run = run_report},
+    {0}};

@@ -1,424 +1,340 @@
-#include "server/cli/rotation_cli.h"
-
-#include "api/admin/rotation_endpoint.h"
+/* The commands that show rotations and start them. */
 #include "api/status/rotation_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/age_text.h"
-#include "server/cli/server_place.h"
-#include "server/cli/text_table.h"
+#include "server/command/age_text.h"
+#include "server/command/command.h"
 
 #include <inttypes.h>
-#include <stdio.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-enum { STATE = LIMIT_ROTATION_REASON + 128, LOOK_MS = 300 };
+enum { STATE_TEXT = LIMIT_ROTATION_REASON + 128, POLL_MS = 300 };
 
-struct rotation_cli {
-    const char *config_path, *json, *account, *secret, *failing, *all, *wait; /* NULL: not given */
-    struct config *config;                                                    /* owned */
-    struct rotation_page *page; /* owned: what was answered last */
-};
+/* Requests the page of the named secret. *ret_row is its only row, and is borrowed from *page. */
+static enum errc fetch_secret(struct cli *cli, json_t **page, json_t **ret_row, struct err *err) {
+    const enum errc code = server_retry(&cli->server, "ListRotations", cli->request, page, err);
 
-/* --- asking --- */
-
-static void begin_question(const struct rotation_cli *cli, struct admin_ask *question) {
-    *question = (struct admin_ask){.id = 0};
-    (void)snprintf(question->secret, sizeof(question->secret), "%s",
-                   cli->secret != NULL ? cli->secret : "");
-    (void)snprintf(question->account, sizeof(question->account), "%s",
-                   cli->account != NULL ? cli->account : "");
-    (void)snprintf(question->how, sizeof(question->how), "%s",
-                   cli->failing != NULL ? ROTATION_HOW_FAILING : "");
+    *ret_row = code == OK ? json_array_get(member_get(*page, "secrets"), 0) : NULL;
+    return code;
 }
 
-/* The answer is in cli->page. */
-static enum errc ask_status(struct rotation_cli *cli, const struct admin_ask *question,
-                            struct err *err) {
-    bool is_unclear = false;
-
-    return admin_client_fetch(cli->config->data, ROTATION_STATUS_PATH, question, &is_unclear,
-                              &rotation_page_json, cli->page, err);
+static const char *time_text(char out[ISO_TIME], const json_t *object, const char *member) {
+    iso_time(member_int(object, member), out);
+    return member_int(object, member) > 0 ? out : "-";
 }
 
-/* Of the secret that was named: for `show`, or as JSON. */
-static int show_secret(struct rotation_cli *cli, void (*show)(const struct rotation_page *page)) {
-    struct admin_ask question;
-    bool is_unclear = false;
-    struct err err;
-    enum errc code;
-
-    begin_question(cli, &question);
-    if (cli->json != NULL) {
-        return cli_end(admin_client_print(cli->config->data, ROTATION_STATUS_PATH, &question,
-                                          &is_unclear, stdout, &err),
-                       &err);
-    }
-    code = ask_status(cli, &question, &err);
-    if (code == OK) {
-        show(cli->page);
-    }
-    return cli_end(code, &err);
+static bool is_paused(const json_t *row) {
+    return member_get(row, "promoted_in") != NULL;
 }
 
-/* --- words --- */
+static const char *failures_text(char out[STATE_TEXT], const json_t *run) {
+    char times[COUNT_TEXT];
 
-static const char *write_time(char out[ISO_TIME], int64_t ms) {
-    if (ms > 0) {
-        iso_time(ms, out);
+    (void)snprintf(out, STATE_TEXT, "failed %s: %s",
+                   count_text(times, (uint64_t)member_int(run, "failures"), "time", "times"),
+                   member_get(run, "reason") != NULL ? member_text(run, "reason")
+                                                     : "the reason is unknown");
+    return out;
+}
+
+static const char *state_text(char out[STATE_TEXT], const json_t *row) {
+    char time[ISO_TIME];
+
+    if (is_paused(row)) {
+        (void)snprintf(out, STATE_TEXT,
+                       "paused: promoted in %s; decide with `redoubt region rejoin`",
+                       member_text(row, "promoted_in"));
+    } else if (member_is(row, "state", "failing")) {
+        (void)failures_text(out, member_get(row, "run"));
+    } else if (member_is(row, "state", "running")) {
+        (void)snprintf(out, STATE_TEXT, "running since %s", time_text(time, row, "run.began_ms"));
+    } else if (member_is(row, "state", "overdue")) {
+        (void)snprintf(out, STATE_TEXT, "overdue since %s", time_text(time, row, "next_ms"));
+    } else if (member_is(row, "state", "resting")) {
+        return "off: the secret is scheduled for deletion";
     } else {
-        (void)snprintf(out, ISO_TIME, "-");
+        (void)snprintf(out, STATE_TEXT, "%s%s", member_text(row, "state"),
+                       member_get(row, "left_pending") != NULL ? ", AWSPENDING is left on a version"
+                                                               : "");
     }
     return out;
 }
 
-/* Of a Lambda function's ARN what is its own. */
-static const char *name_of(const char *function) {
-    static const char before[] = ":function:";
-    const char *found = strstr(function, before);
-
-    return found != NULL ? found + strlen(before) : function[0] != '\0' ? function : "-";
-}
-
-static void write_failures(char out[STATE], const struct rotation_entry *entry) {
-    (void)snprintf(out, STATE, "failed %" PRIu32 " %s: %s", entry->failures,
-                   entry->failures == 1 ? "time" : "times",
-                   entry->reason[0] != '\0' ? entry->reason : "it is not known why");
-}
-
-static bool is_paused(const struct rotation_row *row) {
-    return row->promoted_in[0] != '\0';
-}
-
-static void write_state(char out[STATE], const struct rotation_row *row) {
+/* Explains a leftover AWSPENDING label, which blocks new rotations. */
+static void print_left(const json_t *row, FILE *out) {
+    const char *version = member_text(row, "left_pending");
     char time[ISO_TIME];
 
-    if (is_paused(row)) {
-        (void)snprintf(out, STATE, "paused: promoted in %s; decide with `redoubt region rejoin`",
-                       row->promoted_in);
-    } else if (row->state == ROTATION_IS_FAILING) {
-        write_failures(out, &row->run);
-    } else if (row->state == ROTATION_IS_RUNNING) {
-        (void)snprintf(out, STATE, "running since %s", write_time(time, row->run.began_ms));
-    } else if (row->state == ROTATION_IS_OVERDUE) {
-        (void)snprintf(out, STATE, "overdue since %s", write_time(time, row->next_ms));
-    } else if (row->state == ROTATION_IS_RESTING) {
-        (void)snprintf(out, STATE, "off: the secret is scheduled for deletion");
-    } else {
-        (void)snprintf(out, STATE, "%s%s", rotation_state_name(row->state),
-                       row->left[0] != '\0' ? ", AWSPENDING is left on a version" : "");
-    }
-}
-
-/* What keeps a rotation from beginning now, and how to end that. */
-static void print_left(const struct rotation_row *row, FILE *out) {
-    char time[ISO_TIME];
-
-    if (row->left[0] == '\0') {
+    if (version[0] == '\0') {
         return;
     }
     print(out,
-          "Version %s carries AWSPENDING, although no rotation is under way: an older "
-          "release, a cancelled rotation or a call has left the label there. ",
-          row->left);
-    if (row->due_ms > 0) {
-        print(out, "The schedule goes on with that version at %s. ", write_time(time, row->due_ms));
+          "Version %s has the label AWSPENDING, although no rotation is running. An older release, "
+          "a cancelled rotation or an API call has left the label behind. ",
+          version);
+    if (member_int(row, "due_ms") > 0) {
+        print(out, "The next scheduled rotation continues with that version at %s. ",
+              time_text(time, row, "due_ms"));
     }
     print(out,
-          "Until then no other rotation can begin. To end this, take the label away:\n\n"
+          "No other rotation can start while the label is there. To remove it:\n\n"
           "    aws secretsmanager update-secret-version-stage --secret-id %s "
           "--version-stage AWSPENDING --remove-from-version-id %s\n",
-          row->name, row->left);
+          member_text(row, "name"), version);
 }
 
 /* The function may have set the new password before the rotation was paused. */
-static void print_interrupted(const struct rotation_row *row) {
-    if (is_paused(row) && row->run.token[0] != '\0' && !row->run.is_test) {
-        print(stdout,
+static void print_interrupted(const json_t *row, FILE *out) {
+    if (is_paused(row) && member_get(row, "run") != NULL && !member_bool(row, "run.test")) {
+        print(out,
               "A rotation was under way. The password of its version %s may be in use already: "
               "check that before you overwrite or delete this secret.\n",
-              row->run.token);
+              member_text(row, "run.token"));
     }
 }
 
 /* --- status --- */
 
-#define TITLES "ACCOUNT,SECRET,FUNCTION,LAST,NEXT,STATE"
+/* Shortens the ARN of a Lambda function to the function's name. */
+static void function_cell(struct text_table *table, const json_t *row) {
+    static const char prefix[] = ":function:";
+    const char *function = member_text(row, "function"), *found = strstr(function, prefix);
 
-static void add_row(struct text_table *table, const struct rotation_row *row) {
-    const bool has_next = row->state != ROTATION_IS_RUNNING && !is_paused(row);
-    char last[ISO_TIME], next[ISO_TIME], state[STATE];
-
-    write_state(state, row);
-    TEXT_ROW(table, row->account, row->name, name_of(row->function), write_time(last, row->last_ms),
-             write_time(next, has_next ? row->due_ms : 0), state);
+    text_table_add(table, "%s",
+                   found != NULL         ? found + strlen(prefix)
+                   : function[0] != '\0' ? function
+                                         : "-");
 }
 
-/* Whoever wants all gets a table a page: there may be a million. */
-static void print_page(const struct rotation_cli *cli, struct text_table *table, bool is_first) {
-    for (size_t i = 0; i < cli->page->n; i++) {
-        if (cli->json != NULL) {
-            print_json_row(is_first && i == 0 ? "" : ",", &rotation_row_json, &cli->page->rows[i]);
-        } else {
-            add_row(table, &cli->page->rows[i]);
-        }
-    }
-    if (cli->json == NULL && cli->all != NULL && cli->page->n > 0) {
-        text_table_end(table, stdout);
-        text_table_init(table, TITLES);
-    }
+static void next_cell(struct text_table *table, const json_t *row) {
+    const bool has_next = !member_is(row, "state", "running") && !is_paused(row);
+    char time[ISO_TIME];
+
+    text_table_add(table, "%s", has_next ? time_text(time, row, "due_ms") : "-");
 }
 
-static void print_end(const struct rotation_cli *cli, struct text_table *table, size_t shown,
-                      bool has_more) {
-    if (cli->json != NULL) {
-        print(stdout, "\n],\"more\":%s}\n", has_more ? "true" : "false");
-        return;
-    }
-    if (cli->all == NULL && shown > 0) {
-        text_table_end(table, stdout);
-    }
-    if (has_more) {
-        print(stdout, "and more, whose turn is later: --all\n");
-    } else if (shown == 0) {
-        print(stdout, cli->failing != NULL ? "No rotation fails or is late.\n"
-                                           : "No secret's rotation is on.\n");
-    }
+static void state_cell(struct text_table *table, const json_t *row) {
+    char state[STATE_TEXT];
+
+    text_table_add(table, "%s", state_text(state, row));
 }
 
-/* Pages until as many rows are shown as a person looks at, or all. */
-static int list(struct rotation_cli *cli) {
-    struct admin_ask question;
-    struct text_table table;
-    size_t shown = 0;
-    struct err err;
-    enum errc code;
+static const struct column *const status_columns = COLUMNS(
+    COL("ACCOUNT", "account"), COL("SECRET", "name"), COL_BY("FUNCTION", function_cell),
+    COL_AS("LAST", "last_ms", COLUMN_TIME), COL_BY("NEXT", next_cell), COL_BY("STATE", state_cell));
 
-    begin_question(cli, &question);
-    text_table_init(&table, TITLES);
-    code = ask_status(cli, &question, &err);
-    if (code == OK && cli->json != NULL) {
-        print(stdout, "{\"region\":\"%s\",\"secrets\":[", cli->page->region);
+/* Without --all, the list ends after about ROTATION_ROWS rows. */
+static enum errc limit_rows(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    if (pager->n_pages == 0) {
+        OUT_COPY(cli, page, "region");
     }
-    while (code == OK) {
-        print_page(cli, &table, shown == 0);
-        shown += cli->page->n;
-        if (cli->page->next[0] == '\0' || (cli->all == NULL && shown >= ROTATION_ROWS)) {
-            print_end(cli, &table, shown, cli->page->next[0] != '\0');
-            break;
-        }
-        (void)snprintf(question.after, sizeof(question.after), "%s", cli->page->next);
-        code = ask_status(cli, &question, &err);
-    }
-    text_table_end(&table, NULL);
-    return cli_end(code, &err);
+    pager->is_stopped =
+        !arg_on(cli, "all") && member_text(page, "next")[0] != '\0' &&
+        pager->n_rows + json_array_size(member_get(page, "secrets")) >= ROTATION_ROWS;
+    return OK;
 }
 
-static void print_secret(const struct rotation_page *page) {
-    struct text_table table;
+static enum errc list_rotations(struct cli *cli, struct err *err) {
+    struct pager pager = {.operation = "ListRotations",
+                          .list = "secrets",
+                          .columns = status_columns,
+                          .on_page = limit_rows};
+    const enum errc code = pager_run(cli, &pager, err);
 
-    text_table_init(&table, TITLES);
-    add_row(&table, &page->rows[0]);
-    text_table_end(&table, stdout);
-    print_left(&page->rows[0], stdout);
-    print_interrupted(&page->rows[0]);
+    if (cli->is_json && pager.n_pages > 0) {
+        out_member(cli, "more", json_boolean(pager.is_stopped || code != OK));
+    } else if (code == OK && pager.is_stopped) {
+        print(stdout, "Later rotations are not shown. To list them, add --all.\n");
+    } else if (code == OK && pager.n_rows == 0) {
+        print(stdout, arg_on(cli, "failing") ? "No rotation is failing or overdue.\n"
+                                             : "No secret has rotation turned on.\n");
+    }
+    return code;
 }
 
-static int show_status(struct rotation_cli *cli) {
-    return cli->secret != NULL ? show_secret(cli, print_secret) : list(cli);
+static enum errc check_status(struct cli *cli, struct err *err) {
+    return arg_given(cli, "secret") && (arg_on(cli, "failing") || arg_on(cli, "all"))
+               ? cli_usage(cli, err, "--failing and --all cannot be used with SECRET")
+               : OK;
+}
+
+static enum errc run_status(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *page = NULL;
+    json_t *row;
+
+    if (!arg_given(cli, "secret")) {
+        return list_rotations(cli, err);
+    }
+    const enum errc code = fetch_secret(cli, &page, &row, err);
+    if (code == OK && cli->is_json) {
+        out_json(cli, page);
+    } else if (code == OK) {
+        out_table(cli, status_columns, member_get(page, "secrets"));
+        print_left(row, stdout);
+        print_interrupted(row, stdout);
+    }
+    return code;
 }
 
 /* --- history --- */
 
-static void add_entry(struct text_table *table, const struct rotation_entry *entry) {
-    char began[ISO_TIME], age[AGE_TEXT], failures[16], outcome[32];
-    bool has_ended = entry->outcome[0] != '\0';
+static const char *took_text(char out[AGE_TEXT], const json_t *run) {
+    const bool has_ended = member_get(run, "outcome") != NULL;
 
-    (void)snprintf(failures, sizeof(failures), "%" PRIu32, entry->failures);
-    (void)snprintf(outcome, sizeof(outcome), "%s%s", entry->is_test ? "test " : "",
-                   has_ended ? entry->outcome : "under way");
-    TEXT_ROW(table, write_time(began, entry->began_ms),
-             age_text(age, has_ended ? entry->ended_ms - entry->began_ms : -1), failures, outcome,
-             entry->reason[0] != '\0' ? entry->reason : "-");
+    return age_text(out,
+                    has_ended ? member_int(run, "ended_ms") - member_int(run, "began_ms") : -1);
 }
 
-static void print_history(const struct rotation_page *page) {
-    struct text_table table;
-    char state[STATE];
+static void took_cell(struct text_table *table, const json_t *run) {
+    char age[AGE_TEXT];
 
-    if (is_paused(&page->rows[0])) {
-        write_state(state, &page->rows[0]);
-        print(stdout, "Rotation is %s.\n", state);
-    }
-    if (page->n_past == 0 && page->rows[0].run.token[0] == '\0') {
-        print(stdout, "It was never rotated.\n");
-        return;
-    }
-    text_table_init(&table, "BEGAN,TOOK,FAILURES,OUTCOME,REASON");
-    if (page->rows[0].run.token[0] != '\0') {
-        add_entry(&table, &page->rows[0].run);
-    }
-    for (size_t i = 0; i < page->n_past; i++) {
-        add_entry(&table, &page->past[i]);
-    }
-    text_table_end(&table, stdout);
+    text_table_add(table, "%s", took_text(age, run));
 }
 
-static int show_history(struct rotation_cli *cli) {
-    return show_secret(cli, print_history);
+static void outcome_cell(struct text_table *table, const json_t *run) {
+    text_table_add(table, "%s%s", member_bool(run, "test") ? "test " : "",
+                   member_get(run, "outcome") != NULL ? member_text(run, "outcome") : "under way");
+}
+
+static enum errc run_history(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *page = NULL;
+    struct pager pager = {
+        .columns = COLUMNS(COL_AS("BEGAN", "began_ms", COLUMN_TIME), COL_BY("TOOK", took_cell),
+                           COL_AS("FAILURES", "failures", COLUMN_COUNT),
+                           COL_BY("OUTCOME", outcome_cell), COL("REASON", "reason"))};
+    char state[STATE_TEXT];
+    json_t *row, *run;
+    size_t i;
+    const enum errc code = fetch_secret(cli, &page, &row, err);
+
+    if (code != OK) {
+        return code;
+    }
+    if (cli->is_json) {
+        out_json(cli, page);
+        return OK;
+    }
+    if (is_paused(row)) {
+        print(stdout, "Rotation is %s.\n", state_text(state, row));
+    }
+    if (member_get(row, "run") != NULL) {
+        pager_add(cli, &pager, member_get(row, "run"));
+    }
+    json_array_foreach(member_get(page, "past"), i, run) {
+        pager_add(cli, &pager, run);
+    }
+    pager_end(cli, &pager);
+    if (pager.n_rows == 0) {
+        cli_sentence(cli, "{name} has never been rotated.", row);
+    }
+    return OK;
 }
 
 /* --- run --- */
 
-/* Says how it ended, if it has; its place among the last ones may be another's by now. */
-static bool has_ended(const struct rotation_cli *cli, const char *token, int *ret_status) {
-    const struct rotation_page *page = cli->page;
+/* Later rotations may have pushed the finished rotation out of the history already. */
+static void report_end(struct cli *cli, const json_t *page, const char *token) {
+    const json_t *ended = NULL, *run;
     char age[AGE_TEXT];
+    size_t i;
 
-    if (strcmp(page->rows[0].run.token, token) == 0) {
-        return false;
+    json_array_foreach(member_get(page, "past"), i, run) {
+        ended = ended == NULL && member_is(run, "token", token) ? run : ended;
     }
-    *ret_status = EXIT_FAILURE;
-    for (size_t i = 0; i < page->n_past; i++) {
-        const struct rotation_entry *entry = &page->past[i];
-        if (strcmp(entry->token, token) == 0) {
-            print(stdout, "%s after %s%s%s\n", entry->outcome,
-                  age_text(age, entry->ended_ms - entry->began_ms),
-                  entry->reason[0] != '\0' ? ": " : "", entry->reason);
-            *ret_status = strcmp(entry->outcome, "succeeded") == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-            return true;
-        }
+    cli->status = member_is(ended, "outcome", "succeeded") ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (cli->is_json) {
+        OUT_COPY(cli, ended, "began_ms", "ended_ms", "failures", "outcome", "reason");
+    } else if (ended == NULL) {
+        print(stdout, "The rotation has ended, but its outcome is no longer in the history.\n");
+    } else {
+        print(stdout, "%s after %s%s%s\n", member_text(ended, "outcome"), took_text(age, ended),
+              member_get(ended, "reason") != NULL ? ": " : "", member_text(ended, "reason"));
     }
-    print(stdout, "ended, and nothing is known of it any more\n");
-    return true;
 }
 
-/* To its end, which may be days away when its function fails: each failure is told. */
-static int follow(struct rotation_cli *cli, const char *token) {
-    const struct timespec nap = {.tv_nsec = LOOK_MS * 1000L * 1000L};
-    int status = EXIT_FAILURE;
-    struct admin_ask question;
-    uint32_t failures = 0;
-    struct err err;
+/* A failing rotation is retried for days, so each failure is printed when it happens. */
+static enum errc follow(struct cli *cli, const char *token, struct err *err) {
+    AUTO(json_text_release) json_t *page = NULL;
+    FILE *out = cli->is_json ? stderr : stdout;
+    char text[STATE_TEXT], time[ISO_TIME];
+    int64_t failures = 0;
+    enum errc code;
+    json_t *row;
 
-    begin_question(cli, &question);
-    for (;;) {
-        const struct rotation_row *row = &cli->page->rows[0];
-        char text[STATE], time[ISO_TIME];
-        if (ask_status(cli, &question, &err) != OK) {
-            return cli_fail(&err);
-        }
-        if (has_ended(cli, token, &status)) {
-            return status;
+    while ((code = fetch_secret(cli, &page, &row, err)) == OK) {
+        if (!member_is(row, "run.token", token)) {
+            report_end(cli, page, token);
+            break;
         }
         if (is_paused(row)) {
-            write_state(text, row);
-            print(stdout, "%s\n", text);
-            print_interrupted(row);
-            return EXIT_FAILURE;
+            print(out, "%s\n", state_text(text, row));
+            print_interrupted(row, out);
+            cli->status = EXIT_FAILURE;
+            break;
         }
-        if (row->run.failures > failures) {
-            failures = row->run.failures;
-            write_failures(text, &row->run);
-            print(stdout, "%s; the next attempt is at %s\n", text, write_time(time, row->due_ms));
+        if (member_int(row, "run.failures") > failures) {
+            failures = member_int(row, "run.failures");
+            print(out, "%s; the next attempt is at %s\n",
+                  failures_text(text, member_get(row, "run")), time_text(time, row, "due_ms"));
         }
-        (void)nanosleep(&nap, NULL);
+        (void)fflush(out);
+        (void)poll(NULL, 0, POLL_MS);
     }
+    return code;
 }
 
-static int run_now(struct rotation_cli *cli) {
-    struct admin_ask question;
-    char token[LIMIT_TOKEN + 1];
-    int status = EXIT_SUCCESS;
-    struct buf answer;
-    struct err err;
-    enum errc code;
+static enum errc run_now(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const enum errc code = server_call(&cli->server, "RunRotation", cli->request, &response, err);
+    json_t *row;
 
-    begin_question(cli, &question);
-    code = admin_client_ask(cli->config->data, ROTATION_RUN_PATH, &question, NULL, &answer, &err);
-    if (code == OK && !admin_text_read(&answer, "token", token, sizeof(token))) {
-        code = err_set(&err, ERR_MALFORMED, "the server's answer cannot be read");
-    }
-    buf_fini(&answer);
     if (code != OK) {
-        status = cli_fail(&err);
-        if (ask_status(cli, &question, &err) == OK) {
-            print_left(&cli->page->rows[0], stderr);
+        print(stderr, "redoubt: %s\n", err->message);
+        cli->status = EXIT_FAILURE;
+        if (fetch_secret(cli, &response, &row, err) == OK) {
+            print_left(row, stderr);
         }
-    } else {
-        print(stdout, "It has begun; its version is %s.\n", token);
-        if (cli->wait != NULL) {
-            status = follow(cli, token);
-        } else {
-            print(stdout, "How it goes: redoubt rotation history %s --config %s\n", cli->secret,
-                  cli->config_path);
-        }
+        return OK;
     }
-    return status;
+    OUT_COPY(cli, response, "token");
+    if (!cli->is_json) {
+        cli_sentence(cli, "Started the rotation of {secret}. Its version is {token}.", response);
+    }
+    if (!cli->is_json && !arg_on(cli, "wait")) {
+        cli_sentence(cli, "To follow progress: redoubt rotation history {secret}", NULL);
+    }
+    return arg_on(cli, "wait") ? follow(cli, member_text(response, "token"), err) : OK;
 }
 
-/* --- the verbs --- */
+#define OPT_OWNER                                                                                  \
+    OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account, as twelve digits", .member = "account",   \
+        .exits_1 = true)
+#define OPERAND_SECRET(...) OPERAND(ARG_SECRET, "secret", "SECRET", __VA_ARGS__, .member = "secret")
 
-static int run(struct rotation_cli *cli, int (*verb)(struct rotation_cli *cli)) {
-    struct err err;
-    int status;
-
-    cli->page = calloc(1, sizeof(*cli->page));
-    if (cli->page == NULL) {
-        (void)err_default(&err, ERR_NO_MEMORY);
-        return cli_fail(&err);
-    }
-    status =
-        server_place_open(cli->config_path, &cli->config, &err) == OK ? verb(cli) : cli_fail(&err);
-    config_free(cli->config);
-    free(cli->page);
-    return status;
-}
-
-int rotation_cli_status(const char *name, int argc, char **argv) {
-    struct rotation_cli cli = {.secret = take_word(&argc, &argv)};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER},
-        {"account", &cli.account, OPTION_FREE},
-        {"failing", &cli.failing, OPTION_FLAG},
-        {"all", &cli.all, OPTION_FLAG},
-        {"json", &cli.json, OPTION_FLAG},
-    };
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots)) ||
-        (cli.secret != NULL && (cli.failing != NULL || cli.all != NULL))) {
-        return CLI_USAGE;
-    }
-    return run(&cli, show_status);
-}
-
-int rotation_cli_run(const char *name, int argc, char **argv) {
-    struct rotation_cli cli = {.secret = take_word(&argc, &argv)};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER},
-        {"account", &cli.account, OPTION_FREE},
-        {"wait", &cli.wait, OPTION_FLAG},
-    };
-
-    if (cli.secret == NULL || !read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    return run(&cli, run_now);
-}
-
-int rotation_cli_history(const char *name, int argc, char **argv) {
-    struct rotation_cli cli = {.secret = take_word(&argc, &argv)};
-    const struct option_slot slots[] = {
-        {"config", &cli.config_path, OPTION_SERVER},
-        {"account", &cli.account, OPTION_FREE},
-        {"json", &cli.json, OPTION_FLAG},
-    };
-
-    if (cli.secret == NULL || !read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    return run(&cli, show_history);
-}
+const struct command rotation_commands[] = {
+    {.words = "rotation status",
+     .summary = "List the next rotations and their state",
+     .args = ARGS(OPERAND_SECRET("Show only this secret, even if its rotation is off", IS_OPTIONAL),
+                  OPT_SERVER, OPT_OWNER,
+                  OPT_SWITCH("failing", "List only failing, overdue and paused rotations",
+                             .member = "how", .word = "failing"),
+                  OPT_SWITCH("all", "List all rotations, and not only the first page"), OPT_JSON),
+     .example = "--failing",
+     .check = check_status,
+     .run = run_status},
+    {.words = "rotation run",
+     .summary = "Rotate a secret now, with its configured function",
+     .args =
+         ARGS(OPERAND_SECRET("The secret's name or ARN"), OPT_SERVER, OPT_OWNER,
+              OPT_SWITCH("wait", "Wait for the end, and exit with 1 unless the rotation succeeds"),
+              OPT_JSON),
+     .example = "app/db --wait",
+     .run = run_now},
+    {.words = "rotation history",
+     .summary = "Show a secret's recent rotations, the latest first",
+     .args = ARGS(OPERAND_SECRET("The secret's name or ARN"), OPT_SERVER, OPT_OWNER, OPT_JSON),
+     .example = "app/db",
+     .run = run_history},
+    {0}};

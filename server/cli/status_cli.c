@@ -1,56 +1,78 @@
-#include "server/cli/status_cli.h"
-
-#include "api/admin/overview_endpoint.h"
+/* `redoubt status`: the nodes, the replication and the problems of the whole deployment. */
+#include "api/status/overview.h"
 #include "base/node_id.h"
 #include "base/print.h"
-#include "server/cli/admin_client.h"
-#include "server/cli/age_text.h"
-#include "server/cli/server_place.h"
-#include "server/cli/text_table.h"
-#include "server/cli/watch.h"
+#include "server/command/age_text.h"
+#include "server/command/colour.h"
+#include "server/command/command.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { EXIT_PROBLEMS = 3 };
+struct state {
+    const char *text;
+    enum colour colour;
+};
 
-/* --- tables --- */
+static struct state state_of_node(const struct overview_node *node) {
+    const char *failure = !node->answers       ? "does not answer"
+                          : node->is_sealed    ? "sealed"
+                          : node->has_twin     ? "runs twice"
+                          : node->is_outdated  ? "outdated"
+                          : node->is_disk_full ? "disk full"
+                                               : NULL;
+    const char *warning = node->is_installing                 ? "fetching a snapshot"
+                          : node->checks.not_ready[0] != '\0' ? "not ready"
+                          : node->version[0] == '\0'          ? "not checked"
+                                                              : NULL;
 
-static const char *state_of(const struct overview_node *node) {
-    return !node->answers                      ? "does not answer"
-           : node->is_sealed                   ? "sealed"
-           : node->has_twin                    ? "runs twice"
-           : node->is_outdated                 ? "outdated"
-           : node->is_disk_full                ? "disk full"
-           : node->is_installing               ? "gets the data"
-           : node->checks.not_ready[0] != '\0' ? "not ready"
-           : node->version[0] == '\0'          ? "not checked"
-                                               : "serves";
+    return failure != NULL   ? (struct state){failure, COLOUR_RED}
+           : warning != NULL ? (struct state){warning, COLOUR_YELLOW}
+                             : (struct state){"serves", COLOUR_GREEN};
 }
+
+static struct state state_of_link(const struct replication_region *to) {
+    return !to->is_peer            ? (struct state){"no peer", COLOUR_YELLOW}
+           : to->is_paused         ? (struct state){"paused", COLOUR_YELLOW}
+           : to->outage[0] != '\0' ? (struct state){to->outage, COLOUR_RED}
+           : to->waiting > 0       ? (struct state){"catching up", COLOUR_NONE}
+           : to->is_unconfirmed    ? (struct state){"unconfirmed", COLOUR_YELLOW}
+           : to->failed > 0        ? (struct state){"incomplete", COLOUR_YELLOW}
+                                   : (struct state){"in sync", COLOUR_GREEN};
+}
+
+static void add_cells(struct text_table *table, const char *const *cells) {
+    for (; *cells != NULL; cells++) {
+        text_table_add(table, "%s", *cells);
+    }
+}
+#define TEXT_CELLS(table, ...) add_cells(table, (const char *const[]){__VA_ARGS__, NULL})
 
 static void print_nodes(const struct overview *overview, FILE *out) {
     struct text_table table;
 
-    text_table_init(&table, "REGION,NODE,ROLE,STATE,DISK FREE,CERTIFICATE,RELEASE");
+    text_table_init(&table, "REGION,NODE,ROLE,STATE,DISK FREE,CERTIFICATE,RELEASE,HOST");
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *region = &overview->regions[i];
         if (!region->answers) {
-            TEXT_ROW(&table, region->region, "-", "-",
-                     region->is_running ? "not checked" : "does not answer", "-", "-", "-");
+            TEXT_CELLS(&table, region->region, "-", "-");
+            table.colour = region->is_running ? COLOUR_YELLOW : COLOUR_RED;
+            TEXT_CELLS(&table, region->is_running ? "not checked" : "does not answer", "-", "-",
+                       "-", "-");
         }
         for (size_t k = 0; k < region->n_nodes; k++) {
             const struct overview_node *node = &region->nodes[k];
-            char id[NODE_ID_TEXT + 1], disk[SIZE_TEXT], ends[AGE_TEXT];
-            TEXT_ROW(
-                &table, region->region, node_id_text(node->id, id),
-                node->is_leader  ? "leader"
-                : node->is_voter ? "follower"
-                                 : "learner",
-                state_of(node),
+            const struct state state = state_of_node(node);
+            const char *role = node->is_leader ? "leader" : node->is_voter ? "follower" : "learner";
+            char id[NODE_ID_TEXT + 1], disk[SIZE_TEXT], ends[AGE_TEXT], host[LIMIT_ADDRESS + 1];
+            TEXT_CELLS(&table, region->region, node_id_text(node->id, id), role);
+            table.colour = state.colour;
+            TEXT_CELLS(
+                &table, state.text,
                 node->disk_free == UINT64_MAX ? "-" : size_text(disk, node->disk_free),
                 age_text(ends, node->ends_s != 0 ? node->ends_s * 1000 - overview->now_ms : -1),
-                node->version[0] != '\0' ? node->version : "-");
+                node->version[0] != '\0' ? node->version : "-", overview_node_host(node, host));
         }
     }
     text_table_end(&table, out);
@@ -65,17 +87,11 @@ static void print_links(const struct overview *overview, FILE *out) {
         const struct overview_region *region = &overview->regions[i];
         for (size_t k = 0; k < region->n_others; k++, n++) {
             const struct replication_region *to = &region->others[k];
+            const struct state state = state_of_link(to);
             char lag[AGE_TEXT];
-            text_table_add(&table, "%s", region->region);
-            text_table_add(&table, "%s", to->region);
-            text_table_add(&table, "%s",
-                           !to->is_peer            ? "no peer"
-                           : to->is_paused         ? "paused"
-                           : to->outage[0] != '\0' ? to->outage
-                           : to->waiting > 0       ? "is sent"
-                           : to->is_unconfirmed    ? "unconfirmed"
-                           : to->failed > 0        ? "incomplete"
-                                                   : "has all");
+            TEXT_CELLS(&table, region->region, to->region);
+            table.colour = state.colour;
+            text_table_add(&table, "%s", state.text);
             text_table_add(&table, "%" PRIu64, to->waiting);
             text_table_add(&table, "%" PRIu64, to->failed);
             text_table_add(&table, "%s", age_text(lag, to->lag_ms > 0 ? to->lag_ms : -1));
@@ -87,100 +103,87 @@ static void print_links(const struct overview *overview, FILE *out) {
     text_table_end(&table, n > 0 ? out : NULL);
 }
 
-static void print_finding(const char *mark, const struct overview_problem *finding, FILE *out) {
-    char id[NODE_ID_TEXT + 1];
+static void print_finding(const struct overview *overview, const struct overview_problem *finding,
+                          struct state mark, FILE *out) {
+    char name[OVERVIEW_NODE_NAME] = "";
 
-    print(out, "%s %s%s%s: %s\n", mark, finding->region, finding->node != 0 ? " " : "",
-          finding->node != 0 ? node_id_text(finding->node, id) : "", finding->what);
-    print(out, "     %s\n", finding->fix);
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct overview_region *region = &overview->regions[i];
+        for (size_t k = 0; k < region->n_nodes; k++) {
+            if (region->nodes[k].id == finding->node &&
+                strcmp(region->region, finding->region) == 0) {
+                (void)overview_node_name(&region->nodes[k], name);
+            }
+        }
+    }
+    colour_set(out, mark.colour);
+    print(out, "%s %s%s%s:", mark.text, finding->region, name[0] != '\0' ? " " : "", name);
+    colour_set(out, COLOUR_NONE);
+    print(out, " %s\n     %s\n", finding->what, finding->fix);
 }
 
-/* The problems come last, where a terminal shows them. */
+/* The problems come last, so that they stay visible on a terminal. */
 static void print_problems(const struct overview *overview, FILE *out) {
+    static const struct state notice = {" -", COLOUR_NONE}, warning = {" !", COLOUR_YELLOW},
+                              urgent = {"!!", COLOUR_RED};
+    const uint64_t n_problems = overview->n_problems + overview->n_omitted;
     char count[COUNT_TEXT];
 
     if (overview->n_notices > 0) {
         print(out, "\n%s\n", count_text(count, overview->n_notices, "notice:", "notices:"));
     }
     for (size_t i = 0; i < overview->n_notices; i++) {
-        print_finding(" -", &overview->notices[i], out);
+        print_finding(overview, &overview->notices[i], notice, out);
     }
-    if (overview->n_problems > 0) {
-        print(
-            out, "\n%s\n",
-            count_text(count, overview->n_problems + overview->n_omitted, "problem:", "problems:"));
+    if (n_problems > 0) {
+        print(out, "\n%s\n", count_text(count, n_problems, "problem:", "problems:"));
     } else if (overview->has_notices) {
-        print(out, "\nNo problems.\n");
+        print(out, "\n");
+        colour_print(out, COLOUR_GREEN, "No problems.");
+        print(out, "\n");
     }
     for (size_t i = 0; i < overview->n_problems; i++) {
-        print_finding(overview->problems[i].is_urgent ? "!!" : " !", &overview->problems[i], out);
+        const struct overview_problem *problem = &overview->problems[i];
+        print_finding(overview, problem, problem->is_urgent ? urgent : warning, out);
     }
     if (overview->n_omitted > 0) {
-        print(out, "The list has no room for %" PRIu64 " of them.\n", overview->n_omitted);
+        print(out, "The list is too long: %s not shown.\n",
+              count_text(count, overview->n_omitted, "problem is", "problems are"));
     }
 }
 
-/* --- once, or again and again --- */
+static enum errc run_status(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    AUTO(overview_fini) struct overview overview = {.region = ""};
+    enum errc code = server_call(&cli->server, "ReadStatus", NULL, &response, err);
 
-struct status {
-    const char *place;
-    bool is_json;
-    bool has_problems;
-};
-
-static enum errc write_page(void *arg, FILE *out, struct err *err) {
-    struct status *status = arg;
-    struct overview overview = {.region = ""};
-    struct buf answer;
-    enum errc code = admin_client_ask(status->place, OVERVIEW_PATH, NULL, NULL, &answer, err);
-
-    if (code == OK &&
-        json_struct_read(&overview_json, answer.data, answer.len, &overview, NULL) != OK) {
-        code = err_set(err, ERR_MALFORMED, "the server's answer cannot be read");
+    code = code == OK ? members_read(response, &overview_json, &overview, err) : code;
+    if (code != OK) {
+        return code;
     }
-    if (code == OK && status->is_json) {
-        print_json(out, answer.data, answer.len);
-    } else if (code == OK) {
-        print_nodes(&overview, out);
-        print_links(&overview, out);
-        print_problems(&overview, out);
-    }
-    if (code == OK && !overview.has_notices) {
-        print(status->is_json ? stderr : out,
-              "\nThe deployment was only partly checked, because the node that answered runs a "
-              "former release. Upgrade and restart that node.\n");
-    }
-    status->has_problems = overview.n_problems > 0 || !overview.has_notices;
-    overview_fini(&overview);
-    buf_fini(&answer);
-    return code;
-}
-
-int status_cli(const char *name, int argc, char **argv) {
-    const char *path = NULL, *json = NULL, *watch = NULL;
-    const struct option_slot slots[] = {{"config", &path, OPTION_SERVER},
-                                        {"json", &json, OPTION_FLAG},
-                                        {"watch", &watch, OPTION_FLAG}};
-    struct status status = {.is_json = false};
-    struct config *config = NULL;
-    struct err err;
-    int ret;
-
-    if (!read_options(argc, argv, slots, ARRAY_LEN(slots))) {
-        return CLI_USAGE;
-    }
-    if (server_place_open(path, &config, &err) != OK) {
-        return cli_fail(&err);
-    }
-    status.place = config->data;
-    status.is_json = json != NULL;
-    if (watch != NULL) {
-        ret = watch_page(write_page, &status);
-    } else if (write_page(&status, stdout, &err) != OK) {
-        ret = cli_fail(&err);
+    if (cli->is_json) {
+        out_json(cli, response);
     } else {
-        ret = status.has_problems ? EXIT_PROBLEMS : EXIT_SUCCESS;
+        print_nodes(&overview, cli->out);
+        print_links(&overview, cli->out);
+        print_problems(&overview, cli->out);
     }
-    config_free(config);
-    return ret;
+    if (!overview.has_notices) {
+        print(cli->is_json ? stderr : cli->out,
+              "\nThe deployment was only partly checked, because the node that answered runs an "
+              "older release. Upgrade and restart that node.\n");
+    }
+    cli->status = overview.n_problems > 0 || !overview.has_notices ? EXIT_FINDINGS : EXIT_SUCCESS;
+    return OK;
 }
+
+const struct command status_commands[] = {
+    {.words = "status",
+     .summary = "Show the state of all regions, and a fix for each problem",
+     .description = "Urgent problems are marked with !!, other problems with ! and notices with -. "
+                    "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
+                    "the server cannot be asked. Set NO_COLOR to turn colours off.",
+     .args = ARGS(OPT_SERVER, OPT_WATCH, OPT_JSON),
+     .example = "--watch",
+     .run = run_status},
+    {0}};

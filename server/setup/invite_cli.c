@@ -167,7 +167,7 @@ static enum errc check_request(struct invite *invite, struct err *err) {
     code = code == OK ? server_call(server, "ListRegions", NULL, &invite->regions, err) : code;
     code = code == OK ? find_own_address(invite, err) : code;
     code = code == OK ? root_credentials_load(invite->config, &invite->credentials, err) : code;
-    code = code == OK && invite->is_isolated ? region_check_isolation(invite->config, err) : code;
+    code = code == OK && invite->is_isolated ? region_check_isolation(server, err) : code;
     for (size_t i = 0; code == OK && i < invite->n; i++) {
         code = check_guest(invite, &invite->guests[i], err);
     }

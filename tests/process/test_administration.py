@@ -100,7 +100,7 @@ def test_the_command_line_from_anywhere(running):
                                           ("access-key", "access_keys", "id", ("--account", ACCOUNT, "--user", "listed"))):
         assert json.loads(cli(running, group, "list", *words, "--json", *endpoint)[1])[section][0][member], group
     assert json.loads(cli(running, "role", "list", "--account", ACCOUNT, "--json", *endpoint)[1]) == {"roles": []}
-    assert cli(running, "region", "pause", WEST, *endpoint) == (0, f"Nothing is shipped to {WEST} until it is resumed.\n")
+    assert cli(running, "region", "pause", WEST, *endpoint) == (0, f"Paused replication to {WEST}. To resume it: redoubt region resume {WEST}\n")
     assert cli(running, "region", "resume", WEST, AWS_ENDPOINT_URL=endpoint[1])[0] == 0
     assert WEST in cli(running, "node", "list", *endpoint, region=WEST)[1]
     assert cli(running, "node", "list") == (
@@ -119,7 +119,7 @@ def test_status(running, root):
     name = running.node_id(lost)
     running.kill(lost)
     status, page = eventually(lambda: (found := cli(running, "status", *endpoint, "--endpoint", running.endpoint(WEST)))[0] == 3 and found)
-    assert f"! {EAST} {name}: no answer" in page and f"redoubt node remove {name}" in page
+    assert f"!! {EAST} {name} (127.0.0.1): The node does not answer" in page and f"redoubt node remove {name}" in page
     # A request for the lost node in particular is refused, and the leader survives it.
     status, answer = ask(running.endpoint(running.leader(EAST)), "ReadBackup", root, id=name, backup="00000000000000ab")
     assert status == 503 and "cannot be reached" in answer["message"], answer

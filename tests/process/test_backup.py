@@ -74,7 +74,7 @@ def test_a_region_keeps_itself_backed_up(cluster):
         assert json.load(answer)["backup"]["proven_ms"] == proven["proven_ms"]
     said = subprocess.run([cluster.binary(leader), "region", "status", "--config", str(cluster.config(leader))], check=True, timeout=60,
                           capture_output=True, text=True).stdout
-    assert "backup: log all safe, last backup" in said
+    assert "backup: log up to date, last backup" in said
 
 
 def test_another_target_is_the_asked_nodes(cluster):

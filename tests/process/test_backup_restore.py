@@ -229,7 +229,7 @@ def test_newer_replicas_are_neither_overwritten_nor_believed(world):
     # One command decides.
     assert "not in the list" in subprocess.run([world.binary(EAST), "region", "rejoin", "--send", "same", "--config", str(world.config(EAST))],
                                                text=True, capture_output=True, timeout=60).stderr
-    assert ": 1." in run(world, EAST, "region", "rejoin", "--send-all", "--config", world.config(EAST))
+    assert "Overwriting 1 replica " in run(world, EAST, "region", "rejoin", "--send-all", "--config", world.config(EAST))
     wait_in_sync(east, "changed", [WEST])
     assert value(west, "changed") == "old" and west.describe_secret(SecretId="changed")["KmsKeyId"] == key
 

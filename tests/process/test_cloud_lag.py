@@ -109,7 +109,7 @@ def a_refused_secret_is_reported_and_retried_and_stops_a_promotion(scene):
     scene.await_calls("ListSecrets", 2)
     assert scene.metric("unreadable_secrets") == 2 and scene.metric("last_seen_timestamp_seconds") <= changed
     assert re.search(rf"{old} +GetSecretValue: AccessDeniedException", scene.run("region", "status"))
-    assert f"2 secrets of AWS Secrets Manager in {scene.region} cannot be read" in scene.run("status", status=3)
+    assert f"2 secrets in AWS Secrets Manager ({scene.region}) cannot be read" in scene.run("status", status=3)
 
     for options, status in ((["--force"], 1), (["--dry-run"], 0)):
         said = scene.run("region", "promote", scene.region, *options, status=status)
@@ -123,7 +123,7 @@ def a_refused_secret_is_reported_and_retried_and_stops_a_promotion(scene):
     eventually(lambda: status_of(scene.place.home, scene.region).get("outage"), every=0.3, what="the loss of the service")
     assert f"{old}: GetSecretValue" in scene.run("region", "promote", scene.region, status=1)
     said = scene.run("region", "promote", scene.region, "--force", "--at-once")
-    assert f"{old}: GetSecretValue" in said and "3 replicas of it are standalone secrets now" in said
+    assert f"{old}: GetSecretValue" in said and "Promoted 3 replicas from" in said
 
 
 @story("sa-east-1")
@@ -145,7 +145,7 @@ def a_promotion_waits_for_a_slow_first_look(scene):
     with subprocess.Popen(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as promote:
         first_line = promote.stdout.readline()
         may_go.set()
-        assert first_line.startswith("Waiting until") and f"{slow}: GetSecretValue" in promote.stdout.read()
+        assert first_line.startswith("Waiting for the changes") and f"{slow}: GetSecretValue" in promote.stdout.read()
     assert promote.returncode == 1
 
 

@@ -121,7 +121,7 @@ def test_reads_go_on_without_the_service(place):
     eventually(lambda: status_of(place.home).get("seen_ms", 0) > 0, every=0.2, what="the age of what is here")
     age = time.time() - away
     assert status_of(place.home)["seen_ms"] / 1000 > age - 0.01 and place.home.metric(HERE, SEEN) <= away
-    assert re.search(r"is AWS Secrets Manager: its secrets here are as it had them [\d.]+ m?s ago; ", region_command(place.home, "status"))
+    assert re.search(r"is AWS Secrets Manager: its replicas are complete as of [\d.]+ m?s ago; ", region_command(place.home, "status"))
     assert value_of(place.here, "app/away") == "before"
     place.proxy.forget()
     wait_value(place.here, "app/away", "after")
@@ -271,7 +271,7 @@ def test_a_deleted_secret_keeps_its_name_until_it_is_given_away(place):
     here.restore_secret(SecretId=name)
     assert value_of(here, name) == "ours"
 
-    assert "as soon as AWS's secrets take their place" in region_command(place.home, "rejoin", "--delete", name)
+    assert "earlier if a replica from AWS takes the name" in region_command(place.home, "rejoin", "--delete", name)
     eventually(lambda: here.describe_secret(SecretId=name).get("PrimaryRegion") == REGION, what="the replica of theirs")
     assert value_of(here, name) == "theirs again"
 
@@ -318,7 +318,7 @@ def test_a_promotion_waits_for_lists_that_are_behind(place):
     wait_value(place.here, "late/db", "first")
     began = time.time()
     said = region_command(place.home, "promote", region, "--force")
-    assert time.time() - began > 3 and "Waiting until all is here" in said and "1 replica of it is a standalone secret now." in said
+    assert time.time() - began > 3 and "Waiting for the changes" in said and "Promoted 1 replica from" in said
     region_command(place.home, "remove", region, "--force")
 
 
@@ -476,7 +476,7 @@ def test_another_leader_goes_on_and_what_is_lost_is_promoted(places):
         assert value_of(there, "ours/nodes") == "second"
 
         service.proxy.rule = lambda call: "cut"
-        assert "1 replica of it is a standalone secret now" in region_command(home, "promote", REGION, "--force", "--at-once", node=node)
+        assert "Promoted 1 replica from" in region_command(home, "promote", REGION, "--force", "--at-once", node=node)
         here.put_secret_value(SecretId="nodes/theirs", SecretString="ours by now")
         assert value_of(here, "nodes/theirs") == "ours by now" and value_of(there, "nodes/theirs") == "second"
 

@@ -67,7 +67,7 @@ def decide_on_removals(cluster, west):
     change, removal = (EAST, "change"), (EAST, "removal")
     eventually(lambda: lost_changes(cluster, WEST) == {"west/own": change, "west/removed": removal, "west/deleted": removal}, what="what was lost")
     shown = rejoin(cluster, WEST)
-    assert "west/deleted" in shown and "has lost: 3." in shown and "--send-all" in shown
+    assert "west/deleted" in shown and "3 replicas were changed or removed" in shown and "--send-all" in shown
     assert "Remove the region from replication, then add it again" in statuses(west, "west/removed")[EAST][1]
     west.remove_regions_from_replication(SecretId="west/removed", RemoveReplicaRegions=[EAST])
     west.replicate_secret_to_regions(SecretId="west/removed", AddReplicaRegions=[{"Region": EAST}])

@@ -72,7 +72,7 @@ def refuse_strangers(cluster):
     with Federation(regions=[WEST]) as strangers:
         strangers.start()
         printed = cluster.add(EAST, WEST, address=strangers.peer_address(WEST), ca=strangers.fingerprint(), fails=True)
-        assert "this region has another authority" in printed
+        assert f"{EAST} has another authority" in printed
     assert cluster.listed(EAST) == {}
 
 
@@ -99,7 +99,7 @@ def pause_and_resume(cluster, east, west, eu):
 def remove_and_move(cluster, east, west, eu):
     """The region moves to other ports while it is no peer, and comes back."""
     printed = cluster.region_command(EAST, "remove", WEST, fails=True)
-    assert "1 secrets are replicated there" in printed and "1 secrets here are replicas of its own" in printed, printed
+    assert "1 secret is replicated to" in printed and "1 secret is a replica from" in printed, printed
     assert cluster.listed(EAST)[WEST]["state"] == "answers"
     cluster.region_command(EAST, "remove", WEST, "--force")
     assert cluster.listed(EAST)[WEST]["removed"]
@@ -183,17 +183,17 @@ def test_decommissioning():
         east.replicate_secret_to_regions(SecretId="theirs", AddReplicaRegions=replicas(EU), ForceOverwriteReplicaSecret=True)
         wait_in_sync(east, "theirs", [EU])
         printed = cluster.region_command(EAST, "remove", WEST, fails=True)
-        assert "1 secrets are replicated there" in printed and "replicas of its own" not in printed, printed
+        assert "1 secret is replicated to" in printed and "Promote them" not in printed, printed
         # 2.
         cluster.pause(WEST)
         east.remove_regions_from_replication(SecretId="mine", RemoveReplicaRegions=[WEST])
         printed = cluster.region_command(EAST, "remove", WEST, fails=True)
-        assert "1 removals and promotions it has not heard of" in printed, printed
+        assert "1 removal or promotion has not reached" in printed, printed
         cluster.resume(WEST)
         eventually(lambda: value_at(west, "mine") == "ResourceNotFoundException", what="the replica goes")
         # 3.
         for region in (EAST, EU):
-            eventually(lambda region=region: "no peer" in subprocess.run(
+            eventually(lambda region=region: "no longer a peer" in subprocess.run(
                 [cluster.binary(region), "region", "remove", WEST, "--config", str(cluster.config(region))], text=True, stdout=subprocess.PIPE,
                 stderr=subprocess.DEVNULL, timeout=60).stdout, every=0.2, what=f"{region} lets it go")
         assert cluster.listed(WEST)[EAST]["state"] == cluster.listed(WEST)[EU]["state"] == "does not know us"

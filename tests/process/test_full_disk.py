@@ -81,7 +81,7 @@ def test_reads_and_deletions_go_on(one):
         fill(one)  # the other program also takes what the node frees
         delete(one, REGION, name)
     assert one.metric(REGION, "redoubt_disk_emergency_bytes") == EMERGENCY * 6 // 8
-    assert "takes no writes, and it holds only 24 of its 32 MiB of emergency space" in status_text(one)
+    assert "accepts no writes. Only 24 of its 32 MiB of emergency space" in status_text(one)
 
     # The audit file has space of its own, also after logrotate.
     fill(one)

@@ -51,8 +51,8 @@ def test_lost_region(fresh):
     assert "Nothing was changed" in region_command(fresh, WEST, "promote", EAST, "--dry-run")
     assert west.describe_secret(SecretId="app/0")["PrimaryRegion"] == EAST
     said = region_command(fresh, WEST, "promote", EAST)
-    assert "5 replicas of it are standalone secrets now." in said
-    assert "is here any more" in region_command(fresh, WEST, "promote", EAST)
+    assert f"Promoted 5 replicas from {EAST}. They are standalone secrets in {WEST} now." in said
+    assert "has no replicas from" in region_command(fresh, WEST, "promote", EAST)
     for i in range(5):
         assert value(west, f"app/{i}") == f"app-{i}"
         west.put_secret_value(SecretId=f"app/{i}", SecretString=f"west-{i}")
@@ -68,8 +68,8 @@ def test_lost_region(fresh):
     assert len(stale["secrets"]) == 5 and stale["done"]
     assert all(row["region"] == WEST and row["revision"] == row["revision_there"] and "replicas" not in row for row in stale["secrets"])
     listed = region_command(fresh, EAST, "rejoin")
-    assert f"in {WEST}: redoubt region return {EAST} --config FILE" in listed
-    assert "nothing was done" in region_command(fresh, EAST, "rejoin", "--keep", "app/0,no/such", fails=True)
+    assert f"Run in {WEST}:\n      redoubt region return {EAST} " in listed
+    assert "nothing was changed" in region_command(fresh, EAST, "rejoin", "--keep", "app/0,no/such", fails=True)
     region_command(fresh, EAST, "rejoin", "--keep", "app/0")
     region_command(fresh, EAST, "rejoin", "--delete", "app/1")
     assert names(region_json(fresh, EAST, "rejoin")) == ["app/2", "app/3", "app/4"]
@@ -107,7 +107,7 @@ def test_a_return_goes_in_pieces_that_the_shipper_is_told_of(fresh):
     fresh.kill(EAST)
     region_command(fresh, WEST, "promote", EAST)
     fresh.start(EAST)
-    assert ": 200." in region_command(fresh, WEST, "return", EAST, "--all")
+    assert "Replicating 200 secrets" in region_command(fresh, WEST, "return", EAST, "--all")
     events = [json.loads(line) for line in (fresh.node_data(WEST) / "audit" / "events.log").read_text().splitlines()]
     pieces = [event["requestParameters"]["secrets"] for event in events if event.get("eventName") == "ReturnSecrets"]
     assert [len(piece.splitlines()) for piece in pieces] == [128, 72]
@@ -135,13 +135,13 @@ def test_writes_on_both_sides(fresh):
     dry = region_json(fresh, WEST, "promote", EAST, "--dry-run")
     assert before * 1000 < dry["complete_ms"] <= dry["heard_ms"] + 1000 and dry["waiting"] == 0 and not dry["answers"]
     said = region_command(fresh, WEST, "promote", EAST, "--force")  # the third region still reaches the east
-    assert "3 replicas" in said and "is complete as of" in said
+    assert "3 replicas" in said and f"has every change that {EAST} made until" in said
     west.put_secret_value(SecretId="app/0", SecretString="west after the cut")
     assert value(east, "app/0") == "east after the cut, again"
 
     # The east cannot know of it, and says so.
     said = region_command(fresh, EAST, "rejoin", fails=True)
-    assert f"\n{WEST}: it cannot be reached\n" in said and f"{EU}:" not in said and "was promoted elsewhere" not in said
+    assert f"\n  {WEST}: it cannot be reached\n" in said and f"{EU}:" not in said and "needs a decision" not in said
 
     fresh.spoil({})
     stale = {row["name"]: row for row in region_json(fresh, EAST, "rejoin")["secrets"]}
@@ -156,8 +156,8 @@ def test_writes_on_both_sides(fresh):
     region_command(fresh, WEST, "return", EAST, "--overwrite", "app/0")
     eventually(lambda: statuses(west, "app/0")[EAST][0] == "Failed", what="the refusal")
     listed = region_command(fresh, WEST, "return", EAST)
-    assert f"already exists in region {EAST}" in listed and "RemoveRegionsFromReplication there" in listed
-    assert "REPLICAS LEFT can be neither" in region_command(fresh, EAST, "rejoin")
+    assert f"already exists in region {EAST}" in listed and "call RemoveRegionsFromReplication" in listed
+    assert "REPLICAS LEFT cannot be deleted" in region_command(fresh, EAST, "rejoin")
     assert "replica regions" in region_command(fresh, EAST, "rejoin", "--delete", "app/0", fails=True)
     east.remove_regions_from_replication(SecretId="app/0", RemoveReplicaRegions=[EU])
     region_command(fresh, WEST, "return", EAST, "--overwrite", "app/0")

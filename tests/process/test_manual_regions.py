@@ -93,7 +93,7 @@ def test_disasters(two):
     runbooks, east, west = sections("disasters.md"), cluster.client(EAST), cluster.client(WEST)
     east.create_secret(Name="app/db", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
     wait_in_sync(east, "app/db", [WEST])
-    eventually(lambda: "complete as of" in machines.run(f"sudo redoubt region promote {EAST} --dry-run # in {WEST}"), what="how much is there")
+    eventually(lambda: "has every change" in machines.run(f"sudo redoubt region promote {EAST} --dry-run # in {WEST}"), what="how much is there")
     machines.stop(EAST)
     machines.follow(runbooks["A region with primaries is lost"])
     west.put_secret_value(SecretId="app/db", SecretString="second")

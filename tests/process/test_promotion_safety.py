@@ -66,7 +66,7 @@ def test_each_region_that_promoted_has_its_own_count_of_missed_changes(regions):
     regions.client(WEST).stop_replication_to_replica(SecretId="late")
     assert promoted(regions, "late") == {EU: 1, WEST: 0}
     # Two rows are one secret.
-    assert ": 1." in region_command(regions, EAST, "rejoin", "--delete", "late")
+    assert "Scheduled 1 secret for deletion" in region_command(regions, EAST, "rejoin", "--delete", "late")
     assert promoted(regions, "late") == {}
 
 
@@ -74,12 +74,12 @@ def test_rejoin_does_not_choose_between_regions_that_promoted(regions):
     create(regions, "both", WEST, EU)
     regions.client(WEST).stop_replication_to_replica(SecretId="both")
     assert promoted(regions, "both") == {WEST: 0}
-    assert f"in {WEST}: redoubt region return {EAST}" in region_command(regions, EAST, "rejoin")
+    assert f"Run in {WEST}:\n      redoubt region return {EAST}" in region_command(regions, EAST, "rejoin")
     regions.client(EU).stop_replication_to_replica(SecretId="both")
     listing = region_command(regions, EAST, "rejoin")
-    assert sorted(line.split()[2] for line in listing.splitlines() if line.split()[1:2] == ["both"]) == [EU, WEST]
-    assert f"in the survivor: redoubt region return {EAST}" in listing and f"Several regions have promoted: {WEST}, {EU}." in listing
-    assert "Kept as they are: 1." in region_command(regions, EAST, "rejoin", "--keep", "both")
+    assert sorted(line.split()[2] for line in listing.splitlines() if line[:1].isdigit() and line.split()[1] == "both") == [EU, WEST]
+    assert "Run in the region that your clients use:" in listing and f"Several regions have promoted: {WEST}, {EU}." in listing
+    assert "Kept 1 secret " in region_command(regions, EAST, "rejoin", "--keep", "both")
 
 
 def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functions):
@@ -115,7 +115,7 @@ def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functi
 
 def advice_about_the_east(regions):
     problems = json.loads(run(regions, WEST, "status", "--json")[1])["problems"]
-    return next(f"{row['what']} | {row['fix']}" for row in problems if row["region"] == EAST and row["what"].startswith("no answer"))
+    return next(f"{row['what']} | {row['fix']}" for row in problems if row["region"] == EAST and row["what"].startswith("The region does not answer"))
 
 
 def test_a_broken_link_is_not_a_lost_region(regions):
@@ -141,6 +141,6 @@ def test_a_dead_region_is_promoted_at_once(regions):
     assert f"If the region is lost: redoubt region promote {EAST}" in advice_about_the_east(regions)
     assert not {"reached_by", "unknown_witness"} & set(region_json(regions, WEST, "promote", EAST, "--dry-run"))
     regions.kill(EU)
-    assert "may be the one that is cut off" in advice_about_the_east(regions)
+    assert "itself may be cut off" in advice_about_the_east(regions)
     said = region_command(regions, WEST, "promote", EAST)
     assert f"{EU} could not say whether {EAST} is alive" in said and "standalone" in said

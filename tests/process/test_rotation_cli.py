@@ -58,7 +58,7 @@ def test_one_that_works(region):
     client = create(region, "works")
     eventually(lambda: row(region, "cli/works")["state"] == "scheduled", what="the end of the first rotation")
     out = rotation(region, "run", "cli/works", "--wait")
-    token = re.match(r"It has begun; its version is ([0-9a-f-]{36})\.\nsucceeded after ", out)[1]
+    token = re.match(r"Started the rotation of cli/works\. Its version is ([0-9a-f-]{36})\.\nsucceeded after ", out)[1]
     now = client.get_secret_value(SecretId="cli/works")
     assert now["VersionId"] == token and now["SecretString"] != "old"
     asked, = recorded(region, "RotateSecret", token)
@@ -82,7 +82,7 @@ def test_one_that_fails(region):
     client.cancel_rotate_secret(SecretId="cli/fails")
     assert row(region, "cli/fails")["state"] == "off"
     assert re.search(r"(?m)^2\S+Z +\S+ \w+ +[1-9]\d* +cancelled ", rotation(region, "history", "cli/fails"))
-    assert rotation(region, "status", "--failing") == "No rotation fails or is late.\n"
+    assert rotation(region, "status", "--failing") == "No rotation is failing or overdue.\n"
 
 
 def test_one_that_a_label_blocks(region):
@@ -94,11 +94,13 @@ def test_one_that_a_label_blocks(region):
     assert command in rotation(region, "run", "cli/left", status=1)
     client.update_secret_version_stage(SecretId="cli/left", VersionStage="AWSPENDING", RemoveFromVersionId=left)
     assert "\nsucceeded after " in rotation(region, "run", "cli/left", "--wait")
+    ended = json.loads(rotation(region, "run", "cli/left", "--wait", "--json"))
+    assert (ended["outcome"], ended["token"]) == ("succeeded", client.get_secret_value(SecretId="cli/left")["VersionId"])
 
 
 def test_what_cannot_be_rotated(region):
     region.client(EAST).create_secret(Name="cli/bare", SecretString="old")
     assert "No Lambda rotation function ARN is associated with this secret." in rotation(region, "run", "cli/bare", status=1)
-    assert rotation(region, "history", "cli/bare") == "It was never rotated.\n"
+    assert rotation(region, "history", "cli/bare") == "cli/bare has never been rotated.\n"
     assert "has no secret cli/none" in rotation(region, "status", "cli/none", status=1)
     assert "usage: redoubt rotation run SECRET" in rotation(region, "run", status=2)

@@ -1,7 +1,9 @@
 """`redoubt status` says "No problems." only when that is true, and it knows the same failures as the alert rules."""
 import contextlib
 import json
+import os
 import pathlib
+import pty
 import re
 import subprocess
 
@@ -87,9 +89,20 @@ def healthy(deployment):
 
 def test_a_region_without_backups_gets_a_notice(healthy):
     done = status(healthy, EAST)
-    assert done.returncode == 0 and f" - {WEST}: it has no backups\n" in done.stdout and done.stdout.endswith("\nNo problems.\n")
+    assert done.returncode == 0 and f" - {WEST}: The region has no backups.\n" in done.stdout and done.stdout.endswith("\nNo problems.\n")
     assert problems(healthy) == set()
     assert notices(healthy) == {(region, "no_backups") for region in healthy.regions}
+
+
+@pytest.mark.parametrize("no_color, is_coloured", [("", True), ("1", False)])
+def test_colour_on_a_terminal(healthy, no_color, is_coloured):
+    terminal, output = pty.openpty()
+    with open(terminal, "rb", buffering=0) as screen:
+        subprocess.run([BINARY, "status", "--config", healthy.config(EAST)], stdout=output, timeout=60, check=True,
+                       env={**os.environ, "TERM": "xterm", "NO_COLOR": no_color})
+        os.close(output)
+        shown = screen.read(4096)
+    assert b"serves" in shown and (b"\033[32mserves\033[0m" in shown, b"\033" in shown) == (is_coloured, is_coloured)
 
 
 def test_two_primaries_before_and_after_both_were_kept(healthy):

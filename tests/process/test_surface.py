@@ -11,6 +11,9 @@ VERSION = "0.2.0"
 # Differences that were made on purpose, as (subject, fact, reason). The first two are regular expressions that must match completely.
 INTENDED = [
     ("signed AddRegion .*", ".*", "AddRegion is refused to signed requests (CHANGELOG.md, Security)."),
+    ("options of region (remove|list|pause|resume).*", "--(address=|ca-sha256=)", "0.2.0 parsed these, but refused them except for `add`."),
+    ("options of region (add|list|pause|resume).*", "--force", "0.2.0 parsed this, but refused it except for `remove`."),
+    ("options of region (add|remove|pause|resume).*", "--json", "0.2.0 parsed this, but refused it except for `list`."),
     ("redoubt version --json", ".*:null", "The recorded program was built from an archive, so it knows no commit."),
 ]
 

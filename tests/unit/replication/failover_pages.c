@@ -292,8 +292,9 @@ static void test_wire(void **state) {
     assert_int_equal(json_struct_read(&failover_page_json, out.data, out.len - 1, &again, NULL),
                      ERR_MALFORMED);
     buf_reset(&out);
-    failover_ref_write(&out, &ref);
-    failover_ref_write(&out, &ref);
+    for (int i = 0; i < 2; i++) {
+        buf_printf(&out, "%s:%s-%s\n", ref.account, ref.name, ref.suffix);
+    }
     buf_append_u8(&out, '\0');
     memset(&again, 0, sizeof(again));
     assert_int_equal(failover_refs_read((const char *)out.data, &again), OK);

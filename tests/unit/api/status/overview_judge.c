@@ -1,5 +1,4 @@
-/* Each thing that can be wrong with a deployment is told once, with what mends it; a healthy one
- * has nothing. */
+/* Each cause of a failure is reported once, with its fix. A healthy deployment has no problem. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,8 +18,9 @@
 enum { NOW_S = 1700000000, DAY_S = 24 * 60 * 60 };
 #define NOW_MS ((int64_t)NOW_S * 1000)
 
-static struct overview_region region;
-static struct replication_region other;
+/* `region` is us-east-1 and `west` is eu-west-1. `other` and `back` are the links between them. */
+static struct overview_region region, west;
+static struct replication_region other, back;
 static bool was_reported[PROBLEM_KINDS];
 
 static void be_healthy(void) {
@@ -32,7 +32,7 @@ static void be_healthy(void) {
                                       .others = &other,
                                       .n_others = 1};
     region.nodes[region.n_nodes++] = (struct overview_node){.id = 1,
-                                                            .address = "a:1",
+                                                            .address = "a:1,a:2",
                                                             .answers = true,
                                                             .is_voter = true,
                                                             .is_leader = true,
@@ -56,6 +56,11 @@ static void be_healthy(void) {
                                              .verify_interval_ms = 5000,
                                              .peers = {{.region = "eu-west-1"}},
                                              .n_peers = 1};
+    back = (struct replication_region){.region = "us-east-1", .is_peer = true};
+    west = region;
+    SAY(west.region, "eu-west-1");
+    SAY(west.checks.peers[0].region, "us-east-1");
+    west.others = &back;
 }
 
 static void note_kind(const struct overview_problem *finding) {
@@ -64,20 +69,16 @@ static void note_kind(const struct overview_problem *finding) {
     }
 }
 
-/* Evaluates `region` beside its healthy peer. The result is the caller's to overview_fini. */
+/* Evaluates `region` and `west`. The result is the caller's to overview_fini. */
 static struct overview evaluate(void) {
-    struct overview overview = {
-        .now_ms = NOW_MS, .regions = calloc(2, sizeof(region)), .n_regions = 2};
-    const struct overview_region changed = region;
-    const struct replication_region link = other;
+    struct overview overview = {.region = "us-east-1",
+                                .now_ms = NOW_MS,
+                                .regions = calloc(2, sizeof(region)),
+                                .n_regions = 2};
 
     assert_non_null(overview.regions);
-    be_healthy();
-    overview.regions[0] = changed;
-    overview.regions[1] = region;
-    SAY(overview.regions[1].region, "eu-west-1");
-    overview.regions[1].n_others = 0;
-    other = link;
+    overview.regions[0] = region;
+    overview.regions[1] = west;
     assert_int_equal(overview_judge(&overview), OK);
     overview.regions[0].others = overview.regions[1].others = NULL;
     for (size_t i = 0; i < overview.n_problems; i++) {
@@ -126,75 +127,69 @@ static const char *kinds_found(void) {
     __VA_ARGS__;                                                                                   \
     assert_string_equal(kinds_found(), kinds)
 
-static void test_each_problem(void **state) {
-    struct overview_node *const node = &region.nodes[0];
-    char out[8192];
-
 #define WRONG(what, ...)                                                                           \
     be_healthy();                                                                                  \
     __VA_ARGS__;                                                                                   \
-    assert_string_equal(judged(out, sizeof(out)), what)
+    assert_string_equal(judged((char[8192]){""}, 8192), what)
+
+static void test_texts_about_nodes(void **state) {
+    struct overview_node *const node = &region.nodes[0];
 
     WRONG("", (void)0);
-    WRONG("! no answer: no route | check its nodes. If the region is lost: redoubt region promote "
-          "us-east-1\n",
-          region.answers = false;
-          SAY(region.why, "no route"));
-    WRONG("! it has no leader, so it takes no writes | start more of its nodes: more than half "
-          "must run\n",
+    WRONG("! The region has no leader, so it accepts no writes. | If this lasts, check the "
+          "connections between its nodes.\n",
           region.leader = 0);
-    WRONG("no answer (a:1) | start its server. If the node is lost: redoubt node remove "
-          "0000000000000001\n",
+    WRONG("The node does not answer (a:1,a:2). | Start its server. If it is lost for good: redoubt "
+          "node remove 0000000000000001\n",
           node->answers = false);
-    WRONG("! two processes run as this node | stop one of them\n", node->has_twin = true);
-    WRONG("! its disk lost acknowledged writes, so it neither votes nor serves | redoubt node "
-          "rebuild --config FILE, on that node\n",
+    WRONG("! Two processes run with this node's identity. | Stop one of the two processes.\n",
+          node->has_twin = true);
+    WRONG("! The node's disk has lost acknowledged writes, so it neither votes nor serves. | Run "
+          "on that node: redoubt node rebuild\n",
           node->is_outdated = true);
-    WRONG(
-        "! it is sealed, and serves no secrets | redoubt key unseal --config FILE, on that node\n",
-        node->is_sealed = true);
-    WRONG("! its disk is full, so it takes no writes | free space on its data disk\n",
-          node->is_disk_full = true;
-          node->disk_free = 0);
-    WRONG("9 % of its disk is free | free space on its data disk\n", node->disk_free = 9);
+    WRONG("Only 9% of the disk is free. | Free space on the disk that holds the node's data "
+          "folder.\n",
+          node->disk_free = 9);
     WRONG("", node->disk_free = node->disk_size = UINT64_MAX);
-    WRONG("its certificate (api) expires in 13 days | install a new one, and send its server "
-          "SIGHUP\n",
+    WRONG("The node's api certificate expires in 13 days. | Install a new certificate, and send "
+          "SIGHUP to the server.\n",
           SAY(node->certificate, "api");
           node->ends_s = NOW_S + 13 * DAY_S);
-    WRONG("! its certificate (peer) has expired | create a new one: redoubt region cert --node "
-          "0000000000000001 --region us-east-1 ...; then send its server SIGHUP\n",
+    WRONG("! The node's peer certificate has expired. | Install a new certificate, and send SIGHUP "
+          "to the server. To create one: redoubt region cert --node 0000000000000001 --region "
+          "us-east-1 ...\n",
           node->ends_s = NOW_S);
-    WRONG("it uses level 6, and all of its nodes support level 7 | redoubt node raise-level\n",
+    WRONG("The region runs at level 6, although all of its nodes support level 7. | To finish the "
+          "upgrade, run in that region: redoubt node raise-level\n",
           node->level_max = 7);
-    WRONG("! its backups fail, so new writes are on its own disks alone | redoubt backup status "
-          "shows the reason\n",
-          region.backup.is_there = true;
-          region.backup.is_failing = true);
-    WRONG("! an object that its newest backup needs is missing or damaged | the server replaces "
-          "it, and redoubt backup status shows how far that is\n",
+}
+
+static void test_texts_about_regions(void **state) {
+    WRONG("! The newest backup needs an object that is missing or damaged. | The server repairs "
+          "this itself. To follow progress: redoubt backup status\n",
           region.backup.is_damaged = region.backup.is_unrepaired = true);
-    WRONG("its backups were only partly checked, because the leader is still reading the target | "
-          "redoubt backup status shows the reason\n",
+    WRONG("Backups were only partly checked, because the leader is still reading the target. | To "
+          "see the details: redoubt backup status\n",
           region.backup.is_unchecked = true);
-    WRONG("1 rotation is overdue | redoubt rotation status --failing lists them\n",
+    WRONG("1 rotation is overdue. | To list the secrets: redoubt rotation status --failing\n",
           region.overdue = 1);
-    WRONG("replication to eu-west-1 is paused | redoubt region resume eu-west-1\n",
+    WRONG("Replication to eu-west-1 is paused. | To resume it: redoubt region resume eu-west-1\n",
           other.is_paused = true);
-    WRONG("! eu-west-1 is unreachable from here, 1 change waits: no answer | repair the "
-          "connection. Changes that wait are sent then\n",
+    WRONG("! us-east-1 cannot reach eu-west-1 (timeout). us-east-1 cannot send 1 change to "
+          "eu-west-1. | Repair the connection. Waiting changes are then sent automatically.\n",
           other.waiting = 1;
-          SAY(other.outage, "unreachable"); SAY(other.error, "no answer"));
-    WRONG("! eu-west-1 is unreachable from here: no answer | repair the connection. Changes that "
-          "wait are sent then\n",
-          SAY(other.outage, "unreachable");
-          SAY(other.error, "no answer"));
-    WRONG("eu-west-1 is 61 s behind | redoubt replication status --region NAME lists the secrets\n",
+          SAY(other.outage, "unreachable"); SAY(other.error, "timeout"));
+    WRONG("! eu-west-1 refuses changes from us-east-1 (403). | Remove the cause. Waiting changes "
+          "are then sent automatically.\n",
+          SAY(other.outage, "refused");
+          SAY(other.error, "403"));
+    WRONG("Replication to eu-west-1 is 61 s behind. | To list the secrets: redoubt replication "
+          "status --region eu-west-1\n",
           other.lag_ms = 61000);
-    WRONG("2 replicas have failed in eu-west-1 | redoubt replication status shows the reasons\n",
+    WRONG("2 replicas have failed in eu-west-1. | To see the reasons: redoubt replication status\n",
           other.failed = 2);
-    WRONG("3 secrets are for eu-west-1, which is not a peer | redoubt replication status lists "
-          "them\n",
+    WRONG("3 secrets are set to replicate to eu-west-1, which is not a peer. | To list the "
+          "secrets: redoubt replication status\n",
           other.is_peer = false;
           other.waiting = 3);
 }
@@ -202,6 +197,8 @@ static void test_each_problem(void **state) {
 static void add_voters(size_t n, size_t n_silent) {
     for (size_t i = 0; i < n; i++) {
         region.nodes[region.n_nodes] = region.nodes[0];
+        region.nodes[region.n_nodes].id = region.n_nodes + 1;
+        region.nodes[region.n_nodes].is_leader = false;
         region.nodes[region.n_nodes++].answers = i >= n_silent;
     }
 }
@@ -226,8 +223,96 @@ static void test_failures_of_nodes(void **state) {
     FINDS("", checks->requests = 1000; checks->unserved = 50);
     FINDS("requests_failing", checks->requests = 1000; checks->unserved = 51);
     FINDS("node_down", add_voters(4, 1));
-    FINDS("quorum_at_risk node_down", add_voters(2, 1));
     FINDS("", add_voters(1, 0));
+}
+
+/* eu-west-1 is the home of the identities, and us-east-1 has noticed all effects of its silence. */
+static void miss_the_west(void) {
+    SAY(other.outage, "unreachable");
+    other.waiting = 2;
+    region.checks.copies_identities = true;
+    region.checks.identity_age_ms = -1;
+    region.checks.peers[0].differences = -1;
+    SAY(region.checks.peers[0].duplicates_unchecked, "silent");
+}
+
+static void lose_the_west(void) {
+    miss_the_west();
+    west = (struct overview_region){.region = "eu-west-1", .why = "no route"};
+}
+
+static void test_a_lost_region_is_one_problem(void **state) {
+    WRONG("! The region does not answer (no route). us-east-1 cannot send 2 changes to eu-west-1. "
+          "us-east-1 cannot update its users, keys and policies from this home region. | Check the "
+          "nodes of eu-west-1. If the region is lost: redoubt region promote eu-west-1\n",
+          lose_the_west());
+    FINDS("no_leader", miss_the_west(); west.leader = 0);
+    FINDS("node_sealed", miss_the_west(); west.nodes[0].is_sealed = true);
+    /* These failures do not end when the region comes back. */
+    FINDS("region_down duplicate_primaries", lose_the_west();
+          region.checks.peers[0].duplicates = 1);
+    FINDS("region_down replication_failed", lose_the_west(); other.failed = 1);
+    FINDS("region_down replication_paused", lose_the_west(); other.is_paused = true);
+    FINDS("peer_unreachable region_down", lose_the_west(); SAY(other.outage, "unable"));
+    /* The home could be the peer that was not asked. */
+    FINDS("region_down identities_stale", lose_the_west(); region.checks.n_peers = 2;
+          SAY(region.checks.peers[1].region, "ap-south-1"));
+    FINDS("peer_unreachable identities_stale unchecked unchecked", lose_the_west();
+          west.is_running = true);
+}
+
+static void test_a_broken_connection_is_one_problem(void **state) {
+    WRONG("! eu-west-1 and us-east-1 cannot reach each other (timeout). us-east-1 cannot send 2 "
+          "changes to eu-west-1. | Repair the connection. Waiting changes are then sent "
+          "automatically.\n",
+          SAY(other.outage, "unreachable");
+          other.waiting = 2; SAY(back.outage, "unreachable"); SAY(back.error, "timeout"));
+    FINDS("peer_unreachable", SAY(other.outage, "unreachable");
+          west = (struct overview_region){.region = "eu-west-1", .reached_by = "ap-south-1"});
+    FINDS("peer_unreachable peer_unreachable", SAY(other.outage, "unreachable");
+          SAY(back.outage, "refused"));
+}
+
+static void test_a_failed_node_is_one_problem(void **state) {
+    struct overview_node *const node = &region.nodes[0];
+
+    WRONG("! The node does not answer (a:1,a:2). Only 2 of 3 voters work, so the region stops if "
+          "another one fails. | Start its server. If it is lost for good: redoubt node remove "
+          "0000000000000002\n",
+          add_voters(2, 1));
+    WRONG("! The region has no leader, so it accepts no writes. It needs 2 of its 3 voters, and "
+          "has 1. Node 0000000000000002 (a) does not answer. Node 0000000000000003 (a) does not "
+          "answer. | Start or repair the missing voters. If they are lost for good, see: redoubt "
+          "node recover --help\n",
+          add_voters(2, 2);
+          region.leader = 0; node->checks.requests = node->checks.unserved = 99);
+    FINDS("no_leader node_down", add_voters(2, 1); region.leader = 0);
+    WRONG("! The node is sealed, so it serves no secrets. It is the leader, so the region was only "
+          "partly checked. | Run on that node: redoubt key unseal\n",
+          node->is_sealed = true;
+          node->checks.requests = node->checks.unserved = 99;
+          region.checks.is_overdue_known = region.checks.is_backup_known = false;
+          region.checks.peers[0].differences = west.checks.peers[0].differences = -1);
+    WRONG("! The disk is full, so the node accepts no writes. The node cannot write its audit "
+          "file. The node has refused 99 requests in the last 5 minutes, because no sink worked. | "
+          "Free space on the disk that holds the node's data folder.\n",
+          node->is_disk_full = true;
+          SAY(node->checks.failing_sinks, "file");
+          node->checks.requests = node->checks.unserved = node->checks.unrecorded = 99);
+    FINDS("disk_full audit_sink_failing", node->is_disk_full = true;
+          SAY(node->checks.failing_sinks, "http"));
+    FINDS("disk_full store_errors", node->is_disk_full = true; node->checks.store_errors = 1);
+    FINDS("audit_refusing", SAY(node->checks.failing_sinks, "http");
+          SAY(node->checks.not_ready, "no sink");
+          node->checks.requests = node->checks.unserved = node->checks.unrecorded = 99);
+    /* A sealed follower does not explain the failures of another node. */
+    FINDS("node_sealed requests_failing", add_voters(2, 0); region.nodes[1].is_sealed = true;
+          node->checks.requests = node->checks.unserved = 99);
+    WRONG("! Backups are failing, so recent writes may be missing from the backup target. The next "
+          "backup is overdue. The next test restore is overdue. | To see the reason: redoubt "
+          "backup status\n",
+          region.backup.is_failing = true;
+          region.backup.newest_ms = region.backup.proven_ms = 1);
 }
 
 static void test_failures_that_the_leader_finds(void **state) {
@@ -339,7 +424,11 @@ static void test_urgent_ones_come_first_and_there_is_an_end(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_problem),
+        cmocka_unit_test(test_texts_about_nodes),
+        cmocka_unit_test(test_texts_about_regions),
+        cmocka_unit_test(test_a_lost_region_is_one_problem),
+        cmocka_unit_test(test_a_broken_connection_is_one_problem),
+        cmocka_unit_test(test_a_failed_node_is_one_problem),
         cmocka_unit_test(test_urgent_ones_come_first_and_there_is_an_end),
         cmocka_unit_test(test_failures_of_nodes),
         cmocka_unit_test(test_failures_that_the_leader_finds),

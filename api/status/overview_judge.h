@@ -1,0 +1,38 @@
+/* Shared by the two files that implement overview_judge.
+ *
+ * One cause gives one problem. A failure that follows from a reported cause, and ends with it, is a
+ * further sentence of that cause's problem. A failure that needs its own repair is its own problem.
+ */
+#ifndef API_STATUS_OVERVIEW_JUDGE_H
+#define API_STATUS_OVERVIEW_JUDGE_H
+
+#include "api/status/overview.h"
+
+enum { MINUTE_MS = 60 * 1000 };
+
+struct judge {
+    struct overview *overview;
+    const struct overview_region *region;
+    unsigned voters, working;      /* the region's voters, and how many of them can vote now */
+    uint64_t node;                 /* the id of the node that is being evaluated, or 0 */
+    struct overview_problem draft; /* the latest finding, which is not in a list yet */
+    bool is_notice;
+};
+
+/* Stores the previous finding, and returns an empty draft for the next one. */
+struct overview_problem *judge_begin(struct judge *judge, enum problem_kind kind);
+void judge_append(char text[OVERVIEW_SENTENCE], const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+/* REPORT begins a finding. EXPLAIN extends its description, and ADVISE extends its fix. */
+#define REPORT(judge, kind, ...) judge_append(judge_begin(judge, kind)->what, __VA_ARGS__)
+#define EXPLAIN(judge, ...)      judge_append((judge)->draft.what, __VA_ARGS__)
+#define ADVISE(judge, ...)       judge_append((judge)->draft.fix, __VA_ARGS__)
+
+bool judge_has_sealed_leader(const struct overview_region *region);
+/* Extends the problem that puts the region out of service by its effects on the peers. */
+void judge_explain_effects(struct judge *judge);
+void judge_peers(struct judge *judge);
+/* Reports a region that does not answer. */
+void judge_silence(struct judge *judge);
+
+#endif

@@ -1,0 +1,331 @@
+/* Evaluates the connections and the replication between regions. */
+#include "api/status/overview_judge.h"
+#include "base/print.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* The thresholds follow packaging/monitoring/alerts.yml. */
+enum {
+    LAG_MAX_MS = MINUTE_MS,
+    IDENTITIES_STALE_MS = 5 * MINUTE_MS,
+    CLOUD_STALE_MS = 30 * MINUTE_MS
+};
+
+/* --- causes that reach other regions --- */
+
+static const struct overview_region *find_region(const struct overview *overview,
+                                                 const char *name) {
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        if (strcmp(overview->regions[i].region, name) == 0) {
+            return &overview->regions[i];
+        }
+    }
+    return NULL;
+}
+
+/* Returns NULL unless `from` reports that it cannot reach the region `to`. */
+static const struct replication_region *find_broken_link(const struct overview_region *from,
+                                                         const char *to) {
+    for (size_t i = 0; from != NULL && i < from->n_others; i++) {
+        const struct replication_region *link = &from->others[i];
+        if (strcmp(link->region, to) == 0 && link->is_peer && !link->is_paused &&
+            strcmp(link->outage, "unreachable") == 0) {
+            return link;
+        }
+    }
+    return NULL;
+}
+
+bool judge_has_sealed_leader(const struct overview_region *region) {
+    for (size_t i = 0; i < region->n_nodes; i++) {
+        if (region->nodes[i].is_leader && region->nodes[i].answers && region->nodes[i].is_sealed) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if the region has an urgent problem that explains why no peer can work with it. */
+static bool is_out_of_service(const struct overview_region *region) {
+    if (region == NULL) {
+        return false;
+    }
+    return region->answers ? region->leader == 0 || judge_has_sealed_leader(region)
+                           : !region->is_running && region->reached_by[0] == '\0';
+}
+
+static bool has_stale_identities(const struct overview_checks *checks) {
+    return checks->copies_identities &&
+           (checks->identity_age_ms < 0 || checks->identity_age_ms > IDENTITIES_STALE_MS);
+}
+
+/* No region names the home of its identities. But if all peers of `region` except one copy their
+ * identities too, that peer is the home. Returns the home if it is out of service, or NULL. */
+static const struct overview_region *find_failed_home(const struct overview *overview,
+                                                      const struct overview_region *region) {
+    const struct overview_region *home = NULL;
+    size_t n_candidates = 0;
+
+    for (size_t i = 0; i < region->checks.n_peers; i++) {
+        const struct overview_region *peer = find_region(overview, region->checks.peers[i].region);
+        if (!region->checks.peers[i].is_cloud &&
+            (peer == NULL || !peer->checks.copies_identities)) {
+            home = peer;
+            n_candidates++;
+        }
+    }
+    return n_candidates == 1 && is_out_of_service(home) ? home : NULL;
+}
+
+static void explain_waiting(struct judge *judge, const char *from,
+                            const struct replication_region *link) {
+    char many[COUNT_TEXT];
+
+    if (link != NULL && link->waiting > 0) {
+        EXPLAIN(judge, " %s cannot send %s to %s.", from,
+                count_text(many, link->waiting, "change", "changes"), link->region);
+    }
+}
+
+void judge_explain_effects(struct judge *judge) {
+    const struct overview *overview = judge->overview;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct overview_region *peer = &overview->regions[i];
+        explain_waiting(judge, peer->region, find_broken_link(peer, judge->region->region));
+        if (has_stale_identities(&peer->checks) &&
+            find_failed_home(overview, peer) == judge->region) {
+            EXPLAIN(judge, " %s cannot update its users, keys and policies from this home region.",
+                    peer->region);
+        }
+    }
+}
+
+/* --- other regions --- */
+
+static void judge_cloud(struct judge *judge, const struct replication_region *to,
+                        const struct overview_peer *peer) {
+    const int64_t age_ms = judge->overview->now_ms - peer->cloud_seen_ms;
+    char many[COUNT_TEXT];
+
+    if (to->unreadable > 0) {
+        REPORT(judge, PROBLEM_CLOUD_UNREADABLE,
+               "%s in AWS Secrets Manager (%s) cannot be read, so replicas are missing, out of "
+               "date or unchecked.",
+               count_text(many, to->unreadable, "secret", "secrets"), peer->region);
+        ADVISE(judge, "To see the names and AWS's reasons: redoubt region status");
+    }
+    if (peer->cloud_seen_ms == 0) {
+        REPORT(judge, PROBLEM_CLOUD_STALE, "AWS Secrets Manager (%s) has not been read yet.",
+               peer->region);
+    } else if (peer->cloud_seen_ms > 0 && age_ms - CLOUD_STALE_MS > peer->cloud_delay_ms) {
+        REPORT(judge, PROBLEM_CLOUD_STALE,
+               "Replicas from AWS Secrets Manager (%s) may be %" PRId64 " minutes out of date.",
+               peer->region, age_ms / MINUTE_MS);
+    } else {
+        return;
+    }
+    ADVISE(judge, "To see the last error: redoubt region status");
+}
+
+static void judge_duplicates(struct judge *judge, const struct overview_peer *peer) {
+    const char *own = judge->region->region, *unchecked = peer->duplicates_unchecked;
+    char many[COUNT_TEXT];
+    const char *secrets = count_text(many, peer->duplicates, "secret was", "secrets were");
+
+    if (peer->duplicates > 0 && unchecked[0] == '\0') {
+        REPORT(judge, PROBLEM_DUPLICATE_PRIMARIES,
+               "Two writable primaries: %s promoted in %s and can also be written in %s.", secrets,
+               own, peer->region);
+        ADVISE(judge,
+               "Write in one region only, and delete or overwrite the other secret. The log event "
+               "primaries.duplicate names the secrets. If %s had the primary, run in %s: redoubt "
+               "region return %s",
+               peer->region, own, peer->region);
+    } else if (peer->duplicates > 0) {
+        REPORT(judge, PROBLEM_DUPLICATE_PRIMARIES,
+               "Two writable primaries: %s promoted in %s and can still be written in %s, if that "
+               "region is running (%s).",
+               secrets, own, peer->region, unchecked);
+        ADVISE(judge,
+               "Keep clients away from %s. When it is back, run in that region: redoubt "
+               "region rejoin",
+               peer->region);
+    } else if (unchecked[0] != '\0' &&
+               !is_out_of_service(find_region(judge->overview, peer->region))) {
+        REPORT(judge, PROBLEM_UNCHECKED,
+               "%s was not checked for writable duplicates of the secrets promoted in %s: %s.",
+               peer->region, own, unchecked);
+        ADVISE(judge, "Run in %s: redoubt region rejoin", peer->region);
+    }
+    if (peer->kept > 0) {
+        REPORT(judge, PROBLEM_KEPT_PRIMARIES,
+               "%s promoted in %s and also kept in %s. Both regions accept writes.",
+               count_text(many, peer->kept, "secret was", "secrets were"), own, peer->region);
+        ADVISE(judge, "No action is needed if the secrets are meant to be independent.");
+    }
+}
+
+static void judge_replicas(struct judge *judge, const struct replication_region *to,
+                           const struct overview_peer *peer) {
+    const bool can_compare = !to->is_paused && to->outage[0] == '\0' &&
+                             !is_out_of_service(judge->region) &&
+                             !is_out_of_service(find_region(judge->overview, to->region));
+    const char *own = judge->region->region;
+    char many[COUNT_TEXT];
+
+    if (peer != NULL && peer->differences > 0) {
+        REPORT(judge, PROBLEM_REPLICAS_DIFFER, "In %s, %s and cannot be repaired automatically.",
+               to->region,
+               count_text(many, (uint64_t)peer->differences, "replica differs from its primary",
+                          "replicas differ from their primaries"));
+        ADVISE(judge, "To list the differences: redoubt region diff %s %s", own, to->region);
+    }
+    if (can_compare && to->is_unconfirmed) {
+        REPORT(judge, PROBLEM_REPLICAS_UNCONFIRMED,
+               "The replicas in %s are still being verified after a restart or a restore.",
+               to->region);
+    } else if (!can_compare || peer == NULL || peer->is_cloud || peer->differences >= 0) {
+        return;
+    } else if (judge->region->checks.compares) {
+        REPORT(judge, PROBLEM_UNCHECKED,
+               "The leader has not finished comparing the replicas in %s.", to->region);
+    } else {
+        REPORT(judge, PROBLEM_NO_COMPARISONS,
+               "The replicas in %s are not compared, because [peer] compare_interval is 0.",
+               to->region);
+    }
+    ADVISE(judge, "To compare them now: redoubt region diff %s %s", own, to->region);
+}
+
+static void judge_peer(struct judge *judge, const struct replication_region *to) {
+    const struct overview_checks *checks = &judge->region->checks;
+    const struct overview_peer *peer = NULL;
+
+    for (size_t i = 0; i < checks->n_peers; i++) {
+        peer = strcmp(checks->peers[i].region, to->region) == 0 ? &checks->peers[i] : peer;
+    }
+    judge_replicas(judge, to, peer);
+    if (peer != NULL && peer->is_cloud) {
+        judge_cloud(judge, to, peer);
+    } else if (peer != NULL) {
+        judge_duplicates(judge, peer);
+        if (find_region(judge->overview, to->region) == NULL) {
+            REPORT(judge, PROBLEM_NOT_ASKED, "The peer %s is not part of this report.", to->region);
+            ADVISE(judge, "Run in %s: redoubt status", to->region);
+        }
+    }
+}
+
+static void judge_outage(struct judge *judge, const struct replication_region *to) {
+    const char *own = judge->region->region;
+    const struct overview_region *peer = find_region(judge->overview, to->region);
+    const struct replication_region *back = find_broken_link(peer, own);
+
+    if (strcmp(to->outage, "unreachable") != 0) {
+        REPORT(judge, PROBLEM_PEER_UNREACHABLE,
+               strcmp(to->outage, "refused") == 0 ? "%s refuses changes from %s (%.300s)."
+                                                  : "Replication to %s fails inside %s (%.300s).",
+               to->region, own, to->error);
+        explain_waiting(judge, own, to);
+        ADVISE(judge, "Remove the cause. Waiting changes are then sent automatically.");
+        return;
+    }
+    /* judge_silence reports a peer that the asked region cannot reach. A connection that is broken
+     * in both directions is reported for the region whose name sorts first. */
+    if (is_out_of_service(peer) ||
+        (peer != NULL && peer->reached_by[0] != '\0' &&
+         strcmp(own, judge->overview->region) == 0) ||
+        (back != NULL && strcmp(own, to->region) > 0 && !is_out_of_service(judge->region))) {
+        return;
+    }
+    back = is_out_of_service(judge->region) ? NULL : back;
+    REPORT(judge, PROBLEM_PEER_UNREACHABLE,
+           back != NULL ? "%s and %s cannot reach each other (%.300s)."
+                        : "%s cannot reach %s (%.300s).",
+           own, to->region, to->error);
+    explain_waiting(judge, own, to);
+    explain_waiting(judge, to->region, back);
+    ADVISE(judge, "Repair the connection. Waiting changes are then sent automatically.");
+}
+
+static void judge_link(struct judge *judge, const struct replication_region *to) {
+    char many[COUNT_TEXT];
+
+    if (!to->is_peer) {
+        if (to->waiting + to->failed > 0) {
+            REPORT(judge, PROBLEM_REPLICATION_WITHOUT_PEER,
+                   "%s set to replicate to %s, which is not a peer.",
+                   count_text(many, to->waiting + to->failed, "secret is", "secrets are"),
+                   to->region);
+            ADVISE(judge, "To list the secrets: redoubt replication status");
+        }
+        return;
+    }
+    if (to->is_paused) {
+        REPORT(judge, PROBLEM_REPLICATION_PAUSED, "Replication to %s is paused.", to->region);
+        ADVISE(judge, "To resume it: redoubt region resume %s", to->region);
+    } else if (to->outage[0] != '\0') {
+        judge_outage(judge, to);
+    } else if (to->lag_ms > LAG_MAX_MS) {
+        REPORT(judge, PROBLEM_REPLICATION_LAG, "Replication to %s is %" PRId64 " s behind.",
+               to->region, to->lag_ms / 1000);
+        ADVISE(judge, "To list the secrets: redoubt replication status --region %s", to->region);
+    }
+    if (to->failed > 0) {
+        REPORT(judge, PROBLEM_REPLICATION_FAILED, "%s in %s.",
+               count_text(many, to->failed, "replica has failed", "replicas have failed"),
+               to->region);
+        ADVISE(judge, "To see the reasons: redoubt replication status");
+    }
+    judge_peer(judge, to);
+}
+
+void judge_peers(struct judge *judge) {
+    const struct overview_checks *checks = &judge->region->checks;
+
+    if (has_stale_identities(checks) && find_failed_home(judge->overview, judge->region) == NULL) {
+        REPORT(judge, PROBLEM_IDENTITIES_STALE,
+               "The region cannot update its users, keys and policies from their home region.");
+        ADVISE(judge, "The leader's log gives the reason. If the home region is lost, set "
+                      "[identity] home to another region.");
+    }
+    for (size_t i = 0; i < judge->region->n_others; i++) {
+        judge_link(judge, &judge->region->others[i]);
+    }
+}
+
+/* A promotion is advised only if no other region reaches the silent one. */
+void judge_silence(struct judge *judge) {
+    const struct overview *overview = judge->overview;
+    const struct overview_region *region = judge->region;
+    size_t n_answering = 0;
+
+    if (region->is_running) {
+        REPORT(judge, PROBLEM_UNCHECKED, "The region is running, but was not checked: %s.",
+               region->why);
+        ADVISE(judge, "Run `redoubt status` or `redoubt node list` in %s.", region->region);
+        return;
+    }
+    REPORT(judge, region->reached_by[0] != '\0' ? PROBLEM_PEER_UNREACHABLE : PROBLEM_REGION_DOWN,
+           "The region does not answer (%s).", region->why);
+    if (region->reached_by[0] != '\0') {
+        EXPLAIN(judge, " It is not lost: %s reaches it.", region->reached_by);
+        explain_waiting(judge, overview->region,
+                        find_broken_link(find_region(overview, overview->region), region->region));
+        ADVISE(judge, "Repair the connection between %s and %s. Do not promote any replicas.",
+               overview->region, region->region);
+        return;
+    }
+    judge_explain_effects(judge);
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        n_answering += overview->regions[i].answers ? 1 : 0;
+    }
+    if (overview->n_regions > 2 && n_answering == 1) {
+        ADVISE(judge, "No peer answers, so %s itself may be cut off: ask another region first. ",
+               overview->region);
+    }
+    ADVISE(judge, "Check the nodes of %s. If the region is lost: redoubt region promote %s",
+           region->region, region->region);
+}
