@@ -36,8 +36,6 @@ static void reader_free(struct file_reader *reader) {
     }
 }
 
-/* --- validation --- */
-
 struct seen {
     const char *name;
     size_t at; /* the name's offset in `text`, which may move while it grows */

@@ -209,8 +209,6 @@ static enum errc read_list(struct looking *looking) {
     return code;
 }
 
-/* --- secrets that are missing from the list --- */
-
 /* A page of local names that the service should have listed, but did not. */
 struct missing {
     const struct looking *looking;

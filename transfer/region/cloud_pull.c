@@ -16,8 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* --- applying a batch as if the service had sent it --- */
-
 static enum errc deliver(const struct cloud_context *context, const struct buf *body,
                          Redoubt__Verdict *ret, struct err *err) {
     const struct inbound_context inbound = {.region = context->region,
