@@ -10,27 +10,11 @@
 #include "server/commands.def"
 #undef TABLE
 
-static const struct command *const own_tables[] = {
+static const struct command *const tables[] = {
 #define TABLE(name) name,
 #include "server/commands.def"
 #undef TABLE
-    NULL};
-
-extern const struct command *const bridge_regions[], *const bridge_data[], *const bridge_people[];
-
-static const struct command *table_at(size_t index) {
-    static const struct command *const *const lists[] = {bridge_people, bridge_regions, bridge_data,
-                                                         own_tables};
-
-    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
-        for (const struct command *const *table = lists[i]; *table != NULL; table++) {
-            if (index-- == 0) {
-                return *table;
-            }
-        }
-    }
-    return NULL;
-}
+};
 
 #define START      "Get started"
 #define OPERATE    "Operate a region"
@@ -85,8 +69,8 @@ static const struct command *row_next(const struct command *after) {
     if (after != NULL && after[1].words != NULL) {
         return after + 1;
     }
-    for (size_t i = 0; table_at(i) != NULL; i++) {
-        for (const struct command *row = table_at(i); row->words != NULL; row++) {
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        for (const struct command *row = tables[i]; row->words != NULL; row++) {
             if (is_next) {
                 return row;
             }
@@ -120,9 +104,6 @@ const struct command *command_next(const char *word, const struct command *after
 const struct command_family *family_next(const struct command_family *after) {
     const struct command_family *family = after != NULL ? after + 1 : families;
 
-    while (family < families + ARRAY_LEN(families) && command_next(family->word, NULL) == NULL) {
-        family++;
-    }
     return family < families + ARRAY_LEN(families) ? family : NULL;
 }
 
@@ -296,12 +277,5 @@ int commands_dispatch(int argc, char **argv) {
         return print_command(command);
     }
     words += command_verb(command) != NULL ? 2 : 1;
-    if (command->old_run != NULL) {
-        const int status = command->old_run(words[-1], (int)(end - words) + 1, words - 1);
-        if (status < 0) {
-            help_print_usage(stderr, command);
-        }
-        return status < 0 ? EXIT_WRONG_USAGE : status;
-    }
     return command_execute(command, (int)(end - words), words);
 }

@@ -191,7 +191,7 @@ static void put_markdown_command(struct buf *out, const struct command *command)
         buf_printf(out, "%s\n", command->description);
     }
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
-        if (!arg->is_hidden && arg->group != GROUP_SERVER) {
+        if (!arg->is_hidden && arg->group != GROUP_SERVER && !arg_has_default_config(arg)) {
             buf_printf(out, "%s* `%s`: %s\n", before, help_arg_form(arg, form),
                        help_arg_text(arg, text));
             before = "";

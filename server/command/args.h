@@ -66,7 +66,8 @@ struct arg {
     { .kind = (kind_), .name = (name_), .placeholder = (placeholder_), .help = __VA_ARGS__ }
 #define OPT_SWITCH(name, ...)    OPT(ARG_SWITCH, name, NULL, __VA_ARGS__)
 #define OPERAND(kind, name, ...) OPT(kind, name, __VA_ARGS__, .is_operand = true)
-/* An option that earlier releases accepted and ignored. It stays accepted, and is not shown. */
+/* An option that earlier releases accepted and ignored. It stays accepted, and is not shown. An
+ * earlier option of the same name takes precedence. */
 #define OPT_IGNORED(kind, name)  OPT(kind, name, "VALUE", "", IS_HIDDEN, .is_ignored = true)
 
 #define IS_REQUIRED              .is_required = true /* an option is optional unless it has this */

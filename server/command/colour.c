@@ -14,11 +14,8 @@ static bool is_wanted(void) {
 }
 
 void colour_set(FILE *out, enum colour colour) {
-    static const int codes[] = {[COLOUR_NONE] = 0,
-                                [COLOUR_BOLD] = 1,
-                                [COLOUR_RED] = 31,
-                                [COLOUR_YELLOW] = 33,
-                                [COLOUR_GREEN] = 32};
+    static const int codes[] = {
+        [COLOUR_NONE] = 0, [COLOUR_RED] = 31, [COLOUR_YELLOW] = 33, [COLOUR_GREEN] = 32};
 
     if (is_wanted()) {
         print(out, "\033[%dm", codes[colour]);

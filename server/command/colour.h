@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum colour { COLOUR_NONE, COLOUR_BOLD, COLOUR_RED, COLOUR_YELLOW, COLOUR_GREEN };
+enum colour { COLOUR_NONE, COLOUR_RED, COLOUR_YELLOW, COLOUR_GREEN };
 
 /* Colours what is printed next. Set COLOUR_NONE again before the end of the line. */
 void colour_set(FILE *out, enum colour colour);

@@ -39,47 +39,23 @@ void block_stop_signals(void) {
     CHECK(sigprocmask(SIG_BLOCK, &signals, NULL) == 0);
 }
 
-static enum errc print_pages(struct cli *cli, struct err *err) {
-    const struct command *command = cli->command;
-    struct pager pager = {.operation = command->operation,
-                          .list = command->list,
-                          .columns = command->columns,
-                          .unit = command->list};
-    enum errc code;
-
-    out_text(cli, "region", cli->server.region);
-    code = pager_run(cli, &pager, err);
-    out_member(cli, "done", json_boolean(code == OK));
-    if (code == OK && !cli->is_json && pager.n_rows == 0 && command->empty != NULL) {
-        cli_sentence(cli, command->empty, NULL);
-    }
-    return code;
-}
-
-static enum errc print_response(struct cli *cli, struct err *err) {
+enum errc cli_plain(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
     const struct command *command = cli->command;
     const enum errc code =
         server_call(&cli->server, command->operation, cli->request, &response, err);
-    const json_t *rows = command->list != NULL ? member_get(response, command->list) : NULL;
 
     if (code != OK) {
         return code;
     }
     if (cli->is_json) {
         out_json(cli, response);
-    } else if (command->empty != NULL && json_array_size(rows) == 0) {
-        cli_sentence(cli, command->empty, response);
     } else if (command->columns != NULL) {
-        out_table(cli, command->columns, rows);
+        out_table(cli, command->columns, member_get(response, command->list));
     } else if (command->success != NULL) {
         cli_sentence(cli, command->success, response);
     }
     return OK;
-}
-
-enum errc cli_plain(struct cli *cli, struct err *err) {
-    return cli->command->is_paged ? print_pages(cli, err) : print_response(cli, err);
 }
 
 static enum errc open_server(struct cli *cli, struct err *err) {

@@ -58,11 +58,6 @@ struct command {
     const char *success; /* a sentence for cli_sentence: "Paused replication to {region}." */
     const char *list;    /* the response's member that holds the rows */
     const struct column *columns;
-    const char *empty; /* a sentence that is printed instead of an empty table */
-    bool is_paged;     /* the operation takes "after" and returns "next" */
-
-    int (*old_run)(const char *name, int argc, char **argv); /* a command without `args` yet */
-    const char *old_usage;
 };
 
 /* Reports wrong usage: `return cli_usage(cli, err, "...")`. The message is followed by the
@@ -70,8 +65,7 @@ struct command {
 enum errc cli_usage(struct cli *cli, struct err *err, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
 /* Runs a row that has no `run` function. A `run` function can complete cli->request and then call
- * this. The JSON of a paged list is {"region": ..., LIST: [...], "done": true}. Otherwise the JSON
- * is the response itself. */
+ * this. */
 command_fn cli_plain;
 
 /* Call this after writing to a node's data folder, even after a failure. Files that root has

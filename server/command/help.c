@@ -41,7 +41,7 @@ static void append(char out[HELP_TEXT], const char *text) {
 const char *help_synopsis(const struct command *command, char out[HELP_TEXT]) {
     char form[HELP_TEXT];
 
-    (void)snprintf(out, HELP_TEXT, "%s", command->old_usage != NULL ? command->old_usage : "");
+    out[0] = '\0';
     for (const struct arg *arg = args_of(command); arg->name != NULL; arg++) {
         const char *brackets = !arg_is_required(arg) ? "[]" : arg->group != 0 ? "()" : "\0";
         if (arg->is_hidden) {

@@ -82,13 +82,6 @@ static enum errc take_answer(const struct buf *bytes, struct buf *answer, int *r
     return answer->failed ? err_default(err, ERR_NO_MEMORY) : OK;
 }
 
-void admin_client_reason(const struct buf *answer, char *out, size_t size) {
-    if (!admin_text_read(answer, "reason", out, size)) {
-        (void)snprintf(out, size, "%.*s", (int)(answer->len < size ? answer->len : size - 1),
-                       answer->len > 0 ? (const char *)answer->data : "");
-    }
-}
-
 static enum errc exchange(int fd, const struct buf *request, struct buf *answer, int *ret_status,
                           struct err *err) {
     struct buf bytes;

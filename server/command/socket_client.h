@@ -19,7 +19,5 @@ void admin_client_write(struct buf *out, const char *method, const char *path,
 MUSTCHECK enum errc admin_client_call(const char *socket_path, const char *method, const char *path,
                                       const struct buf *body, struct buf *answer, int *ret_status,
                                       struct err *err);
-/* Writes the "reason" member of an error response, or else the whole response. */
-void admin_client_reason(const struct buf *answer, char *out, size_t size);
 
 #endif

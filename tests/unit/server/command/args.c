@@ -11,20 +11,21 @@
 
 static const struct command sample = {
     .words = "sample run",
-    .args = ARGS(OPERAND(ARG_REGION, "region", "REGION", "", .member = "region"),
-                 OPERAND(ARG_SECRET, "names", "NAME", "", IS_OPTIONAL, IS_REPEATED),
-                 OPT_SWITCH("force", "", .member = "force"),
-                 OPT_SWITCH("heal", "", .member = "how", .word = "heal"),
-                 OPT_SWITCH("values", "", .member = "how", .word = "values"),
-                 OPT_SWITCH("start", "", .initial = "yes"),
-                 OPT(ARG_DURATION, "lifetime", "TIME", "", .member = "lifetime", .min = 1,
-                     .max = 30L * 86400),
-                 OPT(ARG_NUMBER, "port", "PORT", "", .initial = "7401", .min = 1, .max = 65535,
-                     .exits_1 = true),
-                 OPT(ARG_TIME, "since", "TIME", "", .member = "since"),
-                 OPT(ARG_ID, "id", "ID", "", .member = "id"), OPT(ARG_CHOICE, "as", "env|json", ""),
-                 OPT(ARG_TEXT, "keep", "NAME", "", .group = 1),
-                 OPT_SWITCH("keep-all", "", .group = 1), OPT_IGNORED(ARG_ID, "old"), OPT_ACCOUNT),
+    .args =
+        ARGS(OPERAND(ARG_REGION, "region", "REGION", "", .member = "region"),
+             OPERAND(ARG_SECRET, "names", "NAME", "", IS_OPTIONAL, IS_REPEATED),
+             OPT_SWITCH("force", "", .member = "force"),
+             OPT_SWITCH("heal", "", .member = "how", .word = "heal"),
+             OPT_SWITCH("values", "", .member = "how", .word = "values"),
+             OPT_SWITCH("start", "", .initial = "yes"),
+             OPT(ARG_DURATION, "lifetime", "TIME", "", .member = "lifetime", .min = 1,
+                 .max = 30L * 86400),
+             OPT(ARG_NUMBER, "port", "PORT", "", .initial = "7401", .min = 1, .max = 65535,
+                 .exits_1 = true),
+             OPT(ARG_TIME, "since", "TIME", "", .member = "since"),
+             OPT(ARG_ID, "id", "ID", "", .member = "id"), OPT(ARG_CHOICE, "as", "env|json", ""),
+             OPT(ARG_TEXT, "keep", "NAME", "", .group = 1), OPT_SWITCH("keep-all", "", .group = 1),
+             OPT_IGNORED(ARG_ID, "old"), OPT_IGNORED(ARG_SWITCH, "force"), OPT_ACCOUNT),
 };
 
 static struct cli cli;

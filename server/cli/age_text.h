@@ -1,1 +1,0 @@
-#include "server/command/age_text.h"

@@ -1,1 +1,0 @@
-#include "server/command/watch.h"
