@@ -124,7 +124,7 @@ def test_the_problems_shown_are_bounded(tmp_path):
 
 
 def test_peer_certificates_that_a_start_refuses(config):
-    for name, options, why in (("west", ["--region", "eu-west-1"], "is of region eu-west-1"),
+    for name, options, why in (("west", ["--region", "eu-west-1"], "is for region eu-west-1"),
                                ("another", ["--region", REGION, "--node", "00000000000000aa"], "names another node")):
         edit(config, peer=certificate(config, name, *options))
         assert_found(check(config)[0], rf"^\[peer\] cert: .*{why}")

@@ -265,14 +265,14 @@ def test_replaced_certificates(three):
         install(three.node_folder(victim), kept)
         install(strange, three.node_folder(victim))
         three.processes[victim].send_signal(signal.SIGHUP)
-        eventually(lambda: "certificate of region eu-west-1" in three.tail(victim) or "is of region eu-west-1" in three.tail(victim),
+        eventually(lambda: "certificate of region eu-west-1" in three.tail(victim) or "is for region eu-west-1" in three.tail(victim),
                    what="the refusal in the log")
         assert [shown(port, ca, caller[other]) for port in doors(three, victim)] == [before] * 2
         load.go_on(20)
         three.kill(victim)
         three.start(victim, wait=False)
         code = three.processes.pop(victim).wait(timeout=30)
-        assert code != 0 and "is of region eu-west-1" in three.tail(victim), (code, three.tail(victim))
+        assert code != 0 and "is for region eu-west-1" in three.tail(victim), (code, three.tail(victim))
         install(kept, three.node_folder(victim))
         three.start(victim)
         wait_voter(three, victim, victim)

@@ -314,7 +314,7 @@ static void test_settings_that_are_none(void **state) {
     (void)snprintf(listed[0].user, sizeof(listed[0].user), "no-such-user-here");
     refuse("there is no user no-such-user-here");
     settings.private_networks = "here";
-    refuse("here is no network");
+    refuse("here is not a network");
 }
 
 /* --- webhooks --- */
