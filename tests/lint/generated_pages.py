@@ -13,6 +13,7 @@ PAGES = (  # the page, the command that prints it, and whether that is the whole
     ("administration.md", "operations --administration", False),
     ("metrics.md", "metrics --markdown", True),
     ("configuration.md", "config reference", True),
+    ("commands.md", "manual --markdown", True),
 )
 
 
