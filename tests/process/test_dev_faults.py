@@ -1,4 +1,5 @@
 """`redoubt fault` on a running `redoubt dev`: what was done on purpose stays done, and what cannot be done is told."""
+import json
 import os
 import pathlib
 import signal
@@ -39,6 +40,16 @@ def test_what_was_killed_stays_down_until_it_is_started(dev):
     serves(dev, WEST)
     assert dev.list()[WEST][1] not in (None, pid)
     assert dev.ask("start", WEST) == (1, f"redoubt: {WEST} runs already")
+
+
+def test_the_list_as_json(dev):
+    serves(dev, EAST)
+    dev.fault("delay", EAST, WEST, "20ms")
+    listed = json.loads(dev.fault("list", "--json"))
+    dev.fault("heal")
+    assert [node["node"] for node in listed["nodes"]] == [EAST, WEST]
+    assert (listed["nodes"][0]["role"], listed["nodes"][0]["pid"]) == ("leader", dev.list()[EAST][1])
+    assert listed["links"] == [{"link": f"{EAST} <-> {WEST}", "fault": "delay 20 ms"}]
 
 
 def test_a_paused_node_goes_on_where_it_was(dev):

@@ -1,4 +1,5 @@
 """`redoubt health`, by the metrics listener and, on a node that has none, by the administrator's socket."""
+import json
 import re
 import subprocess
 
@@ -27,6 +28,25 @@ def test_health(listener):
             assert status == 1 and ("does not answer at http://" if listener else "no server runs") in said
         cluster.start()
         eventually(lambda: redoubt("health") == (0, "ready"), what="a ready node")
+        assert redoubt("health", "--json") == (0, '{"ready":true}')
         assert redoubt("key", "seal")[0] == 0
         eventually(lambda: redoubt("health") == (1, "redoubt: not ready: this node is sealed: it has no root key"), what="a sealed node")
         assert redoubt("health", "--live") == (0, "live")
+
+
+def test_other_checks_of_a_node_print_json(tmp_path):
+    def redoubt(*words):
+        done = subprocess.run([BINARY, *words, "--json"], capture_output=True, text=True, timeout=60)
+        return done.returncode, json.loads(done.stdout)
+
+    with Cluster([REGION]) as cluster:
+        config = cluster.config(REGION)
+        status, health = redoubt("health", "--config", config)
+        assert (status, health["ready"]) == (1, False) and "does not answer" in health["reason"]
+        cluster.start()
+        assert "/console/#link=" in redoubt("console", "--config", config)[1]["url"]
+        status, checked = redoubt("config", "check", "--config", config)
+        assert (status, checked["valid"]) == (0, True)
+    status, checked = redoubt("config", "check", "--config", tmp_path / "absent.conf")
+    assert (status, checked["valid"], checked["findings"][0]["severity"]) == (1, False, "error")
+    assert re.fullmatch("[0-9a-f]{64}", redoubt("region", "ca", "--cert", tmp_path / "ca.crt", "--key", tmp_path / "ca.key")[1]["sha256"])
