@@ -1,6 +1,5 @@
-/* A piece of the comparison of two regions, as the administrator's listener answers it: JSON, both
- * ends in one place. Names of secrets are in it, no value and no digest of one. Pure but for
- * memory; any thread. */
+/* Writes and reads the JSON for one page of a comparison of two regions. A page has the names of
+ * secrets, but no values or digests. The functions do no I/O, and any thread may call them. */
 #ifndef REPLICATION_COMPARE_REPORT_H
 #define REPLICATION_COMPARE_REPORT_H
 
@@ -8,36 +7,36 @@
 #include "replication/compare.h"
 #include "replication/failover_report.h"
 
-/* Words in admin_ask.how, which are separated by spaces. */
-#define COMPARE_VALUES  "values"  /* values are opened and compared too */
-#define COMPARE_HEAL    "heal"    /* what can be made good is sent again */
-#define COMPARE_ORPHANS "orphans" /* with it: replicas that no link knows are removed */
+/* The words of the request member "how", which are separated by spaces. */
+#define COMPARE_VALUES  "values"  /* decrypt and compare the values too */
+#define COMPARE_HEAL    "heal"    /* replicate again where that repairs a difference */
+#define COMPARE_ORPHANS "orphans" /* with "heal": remove replicas that have no primary */
 #define COMPARE_WORDS   COMPARE_VALUES " " COMPARE_HEAL " " COMPARE_ORPHANS
 
-/* admin_ask.after: "ACCOUNT/NAME", the secret behind which a piece begins; "" is before the first.
- */
+/* The cursor "ACCOUNT/NAME" names the secret after which a page begins. "" is the start. */
 void compare_place_write(const struct name_place *place, char out[FAILOVER_NEXT_TEXT + 1]);
 MUSTCHECK bool compare_place_of(const char *after, struct name_place *ret);
 
 struct compare_page {
-    char from[LIMIT_REGION_NAME + 1]; /* of the primaries */
+    char from[LIMIT_REGION_NAME + 1]; /* the region of the primaries */
     char to[LIMIT_REGION_NAME + 1];
-    uint64_t links;     /* that were looked at */
-    bool has_unsettled; /* not of a former release */
+    uint64_t links;     /* the replicas that were compared */
+    bool has_unsettled; /* false in the response of an older release */
     struct compare_unsettled unsettled;
-    uint64_t renewed;         /* that are sent again, or removed */
+    uint64_t renewed;         /* the replicas that are being sent again or removed */
     struct difference *items; /* owned */
     size_t n;
     struct name_place next;
     bool is_done;
-    /* The next place as it is written. */
+    /* These two members are the JSON form of `next`. */
     bool has_next;
     char after[FAILOVER_NEXT_TEXT + 1];
 };
-extern const struct json_struct compare_page_json; /* but for what is checked and added here: */
-/* Appends an object (look at out->failed). */
+/* The table alone neither validates names nor converts the cursor. Use the functions below. */
+extern const struct json_struct compare_page_json;
+/* Appends an object. The caller checks out->failed. */
 void compare_page_write(struct buf *out, const struct compare_page *page);
-/* ERR_MALFORMED, ERR_NO_MEMORY. *ret is the caller's to compare_page_fini when it returns OK. */
+/* Fails with ERR_MALFORMED or ERR_NO_MEMORY. After OK, the caller calls compare_page_fini. */
 MUSTCHECK enum errc compare_page_read(const uint8_t *data, size_t len, struct compare_page *ret);
 void compare_page_fini(struct compare_page *page);
 

@@ -22,7 +22,7 @@ static const struct json_member row_members[] = {
     {"status", MEMBER_TEXT, AT(status)},
     {"reason", MEMBER_TEXT, AT(reason)},
 };
-const struct json_struct failover_row_json = JSON_STRUCT(row_members);
+static const struct json_struct row_json = JSON_STRUCT(row_members);
 #undef SELF
 
 #define SELF struct ship_unreadable_secret
@@ -38,7 +38,7 @@ static const struct json_member unreadable_members[] = {
     {"count", MEMBER_POSITIVE, AT(n_outdated)},
     {"secrets", MEMBER_LIST, AT(named), COUNT(n_named), .of = &named_json},
 };
-const struct json_struct failover_unreadable_json = JSON_STRUCT(unreadable_members);
+static const struct json_struct unreadable_json = JSON_STRUCT(unreadable_members);
 #undef SELF
 
 #define SELF struct failover_page
@@ -48,13 +48,13 @@ static const struct json_member page_members[] = {
     {"heard_ms", MEMBER_POSITIVE, AT(heard_ms)},
     {"complete_ms", MEMBER_POSITIVE, AT(complete_ms)},
     {"waiting", MEMBER_COUNT, AT(waiting), HAS(was_heard)},
-    {"unreadable", MEMBER_STRUCT, AT(unreadable), .of = &failover_unreadable_json},
+    {"unreadable", MEMBER_STRUCT, AT(unreadable), .of = &unreadable_json},
     {"reached_by", MEMBER_TEXT, AT(reached_by)},
     {"unknown_witness", MEMBER_TEXT, AT(unknown_witness)},
     {"unknown_witnesses", MEMBER_POSITIVE, AT(unknown_witnesses)},
     {"may_omit_regions", MEMBER_BOOL, AT(may_omit_regions), HAS(may_omit_regions)},
     {"next", MEMBER_TEXT, AT(next)},
-    {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &failover_row_json},
+    {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &row_json},
 };
 const struct json_struct failover_page_json = JSON_STRUCT(page_members);
 

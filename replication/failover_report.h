@@ -65,9 +65,7 @@ struct failover_page {
     bool may_omit_regions;
 };
 
-extern const struct json_struct failover_row_json;
 extern const struct json_struct failover_page_json;
-extern const struct json_struct failover_unreadable_json; /* struct ship_unreadable */
 
 /* Parses the cursor "ACCOUNT:NUMBER", a position in creation order. False if it is malformed. */
 MUSTCHECK bool failover_place_read(const char *text, char account[LIMIT_ACCOUNT + 1],

@@ -169,10 +169,11 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
 
 static void judge_replicas(struct judge *judge, const struct replication_region *to,
                            const struct overview_peer *peer) {
-    const bool can_compare = !to->is_paused && to->outage[0] == '\0' &&
-                             !is_out_of_service(judge->region) &&
-                             !is_out_of_service(find_region(judge->overview, to->region));
+    const struct overview_region *other = find_region(judge->overview, to->region);
     const char *own = judge->region->region;
+    const bool can_compare = !to->is_paused && to->outage[0] == '\0' &&
+                             find_broken_link(other, own) == NULL &&
+                             !is_out_of_service(judge->region) && !is_out_of_service(other);
     char many[COUNT_TEXT];
 
     if (peer != NULL && peer->differences > 0) {

@@ -39,14 +39,14 @@ static const struct json_member row_members[] = {
     {"promoted_in", MEMBER_TEXT, AT(promoted_in)},
     {"run", MEMBER_STRUCT, AT(run), .of = &entry_json},
 };
-const struct json_struct rotation_row_json = JSON_STRUCT(row_members);
+static const struct json_struct row_json = JSON_STRUCT(row_members);
 #undef SELF
 
 #define SELF struct rotation_page
 static const struct json_member page_members[] = {
     {"region", MEMBER_TEXT, AT(region)},
     {"next", MEMBER_TEXT, AT(next)},
-    {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &rotation_row_json},
+    {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &row_json},
     {"past", MEMBER_LIST, AT(past), COUNT(n_past), .of = &entry_json},
 };
 const struct json_struct rotation_page_json = JSON_STRUCT(page_members);

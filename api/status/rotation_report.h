@@ -8,34 +8,34 @@
 #include "storage/successors.h"
 
 enum {
-    ROTATION_ROWS = 64,                                                /* of one answer */
-    ROTATION_PLACE_TEXT = 2 + 20 + 1 + LIMIT_ACCOUNT + 1 + LIMIT_NAME, /* rotation_endpoint.c's */
+    ROTATION_ROWS = 64,                                                /* in one response */
+    ROTATION_PLACE_TEXT = 2 + 20 + 1 + LIMIT_ACCOUNT + 1 + LIMIT_NAME, /* a cursor */
 };
 
 enum rotation_state {
     ROTATION_IS_OFF,
     ROTATION_IS_RESTING,   /* the secret is scheduled for deletion */
-    ROTATION_IS_SCHEDULED, /* its time has not come */
-    ROTATION_IS_DUE,       /* its time has come, and it has not begun */
-    ROTATION_IS_OVERDUE,   /* likewise, and it should have ended by now */
+    ROTATION_IS_SCHEDULED, /* the rotation is not due yet */
+    ROTATION_IS_DUE,       /* the rotation is due, but has not begun */
+    ROTATION_IS_OVERDUE,   /* the rotation has not begun, and should have ended by now */
     ROTATION_IS_RUNNING,
     /* An attempt has failed and there will be others, or the rotation is paused. A pause is no
      * state of its own, because the programs of former releases refuse a state that they do not
      * know. */
     ROTATION_IS_FAILING,
 };
-/* Static; NULL: there is no such state. */
+/* Returns a static string, or NULL if there is no such state. */
 const char *rotation_state_name(unsigned state);
 
 /* One rotation, with all its attempts. */
 struct rotation_entry {
-    char token[LIMIT_TOKEN + 1]; /* id of its version; "": there is no rotation */
+    char token[LIMIT_TOKEN + 1]; /* the id of its version; "" if there is no rotation */
     bool is_test;
     int64_t began_ms;
     int64_t ended_ms;
     uint32_t failures; /* attempts that failed */
     char reason[LIMIT_ROTATION_REASON + 1];
-    char outcome[16]; /* "succeeded", "failed", "abandoned", "cancelled"; "": it has not ended */
+    char outcome[16]; /* "succeeded", "failed", "abandoned", "cancelled"; "" while running */
 };
 
 struct rotation_row {
@@ -43,11 +43,11 @@ struct rotation_row {
     char name[LIMIT_NAME + 1];
     char function[LIMIT_FUNCTION_ARN + 1];
     enum rotation_state state;
-    int64_t last_ms; /* the end of the last one that succeeded */
-    int64_t next_ms; /* by when the next one should have ended */
-    int64_t due_ms;  /* when the service goes on by itself */
-    /* Version that carries AWSPENDING although no rotation is under way: no other can begin before
-     * the schedule goes on with it. "": there is none. */
+    int64_t last_ms; /* the end of the last successful rotation */
+    int64_t next_ms; /* the deadline of the next rotation */
+    int64_t due_ms;  /* when the next attempt starts automatically */
+    /* The version that has AWSPENDING although no rotation is running, or "". It blocks other
+     * rotations until the schedule continues with it. */
     char left[LIMIT_TOKEN + 1];
     char promoted_in[SUCCESSORS_TEXT]; /* regions whose promotions pause the rotation; "": none */
     struct rotation_entry run;
@@ -57,12 +57,11 @@ struct rotation_page {
     char region[LIMIT_REGION_NAME + 1];
     struct rotation_row rows[ROTATION_ROWS];
     size_t n;
-    struct rotation_entry past[LIMIT_ROTATIONS_PAST]; /* of one secret: the latest first */
+    struct rotation_entry past[LIMIT_ROTATIONS_PAST]; /* one secret's history, latest first */
     size_t n_past;
-    char next[ROTATION_PLACE_TEXT + 1]; /* what to ask for the next page with; "": the last */
+    char next[ROTATION_PLACE_TEXT + 1]; /* the next page's cursor; "" on the last page */
 };
 
-extern const struct json_struct rotation_row_json;
 extern const struct json_struct rotation_page_json;
 
 #endif

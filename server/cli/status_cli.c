@@ -181,6 +181,8 @@ const struct command status_commands[] = {
     {.words = "status",
      .summary = "Show the state of all regions, and a fix for each problem",
      .description = "Urgent problems are marked with !!, other problems with ! and notices with -. "
+                    "Run a suggested command in the region that has the problem, except for "
+                    "`redoubt region promote`.\n"
                     "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
                     "the server cannot be asked. Set NO_COLOR to turn colours off.",
      .args = ARGS(OPT_SERVER, OPT_WATCH, OPT_JSON),

@@ -269,6 +269,7 @@ static void test_a_broken_connection_is_one_problem(void **state) {
           other.waiting = 2; SAY(back.outage, "unreachable"); SAY(back.error, "timeout"));
     FINDS("peer_unreachable", SAY(other.outage, "unreachable");
           west = (struct overview_region){.region = "eu-west-1", .reached_by = "ap-south-1"});
+    FINDS("peer_unreachable", SAY(back.outage, "unreachable"); other.is_unconfirmed = true);
     FINDS("peer_unreachable peer_unreachable", SAY(other.outage, "unreachable");
           SAY(back.outage, "refused"));
 }
