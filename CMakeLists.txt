@@ -111,7 +111,7 @@ endif()
 if(BUILD_TESTING AND TARGET redoubt)
   add_executable(redoubt_crash server/main.c base/crashpoint.c storage/engine/log_store.c storage/txn.c storage/engine/engine.c storage/index_build.c
     storage/checkpoint/checkpoint.c storage/checkpoint/checkpoint_incoming.c storage/checkpoint/checkpoint_switch.c cluster/raft/log_writer.c cluster/raft/installer.c cluster/root_key/root_duties.c
-    crypto/key_file.c replication/shipper_batch.c api/admin/join_endpoint.c api/peer/replicate_endpoint.c server/node/node_rebuild.c
+    crypto/key_file.c replication/shipper_batch.c api/admin/join.c api/peer/replicate_endpoint.c server/node/node_rebuild.c
     backup/take.c backup/archive.c backup/recovery.c backup/retention.c backup/series.c backup/rebuild.c backup/verify.c backup/manager/manager_proofs.c
     server/cli/backup_restore_cli.c server/node/join.c server/dev/dev_layout.c server/dev/dev_group.c)
   target_compile_definitions(redoubt_crash PRIVATE REDOUBT_CRASHPOINTS)

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/node_id.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -157,7 +158,106 @@ static struct peer_call *new_call(const struct request *request) {
     return call;
 }
 
+/* --- administrative operations --- */
+
+/* Returns true if the request travels in the plain protocol. A signed request goes to another
+ * region as it came, so that the other region can verify the signature. */
+static bool travels_plain(const struct request *request) {
+    return request_is_plain(request) ||
+           (request_is_administration(request) && is_to_leader(request));
+}
+
+/* A node that answers from its own state is waited for less long than a task may take. */
+static unsigned plain_timeout_ms(const struct request *request) {
+    if (!is_to_leader(request)) {
+        return LIMIT_PEER_CALL_MS;
+    }
+    return request->task->site == RUNS_AT_LEADER_IF_ANY ? LIMIT_PEER_CONNECT_MS
+           : request->task->site == RUNS_AT_NAMED_NODE  ? LIMIT_ELECTION_WAIT_MS
+                                                        : LIMIT_ADMIN_MS;
+}
+
+static enum step_result forward_plain(struct request *request) {
+    struct task *task = request->task;
+    const struct task_call spec = {.region = is_to_leader(request) ? NULL : request->region,
+                                   .node = request->leader,
+                                   .op = request->op,
+                                   .in = request->in,
+                                   .timeout_ms = plain_timeout_ms(request),
+                                   .names_caller = true};
+
+    task->call = task_call_new(task, &spec);
+    if (task->call == NULL) {
+        return request_fail(request, ERR_NO_MEMORY);
+    }
+    waiter_call(&request->waiter, task->call);
+    return request_wait(request, AT_AWAIT_PEER);
+}
+
+static enum errc home_failed(struct request *request, const struct peer_call *call) {
+    if (call->code == OK) {
+        return err_set(&request->err, ERR_INVALID_REQUEST,
+                       "Identities change in the region %s, which does not take this request from "
+                       "%s (HTTP status %d). Run the command on a node of %s.",
+                       request->region, request->service->region, call->status, request->region);
+    }
+    return err_set(&request->err, call->is_unsent ? ERR_UNAVAILABLE : ERR_OUTCOME_UNKNOWN,
+                   "Identities change in the region %s, which %s", request->region,
+                   call->is_unsent
+                       ? "cannot be reached from here. Try again."
+                       : "has not answered. The change may have been made. " TASK_CHECK_FIRST);
+}
+
+static enum errc node_failed(struct request *request, const struct peer_call *call) {
+    const bool may_be_done = call->code != OK && !call->is_unsent && request->op->class == OP_WRITE;
+
+    return err_set(&request->err, may_be_done ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE,
+                   "Node %016" PRIx64 " of %s %s. %s", request->leader, request->service->region,
+                   call->is_unsent ? "cannot be reached" : "did not answer",
+                   may_be_done ? "The change may have been made. " TASK_CHECK_FIRST
+                               : "Check it with `redoubt node list`, and try again.");
+}
+
+static enum step_result plain_answered(struct request *request) {
+    struct task *task = request->task;
+    const struct peer_call *call = task->call;
+    const bool has_answer =
+        call->code == OK && call->response.len > 0 && call->response.data[0] == '{';
+    enum errc code = OK;
+
+    if (call->code == ERR_BUSY) {
+        code = ERR_BUSY;
+    } else if (!has_answer) {
+        code = is_to_leader(request) ? node_failed(request, call) : home_failed(request, call);
+    } else if (call->status != 200) {
+        code = admin_error_read(call->status, &call->response, &request->err);
+    }
+    if (code != OK && task->site == RUNS_AT_LEADER_IF_ANY) {
+        return request_next(request, AT_BARRIER);
+    }
+    if (is_to_leader(request) && task_runs_at_leader(task) && code != ERR_BUSY &&
+        (code == ERR_NOT_LEADER || call->is_unsent)) {
+        buf_fini(&task->call->body); /* the call itself stays until the request ends */
+        buf_fini(&task->call->response);
+        return request_next(request, AT_FIND_LEADER);
+    }
+    task->is_relayed = has_answer;
+    if (code != OK) {
+        return request_fail(request, code);
+    }
+    task->is_committed = request->op->class == OP_WRITE;
+    buf_reset(&request->body);
+    buf_append(&request->body, call->response.data, call->response.len);
+    return request->body.failed ? request_fail(request, ERR_NO_MEMORY)
+                                : request_next(request, AT_RECORD);
+}
+
+/* --- the steps --- */
+
 enum step_result step_forward(struct request *request) {
+    if (travels_plain(request)) {
+        return forward_plain(request);
+    }
     struct peer_call *call = new_call(request);
 
     request->call = call;
@@ -206,10 +306,37 @@ static bool is_success(const struct buf *response) {
            memcmp(response->data, start, sizeof(start) - 1) == 0;
 }
 
+/* The identities' home has answered a signed change, unless the call has failed. */
+static enum step_result home_answered(struct request *request) {
+    static const char wrong_scope[] = "Credential should be scoped to a valid Region";
+    const struct peer_call *call = request->call;
+    const struct buf *response = &call->response;
+
+    if (call->code != OK || call->status != 200 || response->len == 0) {
+        return request_fail(request, home_failed(request, call));
+    }
+    if (!is_success(response) &&
+        memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
+        return request_fail(
+            request, err_set(&request->err, ERR_INVALID_REQUEST,
+                             "Identities change in the region %s, which takes no request that is "
+                             "signed for %s: it runs a former release, or does not share its "
+                             "identities with that region. Sign the request for %s.",
+                             request->region, request->service->region, request->region));
+    }
+    return request_next(request, AT_RECORD);
+}
+
 enum step_result step_await_peer(struct request *request) {
     const struct peer_call *call = request->call;
 
+    if (travels_plain(request)) {
+        return plain_answered(request);
+    }
     waiter_stop_timer(&request->waiter);
+    if (request_is_administration(request)) {
+        return home_answered(request);
+    }
     if (call->code == OK && call->status == 200 &&
         (request->answer_by_ms == 0 || is_success(&call->response))) {
         return request_next(request, AT_RECORD);

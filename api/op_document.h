@@ -24,6 +24,7 @@ MUSTCHECK bool op_document_print(FILE *out);
 MUSTCHECK bool op_markdown_print(FILE *out);
 /* The table of a request's members; appended. */
 void op_markdown_request(struct buf *out, const struct shape *in);
+void op_markdown_reply(struct buf *out, const struct shape *shape);
 /* Prints the page and frees it. False as above. */
 MUSTCHECK bool op_markdown_end(FILE *out, struct buf *page);
 

@@ -124,6 +124,9 @@ static void write_members(struct buf *out, const struct shape *shape, const char
         bool sensitive = field_is_sensitive(field);
         char below[PATH_TEXT_MAX];
 
+        if ((field->flags & F_LOCAL) != 0) {
+            continue;
+        }
         if ((field->flags & F_REFUSED) != 0) {
             buf_printf(out, "| `%s%s` | not supported | | a request with it is refused |\n", prefix,
                        field->wire);
@@ -191,8 +194,13 @@ static const char *resource(const struct op *op) {
     return "";
 }
 
+void op_markdown_reply(struct buf *out, const struct shape *shape) {
+    buf_append_str(out, "\n| reply | type |\n|---|---|\n");
+    write_members(out, shape, "", false);
+}
+
 void op_markdown_request(struct buf *out, const struct shape *in) {
-    if (in->n_fields > 0) {
+    if (in->n_fields > 0 && (in->fields[0].flags & F_LOCAL) == 0) {
         buf_append_str(out, "\n| request | type | required | bounds |\n|---|---|---|---|\n");
         write_members(out, in, "", true);
     }
@@ -218,8 +226,7 @@ static void write_operation(struct buf *out, const struct op *op) {
     buf_append_str(out, "\n");
     op_markdown_request(out, op->in);
     if (op->out != NULL) {
-        buf_append_str(out, "\n| reply | type |\n|---|---|\n");
-        write_members(out, op->out, "", false);
+        op_markdown_reply(out, op->out);
     } else {
         buf_append_str(out, "\nThe reply has no members.\n");
     }

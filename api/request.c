@@ -12,6 +12,7 @@
 #include "api/unserved.h"
 #include "base/log.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct step_row {
@@ -59,7 +60,14 @@ static void request_run(struct waiter *waiter) {
 static void request_overdue(struct waiter *waiter) {
     struct request *request = request_of(waiter);
 
-    if (request->step == AT_AWAIT_NOTE) {
+    if (request_is_administration(request)) {
+        const bool is_change = request->op->class == OP_WRITE;
+
+        (void)request_fail(
+            request, err_set(&request->err, is_change ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE,
+                             "The operation did not finish within %d seconds. %s",
+                             LIMIT_ADMIN_MS / 1000, is_change ? TASK_CHECK_FIRST : "Try again."));
+    } else if (request->step == AT_AWAIT_NOTE) {
         (void)request_next(request, AT_RECORD); /* the date may still come */
     } else if (request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) {
         (void)request_fail(request, ERR_OUTCOME_UNKNOWN);
@@ -81,7 +89,7 @@ static void request_late(struct waiter *waiter) {
  * region is away must not be able to fill the log. The shipper tells of the outage. */
 static bool is_worth_a_warning(const struct request *request) {
     return request->code != OK && request->code != ERR_NOT_LEADER &&
-           errc_http_status(request->code) >= 500 &&
+           !request_is_administration(request) && errc_http_status(request->code) >= 500 &&
            (request->caller != NULL || errc_http_status(request->code) != 503);
 }
 
@@ -106,7 +114,8 @@ static void log_outcome(const struct request *request, uint64_t ms) {
  * that list. */
 static void check_declared(const struct request *request, enum errc code) {
 #ifndef NDEBUG
-    if (request->op != NULL && errc_is_modelled(code) && code != ERR_INTERNAL_SERVICE) {
+    if (request->op != NULL && request->task == NULL && errc_is_modelled(code) &&
+        code != ERR_INTERNAL_SERVICE) {
         const enum errc *declared = request->op->errors;
         while (*declared != OK && *declared != code) {
             declared++;
@@ -119,6 +128,12 @@ static void check_declared(const struct request *request, enum errc code) {
 enum errc request_public_error(const struct request *request, const char **ret_message) {
     enum errc code = error_public(request->code);
 
+    if (request_is_administration(request)) {
+        *ret_message = request->err.message;
+        return request->code == ERR_MALFORMED ? ERR_INVALID_PARAMETER
+               : request->code == ERR_LEVEL   ? ERR_INVALID_REQUEST
+                                              : code;
+    }
     /* Only what is meant for clients keeps its own words. */
     *ret_message = code == request->code && code != ERR_INTERNAL_SERVICE ? request->err.message
                                                                          : errc_sentence(code);
@@ -162,6 +177,11 @@ static void send_error(struct request *request, struct exchange *exchange) {
         response.error_type = errc_name(code);
         error_body_write(&request->body, code, message);
     }
+    /* AWS's names do not say whether a change may have happened, so the plain word is added. */
+    if (request_is_administration(request) && !request->body.failed) {
+        request->body.len--; /* the closing brace */
+        buf_printf(&request->body, ",\"error\":\"%s\"}", admin_error_name(request->code));
+    }
     if (request->body.failed) {
         response_send_no_memory(exchange);
         return;
@@ -197,8 +217,20 @@ static void send_answer(const struct request *request, struct exchange *exchange
     }
 }
 
+static void send_plain(struct request *request, struct exchange *exchange) {
+    if (request->code != OK) {
+        buf_reset(&request->body);
+        admin_error_write(&request->body, request->code, request->err.message);
+    }
+    response_send_bytes(exchange, request->code == OK ? 200 : admin_status_of(request->code),
+                        "application/json", request->body.data,
+                        request->body.failed ? 0 : request->body.len);
+}
+
 static void answer(struct request *request, struct exchange *exchange) {
-    if (request->code == ERR_NOT_LEADER && request->from == FROM_NODE) {
+    if (request_is_plain(request)) {
+        send_plain(request, exchange);
+    } else if (request->code == ERR_NOT_LEADER && request->from == FROM_NODE) {
         response_send_text(exchange, PEER_MISDIRECTED, "not the leader");
     } else if (request->code != OK) {
         if (!send_unserved(request, exchange)) {
@@ -215,7 +247,9 @@ enum step_result step_reply(struct request *request) {
     uint64_t us = metric_clock_us() - request->start_us;
 
     log_outcome(request, us / 1000);
-    request_count(request, us);
+    if (!request_is_plain(request)) {
+        request_count(request, us);
+    }
     answer(request, waiter_end(&request->waiter));
     request->http = NULL;
     request->step = AT_DONE;
@@ -224,8 +258,27 @@ enum step_result step_reply(struct request *request) {
 
 /* --- the listener --- */
 
-static void request_init(struct request *request, struct exchange *exchange,
-                         const struct service *service) {
+int64_t request_clock_ms(const struct service *service) {
+    return service->clock != NULL ? region_clock_date_ms(service->clock)
+                                  : world_wall_ms(service->world);
+}
+
+/* Takes `forwarded`. Without memory, the function answers the exchange and returns NULL. */
+static struct request *request_new(struct exchange *exchange, const struct service *service,
+                                   enum request_from from, struct http_request *forwarded) {
+    static const struct waiter_kind kind = {.resume = request_run,
+                                            .overdue = request_overdue,
+                                            .late = request_late,
+                                            .fini = request_fini,
+                                            .limit_ms = LIMIT_REQUEST_MS};
+    struct request *request = waiter_new(sizeof(*request), &kind, exchange, service);
+
+    if (request == NULL) {
+        if (forwarded != NULL) {
+            http_request_fini(forwarded);
+        }
+        return NULL;
+    }
     request->step = AT_ROUTE;
     request->service = service;
     request->http = exchange_request(exchange);
@@ -236,45 +289,60 @@ static void request_init(struct request *request, struct exchange *exchange,
     world_uuid(service->world, request->id);
     arena_init(&request->arena, LIMIT_REQUEST_ARENA);
     buf_init(&request->body, LIMIT_REPLY_BODY);
-    metric_add(METRIC_REQUESTS_RUNNING, 1);
-    if (service->calls != NULL) {
-        atomic_fetch_add_explicit(service->calls, 1, memory_order_relaxed);
+    if (forwarded != NULL) {
+        request->own_http = *forwarded;
+        request->http = &request->own_http;
+        request->from = from;
     }
+    return request;
 }
 
 void request_start(struct exchange *exchange, const struct service *service, enum request_from from,
                    struct http_request *forwarded) {
-    static const struct waiter_kind kind = {.resume = request_run,
-                                            .overdue = request_overdue,
-                                            .late = request_late,
-                                            .fini = request_fini,
-                                            .limit_ms = LIMIT_REQUEST_MS};
     /* A node says when it took the request and from which address, and policies depend on both. */
-    const bool is_admitted = from != FROM_NODE || node_trust_admit(exchange, service);
-    struct request *request =
-        is_admitted ? waiter_new(sizeof(*request), &kind, exchange, service) : NULL;
-
-    if (request == NULL) {
-        if (forwarded != NULL) {
-            http_request_fini(forwarded);
-        }
+    if (from == FROM_NODE && !node_trust_admit(exchange, service)) {
+        http_request_fini(forwarded);
         return;
     }
-    request_init(request, exchange, service);
+    struct request *request = request_new(exchange, service, from, forwarded);
+    if (request == NULL) {
+        return;
+    }
+    metric_add(METRIC_REQUESTS_RUNNING, 1);
+    if (service->calls != NULL) {
+        atomic_fetch_add_explicit(service->calls, 1, memory_order_relaxed);
+    }
     if (from == FROM_CLIENT) {
         exchange_client(exchange, request->origin.client, sizeof(request->origin.client));
         request->origin.is_encrypted = exchange_is_encrypted(exchange);
     } else {
         int64_t taken_ms = request->origin.taken_ms;
-        forward_path_read(request->http, &request->origin);
+
+        forward_path_read(exchange_request(exchange), &request->origin);
         if (from != FROM_NODE) {
             request->origin.taken_ms = taken_ms; /* that region's clocks are not ours */
         }
-        request->own_http = *forwarded;
-        request->http = &request->own_http;
-        request->from = from;
     }
     waiter_start(&request->waiter, request_run);
+}
+
+static void drop_without_memory(struct waiter *waiter) {
+    response_send_no_memory(waiter_end(waiter));
+}
+
+void request_start_admin(struct exchange *exchange, const struct service *service,
+                         const struct op *op, enum op_via via, struct http_request *forwarded) {
+    struct request *request =
+        request_new(exchange, service, via == VIA_NODE ? FROM_NODE : FROM_CLIENT, forwarded);
+
+    if (request != NULL) {
+        request->op = op;
+        request->wire.service = op->service;
+        (void)snprintf(request->wire.op_name, sizeof(request->wire.op_name), "%s", op->name);
+        request->step = AT_AUTHENTICATE;
+        waiter_start(&request->waiter,
+                     request_task_new(request, via) == OK ? request_run : drop_without_memory);
+    }
 }
 
 void api_handle(struct exchange *exchange, void *service) {

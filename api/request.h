@@ -3,8 +3,8 @@
  *   ROUTE -> AUTHENTICATE -> THROTTLE -> DECODE -> BARRIER -> RUN ------------> REPLY
  *                |                              (1)    \-> PREPARE (2) ----------^
  *                \-> FORWARD -> AWAIT_PEER --------------------------------------^
- *       An administrator's request leaves the pipeline when it was let in (api/administration.h):
- *       BARRIER -> AWAIT_READ -> ADMINISTER.
+ *       An administrative operation goes from BARRIER to ADMIT, which authorizes it. It is then
+ *       forwarded like a write, or runs here: BARRIER -> TASK -> TASK ... (api/task.h).
  *   (1) BARRIER -> AWAIT_READ -> RUN, unless this node can read without asking
  *       The first read of a secret on a day is noted: RUN -> NOTE_READ -> AWAIT_NOTE, or at a node
  *       that does not lead FORWARD -> AWAIT_PEER, -> REPLY. Where that fails the answer goes out
@@ -42,7 +42,6 @@
 
 #include <stdatomic.h>
 
-struct administration;
 struct event_hook;
 struct first_reads;
 struct functions;
@@ -86,19 +85,25 @@ struct service {
     struct first_reads *first_reads;   /* of a day, under way; NULL: each is written */
     struct functions *functions;       /* of rotations; NULL: none can be called */
     struct mailbox *rotations; /* woken when one begins (rotation/runner.h); NULL: none run */
-    struct event_hook *rotation_events; /* told what becomes of them; NULL: nobody is */
-    struct backup_manager *backups;     /* of backups; NULL: there is none */
-    const struct telemetry *telemetry;  /* what the node tells of itself; NULL: nothing */
-    const struct administration *_Atomic administration; /* by signed requests; NULL: none */
-    struct watched_reads *watched_reads; /* by administrators; NULL: each is recorded */
-    struct console_links *console_links; /* NULL: none are made */
-    const char *_Atomic administrators;  /* accounts whose principals may: "A, B" */
-    const char *_Atomic peer_ca;         /* path of the deployment's authority */
+    struct event_hook *rotation_events;        /* told what becomes of them; NULL: nobody is */
+    struct backup_manager *backups;            /* of backups; NULL: there is none */
+    const struct telemetry *telemetry;         /* what the node tells of itself; NULL: nothing */
+    const struct op *const *_Atomic admin_ops; /* NULL while signed administration is off */
+    struct watched_reads *watched_reads;       /* by administrators; NULL: each is recorded */
+    struct console_links *console_links;       /* NULL: none are made */
+    const char *_Atomic administrators;        /* accounts whose principals may: "A, B" */
+    const char *_Atomic peer_ca;               /* path of the deployment's authority */
     const char *peer_ca_key; /* of its key: this node may sign certificates; NULL: it may not */
 };
 
 /* exchange_handler_fn of the API listener; arg is a struct service. Also answers
  * what api/health.h has, without details. */
 void api_handle(struct exchange *exchange, void *service);
+
+/* Starts an unsigned request for an administrative operation. The listener has found the operation
+ * by its path, and has decided that the connection may call it. With VIA_NODE, the function takes
+ * the request that the other node has passed on; otherwise `forwarded` is NULL. */
+void request_start_admin(struct exchange *exchange, const struct service *service,
+                         const struct op *op, enum op_via via, struct http_request *forwarded);
 
 #endif

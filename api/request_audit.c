@@ -7,11 +7,16 @@
 #include "api/audit_shape.h"
 #include "api/protocol/xml_reply.h"
 #include "api/service_event.h"
+#include "api/watched_reads.h"
 #include "base/iso_time.h"
 #include "base/metrics.h"
+#include "model/json_text.h"
 #include "model/secret_id.h"
 
+#include <inttypes.h>
 #include <string.h>
+
+#define ADMIN_SOURCE "admin.redoubt"
 
 enum { KEY_ID_MAX = 32, EVENT_ROOM = 2048 };
 
@@ -36,6 +41,9 @@ struct act {
     bool is_read;
     const char *by;        /* the service that made it for the caller; NULL: the caller made it */
     const char *recipient; /* account in whose trail it is; NULL: the caller's */
+    /* An administrative request brings the members that name its caller, address and id. */
+    const char *caller;
+    bool is_service_event; /* no AWS API was called */
 };
 
 static struct act act_of(const struct request *request) {
@@ -77,12 +85,15 @@ static void write_identity(struct buf *out, const struct request *request, const
     audit_identity_write(out, &identity);
 }
 
-void request_audit_signer(const struct request *request, struct buf *out) {
+const char *request_audit_signer(struct request *request) {
     const struct act act = act_of(request);
+    struct buf text;
 
-    write_identity(out, request, &act);
-    write_source(out, request, &act);
-    buf_printf(out, ",\"requestID\":\"%s\"", request->id);
+    buf_init(&text, LIMIT_SIGNER);
+    write_identity(&text, request, &act);
+    write_source(&text, request, &act);
+    buf_printf(&text, ",\"requestID\":\"%s\"", request->id);
+    return task_keep_text(request->task, &text);
 }
 
 /* Up to what differs between successes and failures. */
@@ -91,28 +102,42 @@ static void write_head(struct buf *out, const struct request *request, const str
 
     iso_time(request->origin.taken_ms, time);
     buf_append_str(out, "{\"eventVersion\":\"1.08\",");
-    write_identity(out, request, act);
-    buf_printf(out,
-               ",\"eventTime\":\"%s\",\"eventSource\":\"%s.amazonaws.com\",\"eventName\":\"%s\","
-               "\"awsRegion\":\"%s\"",
-               time, aws_services[act->service].name, act->name, request->service->region);
-    write_source(out, request, act);
+    if (act->caller != NULL) {
+        buf_append_str(out, act->caller);
+    } else {
+        write_identity(out, request, act);
+    }
+    buf_printf(out, ",\"eventTime\":\"%s\",\"eventSource\":\"", time);
+    buf_append_str(out, act->is_service_event ? ADMIN_SOURCE : aws_services[act->service].name);
+    buf_append_str(out, act->is_service_event ? "" : ".amazonaws.com");
+    buf_printf(out, "\",\"eventName\":\"%s\",\"awsRegion\":\"%s\"", act->name,
+               request->service->region);
+    if (act->caller == NULL) {
+        write_source(out, request, act);
+    }
 }
 
 static void write_ids(struct buf *out, const struct request *request, const struct act *act) {
     char id[UUID_TEXT];
 
     world_uuid(request->service->world, id);
-    buf_printf(out,
-               ",\"requestID\":\"%s\",\"eventID\":\"%s\",\"readOnly\":%s,"
-               "\"eventType\":\"AwsApiCall\",\"managementEvent\":true,"
-               "\"eventCategory\":\"Management\"",
-               request->id, id, act->is_read ? "true" : "false");
-    if (request->caller != NULL && request->caller->kind != CALLER_NOBODY) {
-        buf_printf(out, ",\"recipientAccountId\":\"%s\"",
-                   act->recipient != NULL ? act->recipient : request->caller->account);
+    if (act->caller == NULL) {
+        buf_append_str(out, ",\"requestID\":\"");
+        buf_append_str(out, request->id);
+        buf_append_u8(out, '"');
     }
-    if (request->origin.is_encrypted && act->by == NULL) {
+    buf_printf(out,
+               ",\"eventID\":\"%s\",\"readOnly\":%s,\"eventType\":\"%s\",\"managementEvent\":true,"
+               "\"eventCategory\":\"Management\"",
+               id, act->is_read ? "true" : "false",
+               act->is_service_event ? "AwsServiceEvent" : "AwsApiCall");
+    if (act->recipient != NULL) {
+        audit_member_write(out, ",\"recipientAccountId\":", act->recipient);
+    } else if (act->caller == NULL && request->caller != NULL &&
+               request->caller->kind != CALLER_NOBODY) {
+        buf_printf(out, ",\"recipientAccountId\":\"%s\"", request->caller->account);
+    }
+    if (request->origin.is_encrypted && act->by == NULL && act->caller == NULL) {
         buf_append_str(out, ",\"tlsDetails\":{");
         write_header(out, request, "\"clientProvidedHostHeader\":", "Host");
         buf_append_u8(out, '}');
@@ -320,14 +345,152 @@ static void write_failure(struct buf *out, const struct request *request) {
     buf_append_str(out, ",\"responseElements\":null}\n");
 }
 
+/* ---- Administrative operations ---- */
+
+static void write_unsigned_caller(struct buf *out, const struct request *request) {
+    const struct task *task = request->task;
+    const size_t address_len = strcspn(task->by, "/");
+    const char *user = task->by + address_len + (task->by[address_len] != '\0' ? 1 : 0);
+
+    buf_append_str(out, "\"userIdentity\":");
+    if ((request->op->admin.via & VIA_SOCKET) != 0) {
+        json_text_behind(out, "{\"type\":\"Administrator\",\"principalId\":", task->by,
+                         address_len);
+        audit_member_write(out, ",\"accountId\":", task->record.account);
+        audit_member_write(out, ",\"userName\":", user[0] != '\0' ? user : NULL);
+        buf_append_str(out, "},\"sourceIPAddress\":\"" ADMIN_SOURCE "\"");
+    } else {
+        buf_append_str(out, task->record.identity != NULL ? task->record.identity
+                                                          : "{\"type\":\"Unknown\"}");
+        json_text_behind(out, ",\"sourceIPAddress\":", task->by, address_len);
+    }
+    buf_printf(out, ",\"userAgent\":\"" ADMIN_SOURCE "\",\"requestID\":\"%s\"", request->id);
+}
+
+/* Names the caller, and the region and the node that have passed the request on. */
+static const char *admin_caller(struct request *request) {
+    const struct task *task = request->task;
+    struct buf text;
+
+    buf_init(&text, 2 * LIMIT_SIGNER);
+    if (task->signer != NULL) {
+        buf_append_str(&text, task->signer);
+    } else {
+        write_unsigned_caller(&text, request);
+    }
+    if (task->from_region != NULL || task->via == VIA_NODE) {
+        buf_append_str(&text, ",\"additionalEventData\":{");
+        audit_member_write(&text, "\"askedInRegion\":", task->from_region);
+        if (task->via == VIA_NODE) {
+            buf_printf(&text, "%s\"askedAtNode\":\"%016" PRIx64 "\"",
+                       task->from_region != NULL ? "," : "", task->peer_node);
+        }
+        buf_append_u8(&text, '}');
+    }
+    return task_keep_text(request->task, &text);
+}
+
+static void write_admin_event(struct buf *out, const struct request *request, const struct act *act,
+                              const char *result, size_t result_len) {
+    const char *parameters = request->task->record.parameters;
+
+    write_head(out, request, act);
+    if (request->code != OK) {
+        buf_printf(out, ",\"errorCode\":\"%s\"", admin_error_name(request->code));
+        audit_member_write(out, ",\"errorMessage\":", request->err.message);
+    }
+    write_ids(out, request, act);
+    buf_append_str(out, ",\"requestParameters\":");
+    if (parameters != NULL) {
+        buf_append_str(out, parameters);
+    } else {
+        buf_append_u8(out, '{');
+        (void)admin_members_write(out, request->op->in, request->in, F_UNTOLD);
+        buf_append_u8(out, '}');
+    }
+    buf_append_str(out, ",\"responseElements\":");
+    buf_append(out, result, result_len);
+    buf_append_str(out, "}\n");
+}
+
+static void write_admin_events(struct buf *out, struct request *request) {
+    const struct task_record *record = &request->task->record;
+    const struct op *op = record->as != NULL ? record->as : request->op;
+    const bool is_service_event = record->as == NULL && request->task->signer == NULL;
+    const struct act act = {.service = op->service,
+                            .name = is_service_event && op->admin.event != NULL ? op->admin.event
+                                                                                : op->name,
+                            .is_read = op->class == OP_READ,
+                            .recipient = record->account,
+                            .caller = admin_caller(request),
+                            .is_service_event = is_service_event};
+    const char *results = (const char *)record->results.data;
+    size_t at = 0;
+
+    if (act.caller == NULL) {
+        out->failed = true;
+        return;
+    }
+    /* A task can take a minute, and searches rely on the order of times in the trail. */
+    request->origin.taken_ms = world_wall_ms(request->service->world);
+    while (request->code == OK && at < record->results.len) {
+        const char *end = memchr(results + at, '\n', record->results.len - at);
+
+        if (end == NULL) {
+            break;
+        }
+        write_admin_event(out, request, &act, results + at, (size_t)(end - results) - at);
+        at = (size_t)(end - results) + 1;
+    }
+    if (at == 0) {
+        write_admin_event(out, request, &act, "null", strlen("null"));
+    }
+    if (request->code == OK) {
+        buf_append(out, record->events.data, record->events.len);
+    }
+}
+
+/* Returns true if the same signer has sent the same request within the last minute. */
+static bool is_repeated(const struct request *request) {
+    const char *signer = request->task->signer;
+    struct buf text;
+
+    buf_init(&text, LIMIT_SIGNER + LIMIT_HTTP_BODY);
+    buf_append(&text, signer, strcspn(signer, "}"));
+    buf_append_str(&text, request->op->name);
+    (void)admin_members_write(&text, request->op->in, request->in, F_NONE);
+    const bool is_known =
+        !text.failed && watched_reads_repeat(request->service->watched_reads, text.data, text.len,
+                                             world_mono_ms(request->service->world));
+    buf_fini(&text);
+    return is_known;
+}
+
+/* Unsigned reads leave no record, and neither do requests that could not be decoded. */
+static bool admin_leaves_record(const struct request *request) {
+    const struct task *task = request->task;
+    const bool is_read = request->op->class == OP_READ || task->record.is_skipped;
+
+    if (!task->is_admitted || task->is_relayed) {
+        return false;
+    }
+    return !is_read || (task->signer != NULL && (request->code != OK || !is_repeated(request)));
+}
+
 /* ---- RECORD, AWAIT_RECORD ---- */
+
+bool request_needs_record(const struct request *request) {
+    return !request_is_plain(request) || request->task->signer != NULL ||
+           request->op->admin.needs_audit_sink;
+}
 
 /* Each call has one record, of the node that judged it. What names no operation is no call. */
 static bool is_judged_here(const struct request *request) {
     bool is_passed_on = request->code == OK && request->call != NULL;
     bool is_misdirected = request->code == ERR_NOT_LEADER && request->from == FROM_NODE;
 
-    return request->op != NULL && !is_passed_on && !is_misdirected;
+    return request->op != NULL && !is_passed_on && !is_misdirected &&
+           (!request_is_administration(request) || admin_leaves_record(request));
 }
 
 /* No sink has the record (in time). What was asked for may have been done: a write that was
@@ -339,6 +502,11 @@ static enum step_result not_recorded(struct request *request) {
 
     request->code = is_done ? ERR_OUTCOME_UNKNOWN : ERR_UNRECORDED;
     (void)err_default(&request->err, request->code);
+    if (is_done && request->task != NULL) {
+        (void)err_set(&request->err, request->code,
+                      "The audit trail took no record of the change in time, so its result is "
+                      "withheld. " TASK_CHECK_FIRST);
+    }
     buf_reset(&request->body);
     metric_add(METRIC_AUDIT_UNRECORDED, 1);
     return request_next(request, AT_REPLY);
@@ -346,15 +514,21 @@ static enum step_result not_recorded(struct request *request) {
 
 enum step_result step_record(struct request *request) {
     struct buf *events = &request->waiter.record.events;
+    const bool is_unrecorded = request->code == ERR_UNRECORDED;
 
+    if (request->code != OK && request_is_administration(request)) {
+        request_settle_error(request);
+    }
     if (request->service->trail == NULL || !is_judged_here(request)) {
         return request_next(request, AT_REPLY);
     }
-    if (request->code == ERR_UNRECORDED) { /* refused at its beginning, because nothing can be */
+    if (is_unrecorded) { /* refused at its beginning, because nothing can be */
         metric_add(METRIC_AUDIT_UNRECORDED, 1);
         return request_next(request, AT_REPLY);
     }
-    if (request->code != OK) {
+    if (request_is_administration(request)) {
+        write_admin_events(events, request);
+    } else if (request->code != OK) {
         buf_reset(events);
         write_failure(events, request);
     }
@@ -363,6 +537,9 @@ enum step_result step_record(struct request *request) {
 }
 
 enum step_result step_await_record(struct request *request) {
-    return waiter_is_recorded(&request->waiter) ? request_next(request, AT_REPLY)
-                                                : not_recorded(request);
+    const bool may_answer = waiter_is_recorded(&request->waiter) ||
+                            !request_needs_record(request) ||
+                            (request_is_plain(request) && request->code != OK);
+
+    return may_answer ? request_next(request, AT_REPLY) : not_recorded(request);
 }

@@ -49,7 +49,12 @@ enum step_result step_await_leader(struct request *request) {
         return request_unanswered(request);
     }
     if (ticket->is_self) {
-        return request_next(request, request->op->class == OP_WRITE ? AT_PREPARE : AT_BARRIER);
+        return request_next(request, request->op->class == OP_WRITE && request->task == NULL
+                                         ? AT_PREPARE
+                                         : AT_BARRIER);
+    }
+    if (request->from == FROM_NODE) {
+        return request_fail(request, ERR_NOT_LEADER);
     }
     request->leader = ticket->leader;
     return request_next(request, AT_FORWARD);

@@ -33,7 +33,7 @@ static unsigned operation_place(const struct op *op) {
             return i;
         }
     }
-    return op != NULL && op->administration != NULL ? OPERATION_ADMINISTRATION : OPERATION_NONE;
+    return op != NULL && op->service == AWS_REDOUBT ? OPERATION_ADMINISTRATION : OPERATION_NONE;
 }
 
 static void count(unsigned operation, enum errc code, enum errc cause, uint64_t us) {
@@ -44,13 +44,9 @@ static void count(unsigned operation, enum errc code, enum errc cause, uint64_t 
     }
 }
 
-void request_count_administration(enum errc code, uint64_t us) {
-    metric_add(METRIC_REQUESTS_RUNNING, -1);
-    count(OPERATION_ADMINISTRATION, code, code, us);
-}
-
 void request_count(const struct request *request, uint64_t us) {
-    enum errc code = request->code == OK ? OK : error_public(request->code);
+    const char *message;
+    enum errc code = request->code == OK ? OK : request_public_error(request, &message);
 
     metric_add(METRIC_REQUESTS_RUNNING, -1);
     if (code == OK && request->call != NULL) { /* another node's answer */

@@ -7,8 +7,6 @@
 
 /* The names of the operations become labels. Once, before the listeners open. */
 void request_metrics_init(void);
-/* An administrator's, which was answered behind the pipeline. */
-void request_count_administration(enum errc code, uint64_t us);
 /* Its answer is decided; it took `us`. */
 void request_count(const struct request *request, uint64_t us);
 

@@ -1,6 +1,7 @@
 /* One request as the pipeline keeps it: the struct and its steps. For the pipeline's own files only
  * (request.c runs it, request_steps.c has the steps, request_leader.c the search for the leader,
- * request_note.c the date of a read, forward.c the way to another node). How it waits is in
+ * request_note.c the date of a read, forward.c the way to another node, request_admin.c and task.c
+ * administration). How it waits is in
  * api/waiter.h. Worker's thread only. */
 #ifndef API_REQUEST_STATE_H
 #define API_REQUEST_STATE_H
@@ -8,6 +9,7 @@
 #include "api/forward.h"
 #include "api/protocol/wire.h"
 #include "api/request.h"
+#include "api/task.h"
 #include "api/waiter.h"
 #include "base/limits.h"
 #include "crypto/sigv4/sigv4.h"
@@ -49,6 +51,7 @@ struct request {
     struct wire wire;            /* what was asked for; the name is empty until it is known */
     uint64_t start_us;           /* by metric_clock_us */
     const struct op *op;         /* NULL until known, and for what is not implemented */
+    struct task *task;           /* in the arena; NULL unless the operation is administrative */
     const char *claimed_key;     /* whose signature it says that it has; NULL: not known */
     const struct caller *caller; /* in the arena; NULL until it is known */
     struct arena arena;
@@ -115,6 +118,40 @@ enum step_result request_unavailable(struct request *request);
 
 /* Whether the caller may do what is asked, in the state that it works on. */
 MUSTCHECK enum errc request_admit(struct request *request, const struct view *view);
+
+/* Prepares the context for one run of a handler. */
+void request_context_fill(struct request *request, const struct view *view);
+/* Returns the state machine's refusal, and puts its message into request->err. */
+enum errc request_refusal(struct request *request, const Redoubt__Result *result);
+/* Returns the region's time. */
+int64_t request_clock_ms(const struct service *service);
+
+/* --- administrative operations --- */
+
+/* Ends a message about a change whose outcome is unknown. */
+#define TASK_CHECK_FIRST "Check whether it has taken effect before you try again."
+
+MUSTCHECK enum errc request_task_new(struct request *request, enum op_via via);
+/* These two functions replace the signature check and the decoding for unsigned requests. */
+MUSTCHECK enum errc request_identify(struct request *request);
+MUSTCHECK enum errc request_decode_plain(struct request *request);
+/* Reduces the request's error to one that administration has a word for, and logs it. */
+void request_settle_error(struct request *request);
+
+static inline bool task_runs_at_leader(const struct task *task) {
+    return task->site == RUNS_AT_LEADER || task->site == RUNS_AT_HOME;
+}
+
+/* Returns true if the request is administrative and has no signature. */
+static inline bool request_is_plain(const struct request *request) {
+    return request->task != NULL && request->task->via != VIA_SIGNATURE;
+}
+
+/* Returns true if the request's errors and records follow the rules of administration. A signed
+ * request is treated like any other request of the API until its caller is admitted. */
+static inline bool request_is_administration(const struct request *request) {
+    return request_is_plain(request) || (request->task != NULL && request->task->is_admitted);
+}
 
 /* --- the steps: the one that answers is in request.c --- */
 

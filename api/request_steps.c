@@ -3,7 +3,6 @@
 #include "api/access/authenticate.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
-#include "api/administration.h"
 #include "api/identity_home.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
@@ -66,12 +65,10 @@ static enum errc unknown_operation(const struct wire *wire, struct err *err) {
 /* NULL: there is none of that name, or administration is off. */
 static const struct op *operation_of(const struct request *request) {
     const struct wire *wire = &request->wire;
-    const struct administration *administration = request->service->administration;
 
-    if (wire->service != AWS_REDOUBT) {
-        return op_find(wire->service, wire->op_name);
-    }
-    return administration != NULL ? administration->find(wire->op_name) : NULL;
+    return wire->service != AWS_REDOUBT
+               ? op_find(wire->service, wire->op_name)
+               : op_find_signed(request->service->admin_ops, wire->op_name, false);
 }
 
 enum step_result step_route(struct request *request) {
@@ -87,6 +84,9 @@ enum step_result step_route(struct request *request) {
     if (code != OK) {
         wire->op_name[0] = '\0'; /* whatever it is, it is none of ours to log */
         return request_fail(request, code);
+    }
+    if (wire->service == AWS_REDOUBT && request_task_new(request, VIA_SIGNATURE) != OK) {
+        return request_fail(request, ERR_NO_MEMORY);
     }
     /* Better before the work than after it, when nobody could say that nothing was done. A leader
      * hands over then, and the node that asks may soon find another. */
@@ -114,11 +114,8 @@ static bool changes_identities(const struct request *request) {
 /* An administrator's change of identities is signed for the region that has authorized it first and
  * now forwards it. The home accepts that scope, and decides the request by its own rules. */
 static bool is_sent_home(const struct request *request, const struct sigv4_claim *claim) {
-    const struct administration *administration = request->service->administration;
-
-    return request->from == FROM_REGION && request->op->administration != NULL &&
-           request->service->identity_home != NULL && administration != NULL &&
-           administration->goes_home(request->op) &&
+    return request->from == FROM_REGION && request->task != NULL &&
+           request->task->site == RUNS_AT_HOME && request->service->identity_home != NULL &&
            !peer_regions_is_isolated(request->service->regions, claim->region) &&
            strcmp(claim->region, exchange_peer_region(request->waiter.exchange)) == 0;
 }
@@ -155,6 +152,11 @@ enum step_result step_authenticate(struct request *request) {
     bool forward = false;
     enum errc code;
 
+    if (request_is_plain(request)) {
+        request->caller = &nobody;
+        code = request_identify(request);
+        return code == OK ? request_next(request, AT_DECODE) : request_fail(request, code);
+    }
     if (request->op->is_unsigned) {
         code = check_unsealed(request);
         if (code != OK) {
@@ -279,18 +281,26 @@ static const struct quotas *quotas_in_force(const struct request *request) {
     return request->service->quotas != NULL ? request->service->quotas : &quotas_default;
 }
 
-enum step_result step_decode(struct request *request) {
-    enum errc code = decode_consistency(request);
-
-    if (code != OK) {
-        return request_fail(request, code);
+static enum errc decode_members(struct request *request) {
+    if (request->op->in == NULL) {
+        return OK; /* the operation reads the body itself */
     }
     request->in = arena_alloc(&request->arena, request->op->in->size);
     if (request->in == NULL) {
-        return request_fail(request, ERR_NO_MEMORY);
+        return ERR_NO_MEMORY;
     }
-    code = wire_decode(&request->wire, request->http, request->op->in, quotas_in_force(request),
-                       &request->arena, request->in, &request->err);
+    return request_is_plain(request)
+               ? request_decode_plain(request)
+               : wire_decode(&request->wire, request->http, request->op->in,
+                             quotas_in_force(request), &request->arena, request->in, &request->err);
+}
+
+enum step_result step_decode(struct request *request) {
+    enum errc code = decode_consistency(request);
+
+    if (code == OK) {
+        code = decode_members(request);
+    }
     if (code != OK) {
         return request_fail(request, code);
     }
@@ -303,7 +313,12 @@ enum step_result step_decode(struct request *request) {
 /* --- BARRIER, AWAIT_READ --- */
 
 enum step_result request_unavailable(struct request *request) {
-    if (request->op != NULL && request->op->class == OP_READ && !request->op->gives_credentials) {
+    if (request->task != NULL) {
+        (void)err_set(&request->err, ERR_UNAVAILABLE,
+                      "This node reaches no leader of %s now. Try again.",
+                      request->service->region);
+    } else if (request->op != NULL && request->op->class == OP_READ &&
+               !request->op->gives_credentials) {
         (void)err_set(&request->err, ERR_UNAVAILABLE,
                       "Whether this node's state is current cannot be told now. Try again, or "
                       "accept an older state with the header x-redoubt-consistency: stale.");
@@ -315,7 +330,9 @@ enum step_result request_unavailable(struct request *request) {
 
 enum step_result request_unanswered(struct request *request) {
     enum errc code = request->waiter.ticket.code;
-    bool is_plain = code == ERR_BUSY || (code == ERR_NO_QUORUM && request->op->class == OP_WRITE);
+    const bool needs_leader =
+        request->task != NULL ? request->step == AT_AWAIT_LEADER : request->op->class == OP_WRITE;
+    bool is_plain = code == ERR_BUSY || (code == ERR_NO_QUORUM && needs_leader);
 
     return is_plain ? request_fail(request, code) : request_unavailable(request);
 }
@@ -325,11 +342,28 @@ static enum step_result ask_to_read(struct request *request) {
     return request_wait(request, AT_AWAIT_READ);
 }
 
+/* An administrative request passes the barrier twice. The node that takes a signed request needs
+ * current policies, and the node that runs the task needs current state. */
+static enum step_result admin_barrier(struct request *request) {
+    const struct op *op = request->op;
+    const struct trail *trail = request->service->trail;
+
+    if (!request->task->is_admitted) {
+        return request_is_plain(request) || (op->admin.skips_barrier && op->class == OP_READ)
+                   ? request_next(request, AT_ADMIT)
+                   : ask_to_read(request);
+    }
+    if (request_needs_record(request) && trail != NULL && !trail_is_working(trail)) {
+        return request_fail(request, ERR_UNRECORDED);
+    }
+    return op->admin.skips_barrier ? request_next(request, AT_TASK) : ask_to_read(request);
+}
+
 /* Writes prepare from whatever is here: what they propose is judged by the state machine, and a
  * refusal is confirmed by a read before it goes out. */
 enum step_result step_barrier(struct request *request) {
-    if (request->op->administration != NULL) {
-        return request->op->stateless ? request_next(request, AT_ADMINISTER) : ask_to_read(request);
+    if (request->task != NULL) {
+        return admin_barrier(request);
     }
     if (request->op->class == OP_WRITE) {
         return request_next(request, AT_PREPARE);
@@ -351,8 +385,8 @@ enum step_result step_await_read(struct request *request) {
         return request_unanswered(request);
     }
     request->is_confirmed = true;
-    if (request->op->administration != NULL) {
-        return request_next(request, AT_ADMINISTER);
+    if (request->task != NULL) {
+        return request_next(request, request->task->is_admitted ? AT_TASK : AT_ADMIT);
     }
     return request_next(request, request->op->class == OP_READ ? AT_RUN : AT_PREPARE);
 }
@@ -360,7 +394,7 @@ enum step_result step_await_read(struct request *request) {
 /* --- RUN --- */
 
 /* Afresh for each read and each preparation; what a failed one left must not count. */
-static void context_fill(struct request *request, const struct view *view) {
+void request_context_fill(struct request *request, const struct view *view) {
     const struct service *service = request->service;
 
     request->err.code = OK;
@@ -378,7 +412,7 @@ static void context_fill(struct request *request, const struct view *view) {
         .keyring = service->keyring,
         .quotas = quotas_in_force(request),
         .web_providers = service->web_providers,
-        .administration = administration_of(service),
+        .administration = {.accounts = service->administrators, .ops = service->admin_ops},
         .now_ms = request->now_ms,
         .is_early =
             service->clock != NULL && !region_clock_reaches(service->clock, request->now_ms),
@@ -413,7 +447,7 @@ enum errc request_admit(struct request *request, const struct view *view) {
     if (code != OK) {
         return code;
     }
-    context_fill(request, view);
+    request_context_fill(request, view);
     return authorize_operation(&request->context, request->op, request->in);
 }
 
@@ -637,7 +671,7 @@ enum step_result step_prepare(struct request *request) {
 }
 
 /* The state machine's refusal, in its own words. */
-static enum errc refusal(struct request *request, const Redoubt__Result *result) {
+enum errc request_refusal(struct request *request, const Redoubt__Result *result) {
     enum errc code =
         errc_is_known((int)result->code) ? (enum errc)result->code : ERR_INTERNAL_SERVICE;
 
@@ -694,7 +728,7 @@ enum step_result step_await_commit(struct request *request) {
         return prerequisite_applied(request, (enum errc)proposal->result->code);
     }
     if (proposal->result->code != OK) {
-        return request_fail(request, refusal(request, proposal->result));
+        return request_fail(request, request_refusal(request, proposal->result));
     }
     return request_next(request, AT_WORD);
 }

@@ -63,6 +63,7 @@ void *waiter_new(size_t size, const struct waiter_kind *kind, struct exchange *e
     }
     waiter->magic = WAITER_MAGIC;
     waiter->kind = kind;
+    waiter->limit_ms = kind->limit_ms;
     waiter->service = service;
     waiter->exchange = exchange;
     waiter->worker = exchange_worker(exchange);
@@ -133,7 +134,7 @@ static void begin(struct waiter *waiter, size_t n) {
     waiter->is_out = true;
     atomic_store(&waiter->n_out, n);
     if (waiter->timer == NULL) {
-        waiter_timer(waiter, waiter->kind->limit_ms, NULL);
+        waiter_timer(waiter, waiter->limit_ms, NULL);
     }
 }
 

@@ -42,6 +42,7 @@ struct waiter {
     struct worker *worker;
     struct worker_timer *timer;
     waiter_fn *on_time;
+    unsigned limit_ms;         /* the kind's, unless the owner changes it */
     bool is_out;               /* something below has a pointer into the owner */
     bool is_back;              /* the owner goes on at the end of this turn */
     bool is_decided;           /* the answer is, and waits for its record */

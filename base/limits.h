@@ -351,6 +351,10 @@ enum {
        sent for it: the largest is a request for a certificate, of some 500 bytes. */
     LIMIT_ADMIN_MS = 60 * 1000,
     LIMIT_ADMIN_BODY = 16 * 1024,
+    /* An administrative operation may build the largest command in its arena. Its largest reply
+       is the status of many regions with many nodes. */
+    LIMIT_ADMIN_ARENA = 2 * LIMIT_COMMAND,
+    LIMIT_ADMIN_REPLY = 16 * 1024 * 1024,
     /* The cursor of a paged administrative operation. The longest is that of ListRotations. */
     LIMIT_ADMIN_CURSOR = 2 + 20 + 1 + LIMIT_ACCOUNT + 1 + LIMIT_NAME,
     LIMIT_SIGNER = 16 * 1024, /* who has signed an administrator's request, as records tell it */

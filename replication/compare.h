@@ -25,7 +25,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define COMPARE_PATH "/v1/compare"
+#define COMPARE_PATH      "/v1/compare"
+/* At this path, a region asks a peer to compare the peer's primaries with its own replicas. */
+#define COMPARE_PAGE_PATH "/v1/compare/page"
 
 /* What the digests are made of: rises with every change of it, and regions of which one does not
  * know the other's do not compare. tests/unit/replication/compare.c holds us to it. */

@@ -1,8 +1,8 @@
 #include "server/administrators.h"
 
 #include "api/admin/console_links.h"
-#include "api/admin/watched_reads.h"
 #include "api/listeners/admin_listener.h"
+#include "api/watched_reads.h"
 #include "base/world.h"
 #include "crypto/sigv4/credentials.h"
 
@@ -21,7 +21,7 @@ const char *administrators_of(const struct config *config, const struct credenti
 void administrators_appoint(struct service *service, const char *accounts) {
     service->administrators = accounts;
     if (strcmp(accounts, "-") != 0) {
-        service->administration = &admin_signed;
+        service->admin_ops = admin_ops;
     }
 }
 

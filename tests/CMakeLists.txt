@@ -38,8 +38,14 @@ foreach(source ${UNIT_SOURCES})
   suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV full TIMEOUT 400 COST ${SUITE_FIRST} ${more})
 endforeach()
 target_link_libraries(unit_net_peer_regions PRIVATE state) # it applies the commands that change peers
+target_link_options(unit_api_admin_faults PRIVATE -Wl,--wrap=peer_client_knows,--wrap=peer_client_wake)
+target_link_options(unit_api_admin_replication PRIVATE -Wl,--wrap=peer_client_knows)
 target_link_options(unit_backup_target_carriers PRIVATE -Wl,--wrap=pthread_create)
 target_link_options(unit_rotation_runner PRIVATE -Wl,--wrap=metric_clock_us)
+# These programs link every administrative operation, and replace some functions below them. The linker takes the first definition, which is the test's.
+foreach(name admin admin_audit admin_task compare failover region_endpoint)
+  target_link_options(unit_api_admin_${name} PRIVATE -Wl,--allow-multiple-definition)
+endforeach()
 
 foreach(part sim sim_kit sim_region sim_world spec policy fuzz process api lint runner)
   add_subdirectory(${part})

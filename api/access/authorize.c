@@ -311,7 +311,7 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
     struct access_question question = {.action = op->iam_action,
                                        .shape = op->in,
                                        .in = in,
-                                       .op = op->administration != NULL ? op : NULL};
+                                       .op = op->service == AWS_REDOUBT ? op : NULL};
     enum errc rc;
 
     if (op->is_free) {

@@ -237,14 +237,14 @@ static void narrow_administration(const struct simulation *simulation,
         strncasecmp(question->action, prefix, strlen(prefix)) != 0) {
         return;
     }
-    if (context->administration.of_action == NULL ||
+    if (context->administration.ops == NULL ||
         !admin_access_admits(context, context->caller->account)) {
         made->decision =
             (struct access_decision){.answer = ACCESS_NOT_GIVEN, .source = ACCESS_BY_RESOURCE};
         made->is_guest = true;
         return;
     }
-    asked.op = context->administration.of_action(question->action);
+    asked.op = op_find_signed(context->administration.ops, question->action + strlen(prefix), true);
     made->rule = admin_access_narrow(&asked, &simulation->sums, &made->request, &made->decision);
 }
 

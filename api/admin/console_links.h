@@ -20,12 +20,12 @@ struct console_links;
 struct console_links *console_links_new(const struct world *world);
 void console_links_free(struct console_links *links); /* takes NULL too */
 
-/* `grant` is what following the link gives: bytes, copied. Of too many links the oldest goes.
+/* Copies `grant`, which the user of the link receives. A full table drops its oldest link.
  * ERR_NO_MEMORY. */
 MUSTCHECK enum errc console_links_add(struct console_links *links, const struct buf *grant,
                                       char ret[CONSOLE_LINK_TEXT + 1]);
-/* False: there is no such link, or no longer. It is gone afterwards; `ret` is appended to, and the
- * caller's to wipe. */
+/* Appends the link's grant to `ret`, which the caller must wipe, and deletes the link. Returns
+ * false if there is no such link. */
 MUSTCHECK bool console_links_take(struct console_links *links, const char *link, struct buf *ret);
 
 #endif

@@ -65,12 +65,11 @@ static enum errc path_of(const char *data, const uint8_t ticket[DIGEST_SIZE], ch
     return folder_path(out, data, FOLDER, name, err);
 }
 
-/* What the beginning of a file says. */
 struct head {
     struct invitation_row row;
     bool is_described; /* `row` is valid */
     bool has_expired;
-    size_t len; /* the sealed bytes follow */
+    size_t len; /* the offset of the sealed bytes */
 };
 
 static enum errc read_head(const struct service *service, const char *path, struct head *ret,
@@ -183,7 +182,7 @@ enum errc invitations_take(const struct service *service, const uint8_t ticket[D
 
     code = code == OK ? read_head(service, path, &head, err) : code;
     if (code == OK && (!head.is_described || head.has_expired)) {
-        code = err_set(err, ERR_RESOURCE_NOT_FOUND, "The invitation was used, or it has ended.");
+        code = err_set(err, ERR_RESOURCE_NOT_FOUND, "The invitation was used, or it has expired.");
     }
     if (code == OK && check_region(service, &head.row, true, &is_removed) != OK) {
         code = err_set(err, ERR_IO, "The node cannot read its list of regions.");
@@ -208,9 +207,9 @@ enum errc invitations_take(const struct service *service, const uint8_t ticket[D
 
 struct walk {
     struct invitation_rows *rows; /* collects the invitations; may be NULL */
-    uint64_t wanted;              /* the id to look for; 0: none */
+    uint64_t wanted;              /* the id to look for, or 0 */
     struct invitation_row found;
-    char found_path[PATH_MAX]; /* "": not found */
+    char found_path[PATH_MAX]; /* "" if the id was not found */
     size_t n_files;
 };
 
@@ -245,7 +244,8 @@ static enum errc visit(const struct service *service, const char *path, struct w
     return OK;
 }
 
-/* Every walk deletes what has ended. A file that cannot be read does not stop it. */
+/* Every walk deletes the invitations that are no longer valid. A file that cannot be read does not
+ * stop it. */
 static enum errc walk_folder(const struct service *service, struct walk *walk, struct err *err) {
     char path[PATH_MAX];
     enum errc code = folder_path(path, service->data, FOLDER, NULL, err);
@@ -290,9 +290,10 @@ enum errc invitations_revoke(const struct service *service, uint64_t id, struct 
     const enum errc code = walk_folder(service, &walk, err);
 
     if (walk.found_path[0] == '\0') {
-        return code != OK ? code
-                          : err_set(err, ERR_RESOURCE_NOT_FOUND,
-                                    "No such invitation waits: it was used, or it has ended.");
+        return code != OK
+                   ? code
+                   : err_set(err, ERR_RESOURCE_NOT_FOUND,
+                             "No such invitation waits: it was used, has expired or was revoked.");
     }
     *ret = walk.found;
     return delete_file(walk.found_path, err);

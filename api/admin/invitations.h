@@ -1,11 +1,16 @@
 /* Invitations that wait for their machine, a file each in `<data>/invitations`. `redoubt invite`
  * leaves them there, sealed under a key that no server has (server/setup/invitation.h). The server
- * lists them, revokes them, and hands each out once (invitation_endpoint.h). Any thread. */
+ * lists them, revokes them, and hands each out once (invite.c). Any thread. */
 #ifndef API_ADMIN_INVITATIONS_H
 #define API_ADMIN_INVITATIONS_H
 
-#include "api/admin/admin_request.h"
+#include "api/protocol/admin_wire.h"
+#include "api/request.h"
 #include "crypto/digest.h"
+#include "model/json_struct.h"
+
+/* The peer listener exchanges a ticket for the sealed setup at this path. */
+#define INVITATION_PATH "/v1/invitation"
 
 enum { INVITATION_LIFETIME_S = 60 * 60 };
 
@@ -20,7 +25,7 @@ struct invitation_row {
     char region[LIMIT_REGION_NAME + 1];
     char address[LIMIT_ADDRESS + 1]; /* the peer listener of the invited machine */
     /* The server fills in the rest. */
-    uint64_t node; /* where the invitation waits */
+    uint64_t node; /* the node that holds the invitation */
     char by[ADMIN_BY_TEXT + 1];
     int64_t expires_ms;
     uint64_t removals; /* Peer.removals of a new region when it was invited */
@@ -33,7 +38,7 @@ extern const struct json_struct invitation_row_json, invitation_rows_json;
 
 uint64_t invitation_id(const uint8_t ticket[DIGEST_SIZE]);
 
-/* `ticket` is what the machine will ask with; the folder has only a digest of it. ERR_IO. */
+/* The machine will fetch the invitation with `ticket`. The folder has only its digest. ERR_IO. */
 MUSTCHECK enum errc invitations_put(const char *data, const uint8_t ticket[DIGEST_SIZE],
                                     const struct invitation_row *row, const struct buf *sealed,
                                     struct err *err);
@@ -46,7 +51,7 @@ size_t invitations_sweep(const struct service *service);
 /* Deletes an invitation for good, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
 MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
                                        struct invitation_row *ret, struct err *err);
-/* Whether a file waits for this ticket that has not expired. */
+/* Returns true if an invitation that has not expired waits for this ticket. */
 bool invitations_find(const struct service *service, const uint8_t ticket[DIGEST_SIZE],
                       struct invitation_row *ret);
 /* Deletes the invitation and appends its sealed bytes. Only one of several callers succeeds. The

@@ -1,17 +1,19 @@
 /* Both ends of the check that precedes a forced overwrite by an administrator. */
 #include "api/admin/overwrite_guard.h"
 
+#include "api/admin/admin.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/origin.h"
 #include "storage/overwritten.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* The target region may have to wait for an election before it can read its state. */
 enum { CHECK_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS, CHECK_TRIES = 3 };
+
+OP_IN(IN_SECRETS)
 
 /* The secret that has the name in the target region. All members are empty if there is none. */
 struct target {
@@ -70,82 +72,47 @@ static enum errc describe(const struct view *view, const struct failover_ref *re
     return OK;
 }
 
-static enum errc fill_check(const struct view *view, const struct failover_page *page,
-                            struct check *check) {
+static enum errc check_overwrite(struct task *task) {
+    const struct in *in = task->in;
+    struct check *check = task->out;
+    struct failover_page *page = arena_alloc(task->arena, sizeof(*page));
     unsigned level = 0;
-    enum errc code = view_level(view, &level);
+    enum errc code = page != NULL ? failover_refs_read(in->secrets, page) : ERR_NO_MEMORY;
 
+    code = code == OK ? view_level(task->view, &level) : code;
     check->is_keeping = level >= LEVEL_OF_OVERWRITTEN;
     for (; code == OK && !check->is_keeping && check->n < page->n; check->n++) {
-        code = describe(view, &page->rows[check->n].ref, &check->targets[check->n]);
+        code = describe(task->view, &page->rows[check->n].ref, &check->targets[check->n]);
     }
     return code;
 }
 
-static void answer_check(struct admin_request *admin) {
-    struct failover_page *page = calloc(1, sizeof(*page));
-    struct check *check = calloc(1, sizeof(*check));
-    struct view *view = view_new(admin->service->engine);
-    enum errc code = ERR_NO_MEMORY;
-
-    if (page != NULL && check != NULL && view != NULL) {
-        code = failover_refs_read(admin->ask.secrets != NULL ? admin->ask.secrets : "", page);
-    }
-    if (code == OK) {
-        code = fill_check(view, page, check);
-    }
-    view_free(view);
-    if (code == OK) {
-        admin_reply_json(admin, &check_json, check);
-    } else {
-        admin_fail(admin, code, "%s", errc_sentence(code));
-    }
-    free(check);
-    free(page);
-}
-
-void overwrite_check_read(struct admin_request *admin) {
-    admin_read(admin, answer_check);
-}
-
-void overwrite_check_handle(struct exchange *exchange, const struct service *service) {
-    const struct admin_row *row =
-        admin_row_find("POST", OVERWRITE_CHECK_PATH, strlen(OVERWRITE_CHECK_PATH));
-    const struct buf *body = &exchange_request(exchange)->body;
-    struct admin_ask sent;
-    struct err err;
-    const enum errc code = admin_ask_read(body->data, body->len, &sent, &err);
-
-    CHECK(row != NULL);
-    if (code != OK) {
-        admin_refuse(exchange, code, err.message);
-        return;
-    }
-    /* Another region may set no other member, such as the caller's identity. */
-    struct admin_ask ask = {.secrets = sent.secrets};
-    sent.secrets = NULL;
-    admin_ask_fini(&sent);
-    admin_begin(exchange, service, row, &ask, false);
-}
+const struct op op_admin_check_overwrite = {
+    ADMIN_OP(READ, "CheckOverwrite", "POST /v1/overwritten/check", VIA_PEER),
+    .summary = "Say whether this region keeps overwritten secrets, or else describe the secrets",
+    .in = &in_shape,
+    .admin.report = &check_json,
+    .admin.site = RUNS_HERE,
+    .admin.run = check_overwrite,
+};
 
 /* --- The sender --- */
 
 struct guard {
-    admin_fn *then;
+    struct overwrite overwrite;
+    task_fn *then;
     unsigned tries;
     struct check check;
 };
 
-char *overwrite_guard_key(const struct admin_request *admin, const struct failover_row *row) {
-    struct guard *guard = admin->work;
-    const size_t i = (size_t)(row - admin->page->rows);
+char *overwrite_guard_key(const struct task *task, size_t row) {
+    struct guard *guard = task->work;
+    char *key = guard->check.targets[row].kms_key_id;
 
-    return i < guard->check.n && guard->check.targets[i].kms_key_id[0] != '\0'
-               ? guard->check.targets[i].kms_key_id
-               : NULL;
+    return row < guard->check.n && key[0] != '\0' ? key : NULL;
 }
 
-/* The target has not changed since this region promoted its replica of it. */
+/* Returns true if the target has not changed since this region promoted its replica of it. */
 static bool is_unchanged(const Redoubt__Secret *secret, const char *region,
                          const struct target *target) {
     return secret != NULL && origin_is(secret->promoted_from, region) &&
@@ -153,7 +120,7 @@ static bool is_unchanged(const Redoubt__Secret *secret, const char *region,
            secret->promoted_from->revision == target->revision;
 }
 
-static enum errc guard_row(const struct view *view, const struct admin_ask *ask,
+static enum errc guard_row(const struct view *view, const struct overwrite *overwrite,
                            const struct target *target, struct failover_row *row) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
     const enum errc code = view_secret(view, row->ref.account, row->ref.name, &secret);
@@ -163,101 +130,77 @@ static enum errc guard_row(const struct view *view, const struct admin_ask *ask,
                        "The secret in %s has a copy in account %s. Call "
                        "DisassociateCrossAccountReplica there, or run `redoubt node raise-level` "
                        "there.",
-                       ask->region, target->copy_account);
-    } else if (!ask->force && !is_unchanged(secret, ask->region, target)) {
+                       overwrite->region, target->copy_account);
+    } else if (!overwrite->is_forced && !is_unchanged(secret, overwrite->region, target)) {
         (void)snprintf(row->reason, sizeof(row->reason),
                        "The secret in %s has changes that this region lacks, and %s is below level "
                        "%d and cannot keep them. Run `redoubt node raise-level` there, or destroy "
                        "them with --force.",
-                       ask->region, ask->region, LEVEL_OF_OVERWRITTEN);
+                       overwrite->region, overwrite->region, LEVEL_OF_OVERWRITTEN);
     }
     return code;
 }
 
-static void guard_rows(struct admin_request *admin) {
-    const struct guard *guard = admin->work;
-    struct view *view = view_new(admin->service->engine);
-    enum errc code = view != NULL ? OK : ERR_NO_MEMORY;
+static enum errc guard_rows(struct task *task) {
+    const struct guard *guard = task->work;
+    struct failover_page *page = task->out;
+    enum errc code = OK;
 
     for (size_t i = 0; code == OK && i < guard->check.n; i++) {
-        struct failover_row *row = &admin->page->rows[i];
-        if (row->reason[0] == '\0' && guard->check.targets[i].suffix[0] != '\0') {
-            code = guard_row(view, &admin->ask, &guard->check.targets[i], row);
+        if (page->rows[i].reason[0] == '\0' && guard->check.targets[i].suffix[0] != '\0') {
+            code =
+                guard_row(task->view, &guard->overwrite, &guard->check.targets[i], &page->rows[i]);
         }
     }
-    view_free(view);
-    if (code == OK) {
-        guard->then(admin);
-    } else {
-        admin_fail(admin, code, "%s", errc_sentence(code));
-    }
+    return code == OK ? guard->then(task) : code;
 }
 
-static bool read_check(const struct admin_request *admin, struct check *ret) {
-    const struct peer_call *call = admin->call;
-    struct err err;
+static task_fn target_answered;
 
-    if (call->code == OK && call->status == 200 &&
-        json_struct_read(&check_json, call->response.data, call->response.len, ret, &err) == OK &&
-        ret->n == (ret->is_keeping ? 0 : admin->page->n)) {
-        return true;
-    }
-    ret->n = 0;
-    return false;
+static enum errc ask_target(struct task *task) {
+    const struct guard *guard = task->work;
+    const struct task_call spec = {.region = guard->overwrite.region,
+                                   .op = &op_admin_check_overwrite,
+                                   .in = &(struct in){guard->overwrite.secrets},
+                                   .timeout_ms = CHECK_MS};
+
+    return task_call(task, &spec, target_answered);
 }
 
-static void ask_target(struct admin_request *admin);
+static enum errc target_answered(struct task *task) {
+    struct guard *guard = task->work;
+    const struct failover_page *page = task->out;
+    const bool is_former_release = task->call->code == OK && task->call->status == 404;
 
-static void target_answered(struct admin_request *admin) {
-    struct guard *guard = admin->work;
-    const bool is_former_release = admin->call->code == OK && admin->call->status == 404;
-
-    if (read_check(admin, &guard->check)) {
-        guard_rows(admin);
-    } else if (!is_former_release && guard->tries < CHECK_TRIES) {
-        ask_target(admin); /* the next call goes to another node of the region */
-    } else if (admin->ask.force) {
-        guard->then(admin);
-    } else {
-        admin_fail(admin, ERR_INVALID_REQUEST,
+    if (task_call_read(task->call, &check_json, &guard->check) &&
+        guard->check.n == (guard->check.is_keeping ? 0 : page->n)) {
+        return guard_rows(task);
+    }
+    guard->check.n = 0;
+    if (!is_former_release && ++guard->tries < CHECK_TRIES) {
+        return ask_target(task); /* the next call goes to another node of the region */
+    }
+    if (guard->overwrite.is_forced) {
+        return guard->then(task);
+    }
+    return err_set(task->err, ERR_INVALID_REQUEST,
                    "Region %s %s. Below level %d it destroys the secrets that are overwritten, and "
                    "replaces their KMS keys by the default key. %s, or accept that with --force.",
-                   admin->ask.region,
+                   guard->overwrite.region,
                    is_former_release ? "runs an earlier release" : "did not report its level",
                    LEVEL_OF_OVERWRITTEN,
                    is_former_release ? "Upgrade it" : "Try again when it answers");
-    }
 }
 
-static void ask_target(struct admin_request *admin) {
-    static const struct region_question question = {.path = OVERWRITE_CHECK_PATH,
-                                                    .timeout_ms = CHECK_MS};
-    const struct admin_ask ask = {.secrets = admin->ask.secrets};
-    struct guard *guard = admin->work;
-    struct buf body;
-
-    guard->tries++;
-    buf_init(&body, ADMIN_ANSWER_MAX);
-    admin_ask_write(&body, &ask);
-    admin_ask_region(admin, admin->ask.region, &question, &body, target_answered);
-}
-
-void overwrite_guard(struct admin_request *admin, admin_fn *then) {
-    struct guard *guard = calloc(1, sizeof(*guard));
+enum errc overwrite_guard(struct task *task, const struct overwrite *overwrite, task_fn *then) {
+    struct guard *guard = task_work_new(task, sizeof(*guard), NULL);
 
     if (guard == NULL) {
-        admin_fail(admin, ERR_NO_MEMORY, "out of memory");
-        return;
+        return ERR_NO_MEMORY;
     }
-    if (admin->work != NULL) {
-        admin->work_free(admin->work);
-    }
-    admin->work = guard;
-    admin->work_free = free;
+    guard->overwrite = *overwrite;
     guard->then = then;
-    if (peer_regions_have_cloud(admin->service->regions, admin->ask.region)) {
-        then(admin); /* AWS Secrets Manager keeps the former values as versions without labels */
-    } else {
-        ask_target(admin);
-    }
+    /* AWS Secrets Manager keeps the former values as versions without labels. */
+    return peer_regions_have_cloud(task->service->regions, overwrite->region) ? then(task)
+                                                                              : ask_target(task);
 }

@@ -1,28 +1,28 @@
 /* Keeps `region return` and `region rejoin --send` from destroying secrets in a region that cannot
  * keep what they overwrite, which is a region below level 8.
  *
- * The sender asks the target region first:
- *
- *   POST /v1/overwritten/check  {"secrets"}  ->  {"is_keeping", "secrets": [...]}
- *
- * A region that does not keep overwritten secrets describes each named secret, in order. The sender
- * then leaves out those that have changes which it lacks, unless the request has "force". */
+ * The sender asks the target region first. A region that does not keep overwritten secrets
+ * describes each named secret, in order. The sender then leaves out the secrets that have changes
+ * which it lacks, unless the request has `force`. */
 #ifndef API_ADMIN_OVERWRITE_GUARD_H
 #define API_ADMIN_OVERWRITE_GUARD_H
 
-#include "api/admin/admin_request.h"
+#include "api/task.h"
+#include "replication/failover_report.h"
 
-#define OVERWRITE_CHECK_PATH "/v1/overwritten/check"
+/* The texts are borrowed for the life of the request. */
+struct overwrite {
+    const char *region;
+    const char *secrets; /* the lines that the page was made from */
+    bool is_forced;
+};
 
-/* Gives a reason to each row of admin->page that must not be sent to admin->ask.region, and then
- * calls `then`, unless the request was answered with an error. Uses admin->work. */
-void overwrite_guard(struct admin_request *admin, admin_fn *then);
-/* After that: the KMS key that the link of this row has to name, so that the target region keeps
- * the secret's key. NULL: the link needs none. Borrowed from the request. */
-char *overwrite_guard_key(const struct admin_request *admin, const struct failover_row *row);
-
-/* The target region's side: the handler of its peer listener, and the row that answers. */
-void overwrite_check_handle(struct exchange *exchange, const struct service *service);
-admin_fn overwrite_check_read;
+/* Gives a reason to each row of the failover page in task->out that must not be sent, and continues
+ * with `then`. Replaces task->work. */
+MUSTCHECK enum errc overwrite_guard(struct task *task, const struct overwrite *overwrite,
+                                    task_fn *then);
+/* Returns the KMS key that the link of a row has to name so that the target region keeps the
+ * secret's key, or NULL if the link needs none. */
+char *overwrite_guard_key(const struct task *task, size_t row);
 
 #endif

@@ -1,13 +1,12 @@
 /* Probes a region, asks other regions to probe it, and answers such questions. */
 #include "api/admin/witnesses.h"
 
+#include "api/admin/admin.h"
 #include "api/status/overview.h"
-#include "base/check.h"
 #include "replication/failover_pages.h"
 #include "replication/wire.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
@@ -24,27 +23,30 @@ enum {
     QUESTIONS_MAX = 4 * LIMIT_PEERS,
 };
 
-#define HOW_QUICK     "quick"
-#define STATE_ALIVE   "alive"
-#define STATE_UNSURE  "unsure"
-#define STATE_SILENT  "silent"
-#define STATE_UNKNOWN "unknown"
+#define HOW_QUICK    "quick"
+#define STATE_ALIVE  "alive"
+#define STATE_UNSURE "unsure"
+#define STATE_SILENT "silent"
 
-/* --- probing a region --- */
+#define IN(X)        IN_REGION(X, F_NONE) IN_HOW(X, F_NONE)
+#define OUT(X)       OUT_MEMBER(X, STR, state)
+OP_IN(IN)
+OP_OUT(OUT)
 
-void probe_region(struct admin_request *admin, unsigned timeout_ms, admin_fn *then) {
-    const struct region_question question = {.path = WIRE_PATH, .timeout_ms = timeout_ms};
-    const struct wire_complete nothing = {.complete_ms = 0};
+/* --- Probing a region --- */
+
+enum errc probe_region(struct task *task, const char *region, unsigned timeout_ms, task_fn *then) {
     struct buf body;
+    const struct task_call spec = {
+        .region = region, .path = WIRE_PATH, .body = &body, .timeout_ms = timeout_ms};
 
-    admin->asks++;
     buf_init(&body, BODY);
-    wire_write_head(&body, admin->service->region, admin->ask.region, &nothing);
-    admin_ask_region(admin, admin->ask.region, &question, &body, then);
+    wire_write_head(&body, task->service->region, region, &(struct wire_complete){0});
+    return task_call(task, &spec, then);
 }
 
 bool probe_says_alive(const struct peer_call *call) {
-    return call->code == OK && call->status < 500;
+    return call != NULL && call->code == OK && call->status < 500;
 }
 
 bool probe_has_hung(const struct peer_call *call) {
@@ -55,111 +57,79 @@ bool probe_was_not_made(const struct peer_call *call) {
     return call->code == ERR_BUSY || call->code == ERR_UNAVAILABLE;
 }
 
-bool probe_is_unsure(const struct admin_request *admin, int64_t heard_ms) {
-    return admin->call != NULL && admin->call->code == OK &&
-           heard_ms > world_wall_ms(admin->service->world) - PROBE_SILENT_MS;
+bool probe_is_unsure(const struct task *task, int64_t heard_ms) {
+    return task->call != NULL && task->call->code == OK &&
+           heard_ms > world_wall_ms(task->service->world) - PROBE_SILENT_MS;
 }
 
-/* --- asking the witnesses --- */
-
-struct question {
-    char witness[LIMIT_REGION_NAME + 1];
-    char region[LIMIT_REGION_NAME + 1];
-};
+/* --- Asking the witnesses --- */
 
 struct witnesses {
-    struct question questions[QUESTIONS_MAX];
-    struct peer_call *calls[QUESTIONS_MAX]; /* owned; one for each question */
+    struct task *task;
+    struct in question;
+    struct peer_call *calls[QUESTIONS_MAX];
+    const char *about[QUESTIONS_MAX]; /* the region that each call asks about */
     size_t n;
 };
 
-void witnesses_free(void *arg) {
-    struct witnesses *witnesses = arg;
+static void add_question(struct witnesses *witnesses, const char *witness) {
+    const struct task_call spec = {.region = witness,
+                                   .op = &op_admin_probe_region,
+                                   .in = &witnesses->question,
+                                   .timeout_ms = witnesses->question.how != NULL ? QUICK_QUESTION_MS
+                                                                                 : QUESTION_MS};
 
-    for (size_t i = 0; witnesses != NULL && i < witnesses->n; i++) {
-        peer_call_free(witnesses->calls[i]);
+    if (witnesses->n < QUESTIONS_MAX) {
+        witnesses->about[witnesses->n] = witnesses->question.region;
+        witnesses->calls[witnesses->n++] = task_call_new(witnesses->task, &spec);
     }
-    free(witnesses);
 }
-
-/* Takes `witnesses` and returns it. Without memory it is freed, and the result is NULL. */
-static struct witnesses *add_question(struct witnesses *witnesses, const char *witness,
-                                      const char *region, bool is_quick) {
-    const struct region_question how = {.path = WITNESS_PATH,
-                                        .timeout_ms = is_quick ? QUICK_QUESTION_MS : QUESTION_MS};
-    struct admin_ask ask = {.id = 0};
-    struct question *question;
-    struct buf body;
-
-    if (witnesses == NULL || witnesses->n == QUESTIONS_MAX) {
-        return witnesses;
-    }
-    question = &witnesses->questions[witnesses->n];
-    (void)snprintf(question->witness, sizeof(question->witness), "%s", witness);
-    (void)snprintf(question->region, sizeof(question->region), "%s", region);
-    (void)snprintf(ask.region, sizeof(ask.region), "%s", region);
-    (void)snprintf(ask.how, sizeof(ask.how), "%s", is_quick ? HOW_QUICK : "");
-    buf_init(&body, BODY);
-    admin_ask_write(&body, &ask);
-    witnesses->calls[witnesses->n] = admin_call_new(question->witness, &how, &body);
-    if (witnesses->calls[witnesses->n] == NULL) {
-        witnesses_free(witnesses);
-        return NULL;
-    }
-    witnesses->n++;
-    return witnesses;
-}
-
-struct peer_walk {
-    struct witnesses *witnesses;
-    const char *region;
-};
 
 static void add_peer(void *arg, const struct peer_region *peer) {
-    struct peer_walk *walk = arg;
+    struct witnesses *witnesses = arg;
 
     if (peer_region_is_peer(peer) && !peer_region_is_cloud(peer) &&
-        strcmp(peer->name, walk->region) != 0) {
-        walk->witnesses = add_question(walk->witnesses, peer->name, walk->region, false);
+        strcmp(peer->name, witnesses->question.region) != 0) {
+        add_question(witnesses, peer->name);
     }
 }
 
-struct witnesses *witnesses_of_region(const struct service *service, const char *region) {
-    struct peer_walk walk = {.witnesses = calloc(1, sizeof(struct witnesses)), .region = region};
+enum errc witnesses_ask(struct task *task, const char *region, struct witnesses **ret,
+                        task_fn *then) {
+    struct witnesses *witnesses = *ret = arena_alloc(task->arena, sizeof(*witnesses));
 
-    peer_regions_each(service->regions, add_peer, &walk);
-    return walk.witnesses;
+    if (witnesses == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    witnesses->task = task;
+    witnesses->question.region = region;
+    peer_regions_each(task->service->regions, add_peer, witnesses);
+    return task_call_all(task, witnesses->calls, witnesses->n, then);
 }
 
-struct witnesses *witnesses_of_overview(const struct overview *overview) {
-    struct witnesses *witnesses = calloc(1, sizeof(*witnesses));
+enum errc witnesses_ask_about_silent(struct task *task, const struct overview *overview,
+                                     struct witnesses **ret, task_fn *then) {
+    struct witnesses *witnesses = *ret = arena_alloc(task->arena, sizeof(*witnesses));
 
+    if (witnesses == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    witnesses->task = task;
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct overview_region *witness = &overview->regions[i];
-        if (!witness->answers || strcmp(witness->region, overview->region) == 0) {
-            continue;
-        }
-        for (size_t k = 0; k < overview->n_regions; k++) {
-            const struct overview_region *silent = &overview->regions[k];
-            if (!silent->answers) {
-                witnesses = add_question(witnesses, witness->region, silent->region, true);
+        const bool can_testify = witness->answers && strcmp(witness->region, overview->region) != 0;
+
+        for (size_t k = 0; can_testify && k < overview->n_regions; k++) {
+            if (!overview->regions[k].answers) {
+                witnesses->question = (struct in){overview->regions[k].region, HOW_QUICK};
+                add_question(witnesses, witness->region);
             }
         }
     }
-    return witnesses;
+    return task_call_all(task, witnesses->calls, witnesses->n, then);
 }
 
-void witnesses_ask(struct admin_request *admin, struct witnesses *witnesses, admin_fn *then) {
-    if (witnesses == NULL) {
-        admin_fail(admin, ERR_NO_MEMORY, "out of memory");
-    } else if (witnesses->n == 0) {
-        then(admin);
-    } else {
-        admin_ask_all(admin, witnesses->calls, witnesses->n, then);
-    }
-}
-
-static void take_answer(const struct peer_call *call, const char *witness, struct testimony *ret) {
+static void take_answer(const struct peer_call *call, struct testimony *ret) {
     char state[WORD];
     char *name = ret->unknown;
 
@@ -179,80 +149,60 @@ static void take_answer(const struct peer_call *call, const char *witness, struc
         ret->n_unknown++;
     }
     if (name[0] == '\0') {
-        (void)snprintf(name, LIMIT_REGION_NAME + 1, "%s", witness);
+        (void)snprintf(name, LIMIT_REGION_NAME + 1, "%s", call->region);
     }
 }
 
 void witnesses_read(const struct witnesses *witnesses, const char *region, struct testimony *ret) {
     *ret = (struct testimony){.n_unknown = 0};
     for (size_t i = 0; witnesses != NULL && i < witnesses->n; i++) {
-        if (strcmp(witnesses->questions[i].region, region) == 0) {
-            take_answer(witnesses->calls[i], witnesses->questions[i].witness, ret);
+        if (strcmp(witnesses->about[i], region) == 0) {
+            take_answer(witnesses->calls[i], ret);
         }
     }
 }
 
-void witnesses_fill_overview(const struct witnesses *witnesses, struct overview *overview) {
-    for (size_t i = 0; i < overview->n_regions; i++) {
-        struct overview_region *region = &overview->regions[i];
-        struct testimony testimony;
-        witnesses_read(witnesses, region->region, &testimony);
-        (void)snprintf(region->reached_by, sizeof(region->reached_by), "%s", testimony.reached_by);
+/* --- Being a witness --- */
+
+static enum errc testify(struct task *task) {
+    const struct in *in = task->in;
+    struct out *out = task->out;
+    unsigned *probes = task->work;
+
+    if (probe_has_hung(task->call) && strcmp(in->how, HOW_QUICK) != 0 && ++*probes < PROBES) {
+        return probe_region(task, in->region, PROBE_MS, testify);
     }
-}
+    if (probe_says_alive(task->call)) {
+        out->state = STATE_ALIVE;
+    } else if (!probe_was_not_made(task->call)) {
+        struct failover_page *page = arena_alloc(task->arena, sizeof(*page));
 
-/* --- being a witness --- */
-
-static void reply_state(struct admin_request *admin, const char *state) {
-    struct buf answer;
-
-    buf_init(&answer, BODY);
-    buf_printf(&answer, "{\"state\":\"%s\"}", state);
-    admin_reply(admin, &answer);
-    buf_fini(&answer);
-}
-
-/* The probe did not find the region alive. */
-static const char *state_of_silence(struct admin_request *admin) {
-    struct view *view = view_new(admin->service->engine);
-    struct failover_page *page = calloc(1, sizeof(*page));
-    const char *state = STATE_UNKNOWN;
-
-    if (view != NULL && page != NULL && failover_heard_load(view, admin->ask.region, page) == OK) {
-        state = probe_is_unsure(admin, page->heard_ms) ? STATE_UNSURE : STATE_SILENT;
+        if (page != NULL && failover_heard_load(task->view, in->region, page) == OK) {
+            out->state = probe_is_unsure(task, page->heard_ms) ? STATE_UNSURE : STATE_SILENT;
+        }
     }
-    free(page);
-    view_free(view);
-    return state;
+    return OK;
 }
 
-static bool is_quick(const struct admin_request *admin) {
-    return strcmp(admin->ask.how, HOW_QUICK) == 0;
-}
+static enum errc probe_for_peer(struct task *task) {
+    const struct in *in = task->in;
 
-static void testify(struct admin_request *admin) {
-    const struct peer_call *call = admin->call;
-
-    if (probe_has_hung(call) && !is_quick(admin) && admin->asks < PROBES) {
-        probe_region(admin, PROBE_MS, testify);
-    } else if (probe_was_not_made(call)) {
-        reply_state(admin, STATE_UNKNOWN);
-    } else {
-        reply_state(admin, probe_says_alive(call) ? STATE_ALIVE : state_of_silence(admin));
+    ((struct out *)task->out)->state = "unknown";
+    if (task_work_new(task, sizeof(unsigned), NULL) == NULL) {
+        return ERR_NO_MEMORY;
     }
+    return peer_regions_know(task->service->regions, in->region)
+               ? probe_region(task, in->region,
+                              strcmp(in->how, HOW_QUICK) == 0 ? QUICK_PROBE_MS : PROBE_MS, testify)
+               : OK;
 }
 
-void witness_read(struct admin_request *admin) {
-    if (peer_regions_know(admin->service->regions, admin->ask.region)) {
-        probe_region(admin, is_quick(admin) ? QUICK_PROBE_MS : PROBE_MS, testify);
-    } else {
-        reply_state(admin, STATE_UNKNOWN);
-    }
-}
-
-void witness_handle(struct exchange *exchange, const struct service *service) {
-    const struct admin_row *row = admin_row_find("POST", WITNESS_PATH, strlen(WITNESS_PATH));
-
-    CHECK(row != NULL);
-    admin_take(exchange, service, row, &exchange_request(exchange)->body, 0, false);
-}
+const struct op op_admin_probe_region = {
+    ADMIN_OP(READ, "ProbeRegion", "POST /v1/promotions/witness", VIA_PEER),
+    .summary = "Probe a region for a peer, and answer alive, unsure, silent or unknown",
+    .in = &in_shape,
+    .out = &out_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = probe_for_peer,
+};

@@ -1,7 +1,6 @@
 #include "api/listeners/admin_document.h"
 
-#include "api/admin/admin_operation.h"
-#include "api/admin/admin_request.h"
+#include "api/listeners/admin_listener.h"
 #include "api/op_document.h"
 #include "model/json_struct.h"
 
@@ -43,7 +42,7 @@ static void write_answer(struct buf *out, const struct json_struct *table, const
         const bool is_list = member->kind == MEMBER_LIST || member->kind == MEMBER_ITEMS;
         char path[PATH_MOST];
         if (member->name == NULL) {
-            continue; /* what it is, the summary says */
+            continue; /* the value stands for its whole struct */
         }
         (void)snprintf(path, sizeof(path), "%s%s%s", prefix, member->name, is_list ? "[]." : ".");
         buf_printf(out, "| `%s%s` | %s |\n", prefix, member->name, type_of(member));
@@ -62,14 +61,12 @@ static void write_effect(struct buf *out, const struct op_effect *effect) {
     buf_append_str(out, "\n");
 }
 
-static void write_row(struct buf *out, const struct admin_row *row) {
-    const struct op *op = row->op;
-
+static void write_operation(struct buf *out, const struct op *op) {
     buf_printf(out, "\n### %s\n\n%s.\n\n* Action: `%s`, on `%s`\n* %s\n", op->name, op->summary,
-               op->iam_action, op->target == admin_about_node ? "node/ID" : "region/NAME",
-               op->stateless           ? "Any node answers, also without a leader"
-               : op->class == OP_WRITE ? "Changes the region"
-                                       : "Reads the latest state");
+               op->iam_action, op->admin.is_about_node ? "node/ID" : "region/NAME",
+               op->class == OP_WRITE     ? "Changes the region"
+               : op->admin.skips_barrier ? "Any node answers, also without a leader"
+                                         : "Reads the latest state");
     if (op->equals_root) {
         buf_append_str(out, "* Equals root: also needs `iam:*` on `*`\n");
     }
@@ -78,9 +75,13 @@ static void write_row(struct buf *out, const struct admin_row *row) {
         write_effect(out, effect);
     }
     op_markdown_request(out, op->in);
-    if (op->administration->members[0].name != NULL) {
+    if (op->admin.report != NULL) {
         buf_append_str(out, "\n| reply | type |\n|---|---|\n");
-        write_answer(out, op->administration, "");
+        write_answer(out, op->admin.report, "");
+    } else if (op->out == NULL) {
+        buf_append_str(out, "\n| reply | type |\n|---|---|\n| `done` | boolean |\n");
+    } else if (op->out->n_fields > 0) {
+        op_markdown_reply(out, op->out);
     }
 }
 
@@ -89,9 +90,9 @@ bool admin_markdown_print(FILE *out) {
 
     buf_init(&page, PAGE_MAX);
     buf_append_str(&page, "## Operations\n");
-    for (size_t i = 0; i < admin_rows_len; i++) {
-        if (admin_rows[i].op != NULL) {
-            write_row(&page, &admin_rows[i]);
+    for (const struct op *const *op = admin_ops; *op != NULL; op++) {
+        if (((*op)->admin.via & VIA_SIGNATURE) != 0) {
+            write_operation(&page, *op);
         }
     }
     return op_markdown_end(out, &page);

@@ -1,5 +1,4 @@
-/* Prints the table of administrators' requests (admin_table.c) as the operations of
- * docs/administration.md. Any thread. */
+/* Prints the signed administrative operations for docs/administration.md. Any thread. */
 #ifndef API_LISTENERS_ADMIN_DOCUMENT_H
 #define API_LISTENERS_ADMIN_DOCUMENT_H
 

@@ -1,20 +1,17 @@
-/* What an administrator may ask of a node: HTTP over a unix socket (http_server, "unix:PATH"), for
- * our own user and root.
- *
- * Any node takes all of it; what the leader has to do is done there. The table is in admin_table.c;
- * each endpoint's header says what it takes and gives. Errors are {"error", "reason"}
- * (api/admin/admin_wire.h). */
+/* Serves the administrative operations (api/admin/admin_ops.def) by their paths: at the node's Unix
+ * socket, which only the server's user and root can reach, and to the other nodes of the region. */
 #ifndef API_LISTENERS_ADMIN_LISTENER_H
 #define API_LISTENERS_ADMIN_LISTENER_H
 
 #include "api/request.h"
 
-/* For struct service. */
-extern const struct administration admin_signed;
-/* exchange_handler_fn of the administrator's listener; arg is a struct service. */
+/* All administrative operations. The list ends with NULL. */
+extern const struct op *const admin_ops[];
+
+/* The exchange_handler_fn of the socket. Its argument is a struct service. */
 void admin_handle(struct exchange *exchange, void *service);
-/* POST /v1/admin of the peer listener, for nodes of this region: such a request, whole, that
- * another node was asked; 421 when this one does not lead. */
+
+/* Handles ADMIN_FORWARD_PATH of the peer listener, whose body is a whole HTTP request. */
 void admin_forwarded_handle(struct exchange *exchange, const struct service *service);
 
 #endif

@@ -1,14 +1,15 @@
 #include "api/listeners/console_page.h"
 
 #include "api/access/web_identity.h"
-#include "api/admin/console_endpoint.h"
+#include "api/admin/admin.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
-#define PREFIX     "/console"
-#define ABOUT_PATH PREFIX "/about.json"
+#define PREFIX               "/console"
+#define CONSOLE_SESSION_PATH PREFIX "/session"
+#define ABOUT_PATH           PREFIX "/about.json"
 
 /* Forbids other origins, inline code and frames. */
 #define GUARD                                                                                      \
@@ -59,7 +60,7 @@ static void send_text(struct exchange *exchange, int status, const char *headers
                                                      .body_len = strlen(text)});
 }
 
-/* Other origins cannot send JSON without asking first, and are told nothing. */
+/* A page of another origin cannot send JSON without a preflight request, which is refused. */
 static void open_session(struct exchange *exchange, const struct service *service) {
     static const char json[] = "application/json";
     const struct http_request *request = exchange_request(exchange);
@@ -70,12 +71,10 @@ static void open_session(struct exchange *exchange, const struct service *servic
         send_text(exchange, 415, GUARD, "application/json is expected\n");
         return;
     }
-    admin_take(exchange, service,
-               admin_row_find("POST", CONSOLE_SESSION_PATH, strlen(CONSOLE_SESSION_PATH)),
-               &request->body, 0, false);
+    request_start_admin(exchange, service, &op_admin_console_login, VIA_PEER, NULL);
 }
 
-/* Region and identity providers, for the page before sign-in. */
+/* The sign-in page needs the region and the identity providers. */
 static void send_about(struct exchange *exchange, const struct service *service) {
     struct buf body;
 

@@ -8,7 +8,7 @@
 
 /* Written by console/build.mjs; empty in a build without npm. */
 struct console_file {
-    const char *path; /* behind /console/; "": the page itself */
+    const char *path; /* follows /console/; "" for the page itself */
     const char *type;
     const char *etag;
     const uint8_t *plain, *gzip;
@@ -17,8 +17,8 @@ struct console_file {
 extern const struct console_file console_files[];
 extern const size_t console_files_len;
 
-/* exchange_handler_fn of the API's listener; arg is a struct service. The console, or api_handle.
- */
+/* The exchange_handler_fn of the API's listener, whose argument is a struct service. It passes all
+ * requests that are not for the console to api_handle. */
 void api_listener_handle(struct exchange *exchange, void *service);
 
 #endif

@@ -1,17 +1,9 @@
 #include "api/listeners/peer_listener.h"
 
-#include "api/admin/compare_endpoints.h"
-#include "api/admin/identity_endpoint.h"
-#include "api/admin/identity_regions.h"
-#include "api/admin/invitation_endpoint.h"
-#include "api/admin/join_endpoint.h"
-#include "api/admin/key_endpoint.h"
-#include "api/admin/overview_endpoint.h"
-#include "api/admin/overwrite_guard.h"
-#include "api/admin/promotion_notices.h"
-#include "api/admin/region_endpoint.h"
-#include "api/admin/witnesses.h"
+#include "api/admin/admin.h"
+#include "api/admin/invitations.h"
 #include "api/listeners/admin_listener.h"
+#include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -21,11 +13,12 @@
 #include "api/request_state.h"
 #include "api/response.h"
 #include "base/bytes.h"
+#include "crypto/tls/tls.h"
+#include "replication/compare.h"
 #include "replication/directory_page.h"
 
 #include <string.h>
 
-/* A node of this region asks; else of another one. */
 static bool is_own_node(const struct exchange *exchange, const struct service *service) {
     return strcmp(exchange_peer_region(exchange), service->region) == 0;
 }
@@ -56,40 +49,64 @@ static void clock_handle(struct exchange *exchange, const struct service *servic
 
 /* --- GET /v1/region --- */
 
-/* That a region is let in says that it is a peer here; that is all there is to ask. */
+/* The listener admits only peers to this path, so the status alone is the answer. */
 static void region_handle(struct exchange *exchange, const struct service *service) {
     response_send_text(exchange, 200, service->region);
+}
+
+/* --- POST /v1/root --- */
+
+/* One byte says whether this node has the region's root key. */
+static void root_handle(struct exchange *exchange, const struct service *service) {
+    const uint8_t answer = keyring_is_sealed(service->keyring) ? 0 : 1;
+
+    response_send_raw(exchange, &answer, sizeof(answer));
+}
+
+/* --- GET /v1/ca --- */
+
+static void ca_handle(struct exchange *exchange, const struct service *service) {
+    enum { CERTIFICATE_MAX = 64 * 1024 };
+    struct buf pem;
+
+    buf_init(&pem, CERTIFICATE_MAX);
+    if (tls_file_read(service->peer_ca, &pem, NULL) != OK) {
+        response_send_text(exchange, 503, "the authority's certificate cannot be read");
+    } else {
+        response_send_bytes(exchange, 200, "application/x-pem-file", pem.data, pem.len);
+    }
+    buf_fini(&pem);
 }
 
 /* --- the listener --- */
 
 const struct peer_path peer_paths[] = {
-    {"POST", "/v1/forward", PEER_REGIONS | PEER_NODES, forward_handle},
-    {"GET", PEER_REGION_PATH, PEER_REGIONS, region_handle},
-    {"POST", "/v1/replicate", PEER_REGIONS, replicate_handle},
-    {"POST", "/v1/replicate/for", PEER_NODES, replicate_for_handle},
-    {"POST", "/v1/compare", PEER_REGIONS, compare_handle},
-    {"POST", "/v1/compare/page", PEER_REGIONS, compare_page_handle},
-    {"POST", NOTICES_PATH, PEER_REGIONS, notices_handle},
-    {"POST", WITNESS_PATH, PEER_REGIONS, witness_handle},
-    {"POST", OVERVIEW_REGION_PATH, PEER_REGIONS, overview_region_handle},
-    {"POST", OVERWRITE_CHECK_PATH, PEER_REGIONS, overwrite_check_handle},
-    {"POST", PRIMARIES_PATH, PEER_REGIONS, primaries_handle},
-    {"POST", DIRECTORY_PATH, PEER_TRUSTED, directory_handle},
-    {"POST", IDENTITY_APPLY_PATH, PEER_TRUSTED, identity_handle},
-    {"POST", IDENTITY_CALL_PATH, PEER_TRUSTED, identity_handle},
-    {"POST", IDENTITY_SESSIONS_PATH, PEER_TRUSTED, identity_handle},
-    {"POST", IDENTITY_SECRETS_PATH, PEER_TRUSTED, identity_handle},
-    {"POST", REGION_INTRODUCE_PATH, PEER_TRUSTED, region_introduce_handle},
-    {"POST", "/v1/touch", PEER_NODES, touch_handle},
-    {"POST", "/v1/clock", PEER_NODES, clock_handle},
-    {"POST", "/v1/root", PEER_NODES, root_handle},
-    {"POST", "/v1/snapshot", PEER_NODES, snapshot_handle},
-    {"POST", ADMIN_FORWARD_PATH, PEER_NODES, admin_forwarded_handle},
-    {"POST", "/v1/rejoin", PEER_NODES | PEER_NEW, rejoin_handle},
-    {"POST", "/v1/join", PEER_ANYBODY, join_handle},
-    {"GET", "/v1/ca", PEER_ANYBODY, join_ca_handle},
-    {"POST", INVITATION_PATH, PEER_ANYBODY, invitation_handle},
+    {"POST", "/v1/forward", PEER_REGIONS | PEER_NODES, .handle = forward_handle},
+    {"GET", PEER_REGION_PATH, PEER_REGIONS, .handle = region_handle},
+    {"POST", "/v1/replicate", PEER_REGIONS, .handle = replicate_handle},
+    {"POST", "/v1/replicate/for", PEER_NODES, .handle = replicate_for_handle},
+    {"POST", COMPARE_PATH, PEER_REGIONS, .handle = compare_handle},
+    {"POST", COMPARE_PAGE_PATH, PEER_REGIONS, .op = &op_admin_compare_replicas},
+    {"POST", "/v1/promotions/notices", PEER_REGIONS, .op = &op_admin_read_waiting_notices},
+    {"POST", "/v1/promotions/witness", PEER_REGIONS, .op = &op_admin_probe_region},
+    {"POST", "/v1/overview/region", PEER_REGIONS, .op = &op_admin_read_region_status},
+    {"POST", "/v1/overwritten/check", PEER_REGIONS, .op = &op_admin_check_overwrite},
+    {"POST", PRIMARIES_PATH, PEER_REGIONS, .handle = primaries_handle},
+    {"POST", DIRECTORY_PATH, PEER_TRUSTED, .handle = directory_handle},
+    {"POST", "/v1/identities/apply", PEER_TRUSTED, .op = &op_admin_apply_identities},
+    {"POST", "/v1/identities/call", PEER_TRUSTED, .op = &op_admin_change_identities},
+    {"POST", "/v1/identities/end-sessions", PEER_TRUSTED, .op = &op_admin_end_sessions},
+    {"POST", "/v1/identities/secrets", PEER_TRUSTED, .op = &op_admin_find_account_secrets},
+    {"POST", "/v1/regions/introduce", PEER_TRUSTED, .op = &op_admin_introduce_region},
+    {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},
+    {"POST", "/v1/clock", PEER_NODES, .handle = clock_handle},
+    {"POST", "/v1/root", PEER_NODES, .handle = root_handle},
+    {"POST", "/v1/snapshot", PEER_NODES, .handle = snapshot_handle},
+    {"POST", ADMIN_FORWARD_PATH, PEER_NODES, .handle = admin_forwarded_handle},
+    {"POST", "/v1/rejoin", PEER_NODES | PEER_NEW, .op = &op_admin_rejoin_node},
+    {"POST", "/v1/join", PEER_ANYBODY, .op = &op_admin_join_node},
+    {"GET", "/v1/ca", PEER_ANYBODY, .handle = ca_handle},
+    {"POST", INVITATION_PATH, PEER_ANYBODY, .op = &op_admin_fetch_invitation},
 };
 const size_t peer_paths_len = ARRAY_LEN(peer_paths);
 
@@ -104,9 +121,9 @@ static const struct peer_path *find_path(const struct http_request *request) {
     return NULL;
 }
 
-/* The authority says which region and node it is; net/peer_regions.h, which regions we
- * let in, and the group's configuration, which nodes. So a region that was removed is shut out, and
- * a node that was, whatever certificate it still holds: at most it may ask to join again. */
+/* The certificate names the caller's region and node. The list of peers and the Raft configuration
+ * decide whether that name still counts, so a removed region or node is refused whatever
+ * certificate it holds. A removed node may at most ask to join again. */
 static unsigned who_asks(const struct exchange *exchange, const struct service *service) {
     const char *region = exchange_peer_region(exchange);
 
@@ -117,7 +134,7 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
         }
         return service->joins_by_certificate && node != 0 ? PEER_NEW | PEER_ANYBODY : PEER_ANYBODY;
     }
-    /* No certificate is AWS's service. */
+    /* A peer that is AWS has no nodes, so no certificate may carry its name. */
     if (!peer_regions_know(service->regions, region) ||
         peer_regions_have_cloud(service->regions, region)) {
         return PEER_ANYBODY;
@@ -127,13 +144,24 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
                : PEER_TRUSTED | PEER_REGIONS | PEER_ANYBODY;
 }
 
+static void serve(struct exchange *exchange, const struct service *service,
+                  const struct peer_path *row) {
+    if (row->op == NULL) {
+        row->handle(exchange, service);
+    } else if (row->op->admin.site == RUNS_AT_HOME && service->identity_home == NULL) {
+        response_send_text(exchange, 403, "the identities of this region are not shared");
+    } else {
+        request_start_admin(exchange, service, row->op, VIA_PEER, NULL);
+    }
+}
+
 void peer_handle(struct exchange *exchange, void *service) {
     const struct http_request *request = exchange_request(exchange);
     unsigned who = who_asks(exchange, service);
     const struct peer_path *row = find_path(request);
 
     if (row != NULL && (row->who & who) != 0) {
-        row->handle(exchange, service);
+        serve(exchange, service, row);
     } else if ((who & (PEER_NODES | PEER_REGIONS)) == 0) {
         response_send_text(exchange, 403, "the certificate of a peer is needed");
     } else if (row == NULL) {

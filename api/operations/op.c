@@ -2,6 +2,7 @@
 #include "model/partition.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* The table is in order of file names, which is not that of the operations' names. To look at all
  * of its hundred rows costs nothing beside the request. */
@@ -108,3 +109,17 @@ const struct shape op_nothing_shape = {1, NULL, 0};
 #define SHAPE_SELF struct op_tag
 DEFINE_SHAPE(op_tag, OP_TAG)
 #undef SHAPE_SELF
+
+const struct op *op_find_signed(const struct op *const *ops, const char *name, bool ignores_case) {
+    for (; ops != NULL && *ops != NULL; ops++) {
+        if (((*ops)->admin.via & VIA_SIGNATURE) != 0 &&
+            (ignores_case ? strcasecmp : strcmp)((*ops)->name, name) == 0) {
+            return *ops;
+        }
+    }
+    return NULL;
+}
+
+const char *op_admin_path(const struct op *op) {
+    return strchr(op->admin.route, '/');
+}

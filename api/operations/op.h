@@ -3,7 +3,7 @@
  * The pipeline (request.c) reads the table: limits, authentication, decoding and validation,
  * authorisation, then by class: READ runs on the worker over a consistent view; WRITE prepares a
  * command, which is proposed, applied and worded as a reply. A handler never touches HTTP, JSON or
- * policies, and never writes. */
+ * policies, and never writes. An administrative operation runs as a task instead (api/task.h). */
 #ifndef API_OPERATIONS_OP_H
 #define API_OPERATIONS_OP_H
 
@@ -24,6 +24,7 @@
 
 struct json_struct;
 struct pending_changes;
+struct task;
 struct web_identity;
 struct web_providers;
 
@@ -60,10 +61,8 @@ struct op_key_use {
 
 /* Who administers the region, and with which operations. */
 struct op_administration {
-    const char *accounts; /* [api] administrators; NULL: no account administers */
-    /* Returns the operation of a `redoubt:` action in any case, or NULL. The pointer itself is NULL
-     * while signed administration is off. */
-    const struct op *(*of_action)(const char *action);
+    const char *accounts;        /* [api] administrators; NULL: no account administers */
+    const struct op *const *ops; /* ends with NULL; NULL while signed administration is off */
 };
 
 struct op_context;
@@ -180,6 +179,51 @@ typedef enum errc op_reply_fn(struct op_context *context, const void *in,
 /* The service event that a success is besides the call (docs/reference/aws.md 7.2). */
 typedef const char *op_event_fn(const void *in);
 
+typedef enum errc task_fn(struct task *task);
+
+/* The ways in which a request for an administrative operation can arrive. */
+enum op_via {
+    VIA_SIGNATURE = 1, /* at the API, where policies decide */
+    VIA_SOCKET = 2,    /* at the node's socket, whose users may do everything */
+    VIA_NODE = 4,      /* from another node of the region, which has admitted the caller */
+    VIA_PEER = 8,      /* at a path that a listener serves to other regions or to anybody */
+};
+
+/* The node that runs an administrative operation. */
+enum op_site {
+    RUNS_AT_LEADER,
+    RUNS_HERE,
+    RUNS_AT_LEADER_IF_ANY, /* on the node that was asked, if no leader answers */
+    RUNS_AT_NAMED_NODE,    /* on the node in the member `id`, or else on the node that was asked */
+    RUNS_AT_HOME,          /* on the leader of the identities' home region */
+};
+
+/* The parts of a row that only administrative operations have. */
+struct op_admin {
+    const char *route; /* the method and the path at the socket and between nodes */
+    unsigned via;      /* bits of enum op_via */
+    enum op_site site;
+    task_fn *run;
+    /* Runs on every node that the request passes, before the site is chosen. It has no view of the
+     * state, and must not wait. May be NULL. */
+    task_fn *check;
+    /* Describes the answer in place of `out`, if other C code reads the same struct. With neither,
+     * the answer is {"done": true}. */
+    const struct json_struct *report;
+    /* The name in the audit records of unsigned requests, if it differs from the operation's. */
+    const char *event;
+    /* Policies see the node in the member `id` as the resource, in place of a region. */
+    bool is_about_node;
+    /* The task starts without a read barrier, so it does not wait for a quorum. A signed read is
+     * then also authorized by the node's own state. */
+    bool skips_barrier;
+    /* The operation is refused while no audit sink works. All signed requests are, but most
+     * requests at the socket are not, because they may be needed to repair the node. */
+    bool needs_audit_sink;
+    /* A node without the root key may pass this change on. */
+    bool allows_sealed_sender;
+};
+
 struct op {
     const char *name;
     enum aws_service_id service;
@@ -209,9 +253,7 @@ struct op {
     /* READ that is never of an older state. The trail shows its reply too, as far as it is no
      * secret. */
     bool gives_credentials;
-    /* An administrator's: the pipeline decides who may, and api/administration.h does it. What it
-     * answers; NULL: of any other operation. */
-    const struct json_struct *administration;
+    struct op_admin admin; /* only with the service AWS_REDOUBT */
     /* Whoever may call this administrative operation can become the root of any account. The caller
      * also needs `iam:*` on every resource (api/access/admin_access.h). */
     bool equals_root;
@@ -228,6 +270,12 @@ extern const size_t op_table_len;
 
 /* NULL for an unknown name. */
 const struct op *op_find(enum aws_service_id service, const char *name);
+
+/* Returns the operation of `ops` that signed requests can call by this name, or NULL. Policies
+ * spell names in any case. `ops` may be NULL. */
+const struct op *op_find_signed(const struct op *const *ops, const char *name, bool ignores_case);
+
+const char *op_admin_path(const struct op *op);
 
 /* --- an operation's file ---
  *
@@ -268,9 +316,12 @@ const struct op *op_find(enum aws_service_id service, const char *name);
 #define OP_IN(LIST)                                                                                \
     DECLARE_SHAPE_STRUCT(in, LIST)                                                                 \
     OP_SHAPE(in, struct in, OP_FIELD_IN, LIST)
+/* Makes `name`_shape from some members of struct in, for a file with several operations. */
+#define OP_IN_SUBSET(name, LIST) OP_SHAPE(name, struct in, OP_FIELD_IN, LIST)
 #define OP_OUT(LIST)                                                                               \
     DECLARE_SHAPE_STRUCT(out, LIST)                                                                \
     OP_SHAPE(out, struct out, OP_FIELD_OUT, LIST)
+#define OP_OUT_SUBSET(name, LIST) OP_SHAPE(name, struct out, OP_FIELD_OUT, LIST)
 #define OP_PART(LIST)                                                                              \
     DECLARE_SHAPE_STRUCT(part, LIST)                                                               \
     OP_SHAPE(part, struct part, OP_FIELD_PART, LIST)
@@ -300,6 +351,7 @@ const struct op *op_find(enum aws_service_id service, const char *name);
 #define OP_SERVICE_secretsmanager AWS_SECRETSMANAGER
 #define OP_SERVICE_sts            AWS_STS
 #define OP_SERVICE_kms            AWS_KMS
+#define OP_SERVICE_redoubt        AWS_REDOUBT
 
 /* --- what patterns of the service's model are made of --- */
 
@@ -351,5 +403,13 @@ MUSTCHECK enum errc op_propose(struct op_context *context, enum command_type typ
  * signed for; static. */
 const char *op_partition(const struct op_context *context);
 struct opt_int op_time(bool present, int64_t ms);
+
+static inline struct opt_int op_int(int64_t value) {
+    return (struct opt_int){.present = true, .value = value};
+}
+
+static inline struct opt_bool op_bool(bool value) {
+    return (struct opt_bool){.present = true, .value = value};
+}
 
 #endif

@@ -539,3 +539,14 @@ const char *shape_text(const struct shape *shape, const void *in, unsigned flags
     }
     return NULL;
 }
+
+const char **shape_member(const struct shape *shape, const void *in, const char *wire) {
+    for (size_t i = 0; in != NULL && i < shape->n_fields; i++) {
+        const struct field *field = &shape->fields[i];
+
+        if (field->kind == FIELD_STR && strcmp(field->wire, wire) == 0) {
+            return (const char **)((uintptr_t)in + field->offset);
+        }
+    }
+    return NULL;
+}

@@ -99,6 +99,9 @@ enum field_flags {
     F_UNTOLD =
         2048, /* a STR that no audit record and no error has, although the API does not mark it */
     F_REFUSED = 4096, /* SHAPE_REFUSED */
+    /* The next two flags are for administrative operations (api/request_admin.c). */
+    F_HEX_ID = 8192, /* a STR of 16 hexadecimal digits, such as a node's id */
+    F_LOCAL = 16384, /* a STR that is ignored unless it comes from the socket or another node */
 };
 
 struct str_rule {
@@ -174,6 +177,9 @@ MUSTCHECK enum errc shape_decode(const struct shape *shape, const uint8_t *body,
 /* The first top-level STR member with one of these flags (F_SECRET_ID, F_NAME): what the request is
  * about. NULL: no such member, or absent. Borrowed. */
 const char *shape_text(const struct shape *shape, const void *in, unsigned flags);
+/* Returns the location of the top-level STR member with this name, or NULL if there is none. */
+const char **shape_member(const struct shape *shape, const void *in, const char *wire);
+
 /* Its value is in no error, log or audit record. */
 bool field_is_sensitive(const struct field *field);
 /* `at` is where the member lies, in a struct of its shape. */

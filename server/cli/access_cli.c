@@ -1,8 +1,6 @@
 /* `redoubt access check`: explains whether a user or role may call an action. */
 #include "api/operations/op.h"
 #include "base/print.h"
-#include "model/partition.h"
-#include "model/policy_principal.h"
 #include "server/cli/default_account.h"
 #include "server/command/colour.h"
 
@@ -32,19 +30,9 @@ static enum errc set_action(struct cli *cli, struct err *err) {
 
 static enum errc explain_for(struct cli *cli, const char *arn, json_t **ret, struct err *err) {
     const char *resource = arg_given(cli, "resource") ? arg_text(cli, "resource") : "*";
-    struct policy_principal principal;
 
     member_set_text(cli->request, "principal", arn);
     member_set_text(cli->request, "resource", strcmp(resource, "*") != 0 ? resource : NULL);
-    /* The server looks a name up among existing secrets. A real CreateSecret is instead checked
-     * against the future ARN, whose suffix is still unknown. */
-    if (member_is(cli->request, "action", "secretsmanager:CreateSecret") &&
-        strpbrk(resource, ":*") == NULL && policy_principal_read(arn, &principal)) {
-        member_set(cli->request, "resource",
-                   json_sprintf("arn:%s:secretsmanager:%s:%s:secret:%s-??????",
-                                partition_of_region(cli->server.region), cli->server.region,
-                                principal.account, resource));
-    }
     return server_call(&cli->server, "ExplainAccess", cli->request, ret, err);
 }
 

@@ -1,6 +1,6 @@
 /* `redoubt health`: a readiness or liveness probe for containers and scripts. */
-#include "api/admin/admin_wire.h"
 #include "api/health.h"
+#include "api/status/node_report.h"
 #include "base/print.h"
 #include "net/http_call.h"
 #include "server/cli/server_place.h"

@@ -1,5 +1,5 @@
 /* `redoubt node`: the commands that ask a running server about the region's members. */
-#include "api/admin/admin_wire.h"
+#include "api/status/node_report.h"
 #include "base/node_id.h"
 #include "base/print.h"
 #include "cluster/raft/transport/member.h"

@@ -1,7 +1,7 @@
 #include "server/command/client.h"
 
-#include "api/admin/admin_request.h"
-#include "api/admin/invitation_endpoint.h"
+#include "api/listeners/admin_listener.h"
+#include "api/protocol/admin_wire.h"
 #include "model/json_guard.h"
 #include "server/command/members.h"
 #include "server/command/signed_client.h"
@@ -12,31 +12,17 @@
 
 enum { TRIES = 20, RETRY_MS = 500, HTTP_UNAVAILABLE = 503 };
 
-/* How an operation is addressed on the socket, and whether it also accepts signed requests. */
-struct route {
-    const char *method, *path;
-    bool may_be_signed;
-};
-
-static bool find_route(const char *operation, struct route *ret) {
-    for (size_t i = 0; i < admin_rows_len; i++) {
-        const struct admin_row *row = &admin_rows[i];
-        const char *name = row->op != NULL ? row->op->name : row->event;
-        if (strcmp(row->path, INVITATION_LIST_PATH) == 0) {
-            name = "ListInvitations";
-        }
-        if (row->is_local && name != NULL && strcmp(name, operation) == 0) {
-            *ret = (struct route){row->method, row->path, row->op != NULL};
-            return true;
+static const struct op *find_operation(const char *name) {
+    for (const struct op *const *op = admin_ops; *op != NULL; op++) {
+        if (((*op)->admin.via & VIA_SOCKET) != 0 && strcmp((*op)->name, name) == 0) {
+            return *op;
         }
     }
-    return false;
+    return NULL;
 }
 
 bool server_has_operation(const char *operation) {
-    struct route route;
-
-    return find_route(operation, &route);
+    return find_operation(operation) != NULL;
 }
 
 enum errc server_open_local(struct server *server, const char *path, struct err *err) {
@@ -80,9 +66,10 @@ static void write_request(struct buf *out, const json_t *request) {
     buf_append_str(out, "}");
 }
 
-static enum errc send_local(const struct server *server, const struct route *route,
+static enum errc send_local(const struct server *server, const struct op *op,
                             const struct buf *body, struct http_answer *answer, struct err *err) {
     const char *data = server->config->data;
+    const bool is_get = strncmp(op->admin.route, "GET ", 4) == 0;
     char socket_path[PATH_MAX];
     int status = 0;
     enum errc code;
@@ -90,9 +77,8 @@ static enum errc send_local(const struct server *server, const struct route *rou
     if (!admin_client_path(data, socket_path, sizeof(socket_path))) {
         return err_set(err, ERR_IO, "the path of the data folder is too long");
     }
-    code = admin_client_call(socket_path, route->method, route->path,
-                             strcmp(route->method, "GET") != 0 ? body : NULL, &answer->body,
-                             &status, err);
+    code = admin_client_call(socket_path, is_get ? "GET" : "POST", op_admin_path(op),
+                             is_get ? NULL : body, &answer->body, &status, err);
     answer->status = status;
     return code == ERR_UNAVAILABLE
                ? err_set(err, code, "no server runs on %s. Start the node, and try again", data)
@@ -102,18 +88,18 @@ static enum errc send_local(const struct server *server, const struct route *rou
 static enum errc send_request(const struct server *server, const char *operation,
                               const json_t *request, struct http_answer *answer, struct err *err) {
     AUTO(buf_fini) struct buf body;
-    struct route route;
+    const struct op *op = find_operation(operation);
 
-    CHECK(find_route(operation, &route));
+    CHECK(op != NULL);
     buf_init(&body, LIMIT_HTTP_BODY);
     write_request(&body, request);
     if (body.failed) {
         return err_set(err, ERR_INVALID_PARAMETER, "the input is too long for one request");
     }
     if (server->endpoint == NULL) {
-        return send_local(server, &route, &body, answer, err);
+        return send_local(server, op, &body, answer, err);
     }
-    if (!route.may_be_signed) {
+    if ((op->admin.via & VIA_SIGNATURE) == 0) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "this command does not work through --endpoint. Run it on a node, with "
                        "--config FILE");

@@ -1,6 +1,6 @@
 #include "server/command/socket_client.h"
 
-#include "api/admin/admin_wire.h"
+#include "api/protocol/admin_wire.h"
 #include "base/limits.h"
 #include "base/local_socket.h"
 

@@ -2,9 +2,9 @@
  * told of it. */
 #include "server/dev/dev_internal.h"
 
-#include "api/admin/faults_endpoint.h"
 #include "base/local_socket.h"
 #include "base/print.h"
+#include "net/link_faults_json.h"
 #include "server/command/socket_client.h"
 
 #include <errno.h>

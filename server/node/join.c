@@ -1,6 +1,6 @@
 #include "server/node/join.h"
 
-#include "api/admin/admin_wire.h"
+#include "api/status/node_report.h"
 #include "base/bytes.h"
 #include "base/crashpoint.h"
 #include "base/folder.h"

@@ -1,4 +1,5 @@
 /* `redoubt join`: sets this machine up from an invitation. */
+#include "api/admin/invitations.h"
 #include "base/print.h"
 #include "base/text_file.h"
 #include "crypto/key_file.h"
@@ -49,7 +50,7 @@ static enum errc fetch(const struct site *site, const struct invitation *invitat
                              .region = invitation->region,
                              .ca_path = site_path(site, AUTHORITY, ca),
                              .method = "POST",
-                             .path = "/v1/invitation",
+                             .path = INVITATION_PATH,
                              .body = &(struct buf){.data = ticket, .len = sizeof(ticket)},
                              .timeout_ms = CALL_MS};
     enum errc code;

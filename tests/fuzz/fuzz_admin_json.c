@@ -1,20 +1,25 @@
-/* Messages of the administrator's API, which other regions and releases write too: whatever comes
- * in is refused with a sentence, or is written again as it is then read again. The first byte says
- * which message it is. */
-#include "api/admin/promotion_notices.h"
-#include "api/admin/region_wire.h"
+/* Fuzzes the requests and reports of administration, which other regions and releases also write.
+ * An input is either refused with a message, or it survives being written and read again.
+ *
+ * The first byte selects the message. '0' stands for the requests of all operations, and the
+ * following digits stand for `tables`. */
+#include "api/listeners/admin_listener.h"
+#include "api/protocol/admin_wire.h"
+#include "api/restore/restore_report.h"
+#include "api/status/backup_report.h"
 #include "api/status/key_report.h"
+#include "api/status/node_report.h"
 #include "api/status/replication_report.h"
 #include "api/status/rotation_report.h"
 #include "replication/compare_report.h"
+#include "replication/failover_report.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 static const struct json_struct *const tables[] = {
-    &admin_ask_json,     &compare_page_json,  &region_rows_json, &admin_status_json,
-    &failover_page_json, &key_status_json,    &region_ties_json, &replication_json,
-    &rotation_page_json, &notices_state_json,
+    &compare_page_json, &backup_status_json, &admin_status_json, &failover_page_json,
+    &key_status_json,   &restore_page_json,  &replication_json,  &rotation_page_json,
 };
 
 /* Appends what was read. */
@@ -31,32 +36,73 @@ static enum errc read_and_write(const struct json_struct *table, const uint8_t *
         json_struct_write(out, table, value);
         CHECK(!out->failed);
     }
-    if (table == &admin_ask_json) {
-        admin_ask_fini(value);
-    } else if (table == &compare_page_json) {
+    if (table == &compare_page_json) {
         compare_page_fini(value);
-    } else if (table == &region_rows_json) {
-        region_rows_fini(value);
     }
     free(value);
     return code;
 }
 
+static void check_report(const struct json_struct *table, const uint8_t *data, size_t size,
+                         struct buf *once, struct buf *twice) {
+    if (read_and_write(table, data, size, once) == OK) {
+        CHECK(read_and_write(table, once->data, once->len, twice) == OK);
+        CHECK(once->len == twice->len && memcmp(once->data, twice->data, once->len) == 0);
+    }
+}
+
+/* Appends the request in the form in which a node passes it on to the leader. */
+static enum errc decode_and_write(const struct shape *shape, const uint8_t *data, size_t size,
+                                  struct buf *out) {
+    struct arena arena;
+    struct err err = {.code = OK};
+
+    arena_init(&arena, LIMIT_ADMIN_ARENA);
+    void *in = arena_alloc(&arena, shape->size);
+    CHECK(in != NULL);
+    const enum errc code = shape_decode(shape, data, size, &quotas_default, &arena, in, &err);
+    CHECK(code == OK ||
+          ((code == ERR_SERIALIZATION || code == ERR_VALIDATION || code == ERR_MALFORMED) &&
+           err.message[0] != '\0'));
+    buf_reset(out);
+    if (code == OK) {
+        buf_append_u8(out, '{');
+        (void)admin_members_write(out, shape, in, F_NONE);
+        buf_append_u8(out, '}');
+        CHECK(!out->failed);
+    }
+    arena_fini(&arena);
+    return code;
+}
+
+static void check_requests(const uint8_t *data, size_t size, struct buf *once, struct buf *twice) {
+    for (const struct op *const *op = admin_ops; *op != NULL; op++) {
+        if ((*op)->in == NULL || decode_and_write((*op)->in, data, size, once) != OK) {
+            continue;
+        }
+        /* Empty texts are not passed on, so the leader can miss a required member. */
+        const enum errc code = decode_and_write((*op)->in, once->data, once->len, twice);
+        CHECK(code == OK || code == ERR_VALIDATION);
+        CHECK(code != OK ||
+              (once->len == twice->len && memcmp(once->data, twice->data, once->len) == 0));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    const struct json_struct *table;
     struct buf once, twice;
 
     if (size == 0 || size > LIMIT_HTTP_BODY) {
         return 0;
     }
-    table = tables[(uint8_t)(data[0] - '0') % ARRAY_LEN(tables)];
+    const size_t choice = (uint8_t)(data[0] - '0') % (ARRAY_LEN(tables) + 1);
     buf_init(&once, 8 * LIMIT_HTTP_BODY);
     buf_init(&twice, 8 * LIMIT_HTTP_BODY);
-    if (read_and_write(table, data + 1, size - 1, &once) == OK) {
-        CHECK(read_and_write(table, once.data, once.len, &twice) == OK);
-        CHECK(once.len == twice.len && memcmp(once.data, twice.data, once.len) == 0);
+    if (choice == 0) {
+        check_requests(data + 1, size - 1, &once, &twice);
+    } else {
+        check_report(tables[choice - 1], data + 1, size - 1, &once, &twice);
     }
     buf_fini(&once);
     buf_fini(&twice);

@@ -31,7 +31,7 @@ SOCKET_ONLY = {"AddRegion": "not served to signed requests"}
 # These changes run after the others and in this order, because they disturb the region.
 LAST = ("PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing.
-SOCKET_READS = ("/v1/invitations/list",)
+SOCKET_READS = ("/v1/invitations/list", "/v1/faults")
 
 
 @dataclasses.dataclass
@@ -46,12 +46,19 @@ class Operation:
 
 
 def socket_rows():
-    """Returns the socket's rows of the table as (method, path, event, operation). The last two may be empty."""
-    paths = {name: path for header in API.rglob("*.h") for name, path in re.findall(r'#define (\w+_PATH)\s+"(.*)"', header.read_text())}
-    table = (API / "listeners" / "admin_table.c").read_text()
-    rows = re.findall(r'\{"(GET|POST)",\s+([^,]+),\s+(true|false),(?:\s+\w+,){3}\s+(?:NULL|"(\w+)"),\s+\w+,\s+(?:NULL|ADMIN_\w+\(\s*"(\w+)")', table)
-    assert len(rows) == len(re.findall(r'\{"[A-Z]+",', table)), "the pattern misses a row of the table"
-    return [(method, paths.get(path, path.strip('"')), event, name) for method, path, is_local, event, name in rows if is_local == "true"]
+    """Returns the operations that the socket serves as (method, path, event, operation).
+
+    The event is empty for a read, and the operation is empty if it cannot be signed.
+    """
+    sources = "".join(source.read_text() for source in sorted((API / "admin").glob("*.c")))
+    rows = re.findall(r'(ADMIN|FAILOVER)_OP\((READ|WRITE),\s+"(\w+)",\s+"(GET|POST) ([^,]*),([^)]+)\)', sources)
+    assert len(rows) == len(re.findall(r"\bX\((?!name)", (API / "admin" / "admin_ops.def").read_text())), "the pattern misses an operation"
+    found = []
+    for family, kind, name, method, path, via in rows:
+        is_for_administrators = family == "FAILOVER" or "FOR_ADMINISTRATORS" in via
+        if is_for_administrators or "SOCKET" in via:
+            found.append((method, path.strip('" '), name if kind == "WRITE" else "", name if is_for_administrators or "SIGNATURE" in via else ""))
+    return found
 
 
 @pytest.fixture(scope="module")

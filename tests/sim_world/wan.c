@@ -287,7 +287,7 @@ static void door_propose(struct delivery *delivery) {
          "a proposal");
 }
 
-/* As api/admin/compare_endpoints.c does it, at one go. */
+/* Answers like api/peer/compare_endpoint.c, but in a single turn. */
 static void answer_comparison(struct delivery *delivery) {
     struct region *region = delivery->to;
     struct view *view = view_new(region->group.nodes[delivery->node].engine);

@@ -17,8 +17,12 @@
 #include "api/access/copy_access.h"
 #include "api/access/signer.h"
 #include "api/access/user_groups.h"
-#include "api/admin/replication_endpoint.h"
+#include "api/admin_effects.h"
 #include "api/kms/op_kms.h"
+#include "api/listeners/admin_listener.h"
+#include "api/peer/compare_endpoint.h"
+#include "api/peer/directory_endpoint.h"
+#include "api/peer/primaries_endpoint.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "base/limits.h"
@@ -27,14 +31,8 @@
 #include "storage/directory.h"
 #include "storage/vault.h"
 #include "tests/unit/api/state_fakes.h"
-#include "tests/unit/support/administration_fake.h"
-#include "tests/unit/support/backup_endpoint_fake.h"
+#include "tests/unit/support/admin_ops_fake.h"
 #include "tests/unit/support/command_table_fake.h"
-#include "tests/unit/support/compare_endpoint_fake.h"
-#include "tests/unit/support/directory_endpoint_fake.h"
-#include "tests/unit/support/failover_pages_fake.h"
-#include "tests/unit/support/identity_endpoint_fake.h"
-#include "tests/unit/support/rotation_endpoint_fake.h"
 
 /* --- the fakes --- */
 
@@ -264,20 +262,24 @@ enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     return fake.call;
 }
 
-/* Rows of the administrator's listener that have tests of their own. */
-void replication_regions_run(struct admin_request *admin) {
+/* These parts have tests of their own. */
+void admin_forwarded_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
-void replication_links_run(struct admin_request *admin) {
+void compare_handle(struct exchange *exchange, const struct service *at) {
     fail();
+}
+void directory_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void primaries_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+enum errc admin_effects_check(struct op_context *context, const struct service *at, void *in) {
+    fail();
+    return ERR_ACCESS_DENIED;
 }
 
-/* Of the administrator's row for faults, which has its own tests. */
-bool peer_client_knows(const struct peer_client *client, const char *region) {
-    return false;
-}
-void peer_client_wake(struct peer_client *client) {
-}
 void peer_client_cancel(struct peer_client *client, struct peer_call *call) {
     atomic_store(&call->is_cancelled, true);
 }
@@ -339,9 +341,6 @@ enum errc kms_target(struct op_context *context, const void *in, struct op_targe
 }
 enum errc view_level(const struct view *view, unsigned *ret) {
     *ret = command_levels.newest;
-    return OK;
-}
-enum errc view_join_tokens(const struct view *view, Redoubt__JoinTokens **ret) {
     return OK;
 }
 enum errc user_groups_read(struct op_context *context, const Redoubt__User *user,

@@ -20,7 +20,7 @@ static int64_t failover_heard_ms = 2000;
 /* One replica of a lost region, in the first page of two. */
 enum errc failover_page_load(const struct view *view, enum failover_list list, const char *region,
                              const char *after, struct failover_page *ret) {
-    assert_string_equal(region, "eu-west-1");
+    assert_string_equal(region, list == FAILOVER_STALE ? "" : "eu-west-1");
     if (after[0] == '\0') {
         ret->rows[0].ref = (struct failover_ref){"123456789012", "a/b-c", "AbCdEf"};
         ret->rows[0].revision = 7;

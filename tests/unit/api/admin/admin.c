@@ -1,7 +1,8 @@
 /* The administrator's listener and the leader's part of joining, from a request to its answer, over
  * fakes of the HTTP listener, the node, the peer client and the store: who may ask for what, where
  * it is done, what is said, and that every admin request is answered once and freed. */
-#include "api/admin/admin_request.h"
+#include "api/status/node_report.h"
+#include "model/json_text.h"
 #include "tests/unit/api/admin/admin_rig.h"
 
 /* --- at the administrator's listener --- */
@@ -86,8 +87,9 @@ static void test_a_change_goes_to_the_leader(void **state) {
     assert_true(fake.call->send_once);
     assert_memory_equal(fake.call->body.data, "POST /v1/members/promote HTTP/1.1\r\n", 35);
     assert_true(call_has("\r\n\r\n{\"id\":\"0000000000000033\",\"by\":\"uid 1000/\"}"));
-    answered(OK, 409, "{\"error\":\"busy\",\"reason\":\"another change runs\"}");
-    expect(409, "another change runs");
+    answered(OK, 503, "{\"error\":\"busy\",\"reason\":\"another change runs\"}");
+    expect(503, "\"error\":\"busy\"");
+    expect(503, "another change runs");
 }
 
 /* A kept connection may be closed just as the question comes. */
@@ -118,23 +120,29 @@ static void test_what_comes_back_without_an_answer(void **state) {
     }
 }
 
-/* Nothing has reached it: whoever leads next is asked, but not for ever. */
-static void test_a_leader_that_is_gone(void **state) {
-    unsigned tries = 1;
+/* The first retry follows at once, and the later retries after a pause. */
+static void wait_for_the_retry(void) {
+    if (fake.ticket == NULL && exchange.replies == 0) {
+        some_time_passes();
+    }
+}
 
+static void expect_the_search_to_end(void) {
+    expect(503, "\"error\":\"unavailable\"");
+    expect(503, "reaches no leader of us-east-1");
+    assert_in_range(fake.passed_ms, LIMIT_ELECTION_WAIT_MS, LIMIT_ELECTION_WAIT_MS + 100);
+}
+
+/* The call was never sent, so the next leader is asked, for as long as an election may take. */
+static void test_a_leader_that_is_gone(void **state) {
     ask("POST", "/v1/members/transfer", "{}");
-    for (;;) {
+    while (exchange.replies == 0 && fake.passed_ms < LIMIT_ADMIN_MS) {
         leader_is(OK, OTHER);
         fake.call->is_unsent = true;
         answered(ERR_REGION_UNREACHABLE, 0, "");
-        if (exchange.replies > 0) {
-            break;
-        }
-        some_time_passes();
-        tries++;
+        wait_for_the_retry();
     }
-    assert_in_range(tries, 2, 20);
-    expect(503, "The leader cannot be reached from here.");
+    expect_the_search_to_end();
 }
 
 /* A leader that is to be removed hands over, and says that it does not lead: the next one is asked.
@@ -144,7 +152,6 @@ static void test_the_next_leader_is_asked(void **state) {
     leader_is(OK, OTHER);
     answered(OK, 421, "{\"error\":\"not_leader\"}");
     assert_int_equal(exchange.replies, 0);
-    some_time_passes();
     leader_is(OK, SELF);
     changed(ERR_NOT_LEADER, "");
     assert_int_equal(exchange.replies, 0);
@@ -154,24 +161,22 @@ static void test_the_next_leader_is_asked(void **state) {
     expect(200, "done");
 }
 
-static void test_not_for_ever(void **state) {
-    unsigned tries = 1;
-
-    ask("POST", "/v1/members/transfer", "{}");
+static void meet_a_former_leader(void) {
     leader_is(OK, OTHER);
     answered(OK, 421, "{\"error\":\"not_leader\"}");
-    while (exchange.replies == 0) {
-        some_time_passes();
-        leader_is(OK, OTHER);
-        answered(OK, 421, "{\"error\":\"not_leader\"}");
-        tries++;
+}
+
+static void test_not_for_ever(void **state) {
+    ask("POST", "/v1/members/transfer", "{}");
+    while (exchange.replies == 0 && fake.passed_ms < LIMIT_ADMIN_MS) {
+        meet_a_former_leader();
+        wait_for_the_retry();
     }
-    expect(503, "\"error\":\"unavailable\"");
-    assert_in_range(tries, 2, 20);
+    expect_the_search_to_end();
     assert_int_equal(setup(NULL), 0);
     ask("POST", "/v1/members/transfer", "{}");
-    leader_is(OK, OTHER);
-    answered(OK, 421, "{\"error\":\"not_leader\"}");
+    meet_a_former_leader();
+    meet_a_former_leader();
     fake.timer_runs = false; /* the deadline comes first */
     fake.timer.run(fake.timer.arg);
     expect(504, "outcome_unknown");
@@ -213,8 +218,7 @@ static void test_bad_requests(void **state) {
                                          "{\"id\":\"33\"}",
                                          "{\"id\":\"0000000000000000\"}",
                                          "{\"id\":\"000000000000003g\"}",
-                                         "{}",
-                                         "{\"id\":\"0000000000000033\",\"lifetime\":-1}"};
+                                         "{}"};
 
     for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
         assert_int_equal(setup(NULL), 0);
@@ -223,7 +227,7 @@ static void test_bad_requests(void **state) {
     }
     assert_int_equal(setup(NULL), 0);
     ask("POST", "/v1/members/promote", "{}");
-    expect(400, "id: of which node?");
+    expect(400, "'id'");
     assert_int_equal(setup(NULL), 0);
     ask("GET", "/v1/members/promote", "");
     expect(404, "not_found");
@@ -262,36 +266,6 @@ static void test_a_token_is_shown_once_and_stored_as_digest(void **state) {
     assert_string_equal(text, token);
 }
 
-/* --- no memory for the answer --- */
-
-static void reply_without_memory(struct admin_request *admin) {
-    const struct buf body = {.failed = true};
-
-    admin_reply(admin, &body);
-}
-
-static void write_then_reply(struct admin_request *admin) {
-    Redoubt__SetLevel command = REDOUBT__SET_LEVEL__INIT;
-
-    admin_propose(admin, COMMAND_SET_LEVEL, &command.base, reply_without_memory);
-}
-
-/* Nothing happened, or it did: only the first may be told as a failure. */
-static void test_an_answer_that_cannot_be_made(void **state) {
-    static const struct admin_row read = {.path = "/read", .run = reply_without_memory};
-    static const struct admin_row write = {.path = "/write", .run = write_then_reply};
-    struct admin_ask ask = {.id = 0};
-
-    admin_begin(&exchange, &service, &read, &ask, false);
-    leader_is(OK, SELF);
-    expect(503, "out of memory");
-    assert_int_equal(setup(NULL), 0);
-    admin_begin(&exchange, &service, &write, &ask, false);
-    leader_is(OK, SELF);
-    committed(OK, OK, NULL);
-    expect(504, "outcome_unknown");
-}
-
 static void test_no_token(void **state) {
     ask("POST", "/v1/tokens", "");
     leader_is(OK, SELF);
@@ -299,10 +273,8 @@ static void test_no_token(void **state) {
     committed(OK, ERR_LIMIT_EXCEEDED, "too many of them");
     expect(409, "too many of them");
     assert_int_equal(setup(NULL), 0);
-    fake.status.level = 2;
-    ask("POST", "/v1/tokens", "");
-    leader_is(OK, SELF);
-    expect(409, "raise-level");
+    ask("POST", "/v1/tokens", "{\"lifetime\":-1}");
+    expect(400, "lifetime");
     assert_int_equal(setup(NULL), 0);
     ask("POST", "/v1/tokens", "{\"lifetime\":10000000}");
     expect(400, "lifetime");
@@ -388,20 +360,20 @@ static void test_forwarded_is_done_or_sent_back(void **state) {
 #define TOKEN "abababababababababababababababababababababababababababababababab"
 
 static char *join_body(bool with_request) {
-    struct admin_ask ask = {.id = NEW, .address = LISTENERS, .token = TOKEN};
     struct buf request, body;
     struct err err;
     char *text;
 
     buf_init(&request, 8192);
     buf_init(&body, 16384);
+    buf_append_str(&body, "{\"id\":\"0000000000000033\",\"address\":\"" LISTENERS
+                          "\",\"token\":\"" TOKEN "\"");
     if (with_request) {
         (void)unlink(pki.key);
         assert_int_equal(tls_request_create(pki.key, &request, &err), OK);
-        buf_append_u8(&request, '\0');
-        ask.request = (char *)request.data;
+        json_text_behind(&body, ",\"request\":", request.data, request.len);
     }
-    admin_ask_write(&body, &ask);
+    buf_append_u8(&body, '}');
     assert_false(body.failed);
     text = strndup((const char *)body.data, body.len);
     assert_non_null(text);
@@ -481,7 +453,7 @@ static void test_an_invented_token_reaches_no_log(void **state) {
 
     knock("", 0, "POST", "/v1/join", body);
     leader_is(OK, SELF);
-    expect(403, "join token is unknown");
+    expect(403, "The join token is unknown");
     assert_null(fake.proposal);
 }
 
@@ -657,7 +629,6 @@ int main(void) {
         T(test_the_deadline_answers),
         T(test_bad_requests),
         T(test_a_token_is_shown_once_and_stored_as_digest),
-        T(test_an_answer_that_cannot_be_made),
         T(test_no_token),
         T(test_who_may_use_what),
         T(test_anybody_sees_the_authority),

@@ -89,7 +89,7 @@ static void test_a_node_that_joins(void **state) {
         if (i > 0) {
             leader_is(OK, SELF);
         }
-        expect(i == 0 ? 400 : 403, i == 0 ? "id" : "join token is unknown");
+        expect(i == 0 ? 400 : 403, i == 0 ? "id" : "The join token is unknown");
         assert_int_equal(audit.submitted, 0);
         assert_int_equal(audit_setup(NULL), 0);
     }
@@ -142,8 +142,8 @@ static void test_no_identities_without_a_sink(void **state) {
     audit.is_idle = true;
     ask("POST", "/v1/identities/call", "{\"how\":\"CreateAccessKey\"}");
     leader_is(OK, SELF);
-    recorded(ERR_UNRECORDED);
     expect(503, "The audit trail cannot be written");
+    assert_int_equal(audit.submitted, 0);
 }
 
 /* The deadline is over, the record under way, and then the change comes back. */

@@ -1,6 +1,6 @@
-/* What the tests of the administrator's listener put in the place of the folders below it: the HTTP
- * listener, the node, the peer client, the store; and of the pipeline beside it. For one program
- * only: it defines functions. */
+/* Replaces the HTTP listener, the node, the peer client and the store below the administrative
+ * operations. The program also links the real functions, and the linker prefers these definitions
+ * (tests/CMakeLists.txt). Include this header in one file of a program only. */
 #ifndef TESTS_UNIT_API_ADMIN_ADMIN_FAKES_H
 #define TESTS_UNIT_API_ADMIN_ADMIN_FAKES_H
 
@@ -13,22 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/admin/replication_endpoint.h"
-#include "api/peer/replicate_endpoint.h"
-#include "api/peer/snapshot_endpoint.h"
-#include "api/peer/touch_endpoint.h"
-#include "api/request_metrics.h"
-#include "api/request_state.h"
+#include "api/request.h"
+#include "cluster/root_key/root_key_manager.h"
 #include "crypto/digest.h"
+#include "storage/directory.h"
 #include "tests/unit/api/state_fakes.h"
-#include "tests/unit/support/administration_fake.h"
-#include "tests/unit/support/backup_endpoint_fake.h"
-#include "tests/unit/support/command_table_fake.h"
-#include "tests/unit/support/compare_endpoint_fake.h"
-#include "tests/unit/support/directory_endpoint_fake.h"
 #include "tests/unit/support/failover_pages_fake.h"
-#include "tests/unit/support/identity_endpoint_fake.h"
-#include "tests/unit/support/rotation_endpoint_fake.h"
 
 #define SELF      UINT64_C(0x11)
 #define OTHER     UINT64_C(0x22)
@@ -54,6 +44,8 @@ static struct {
     struct worker_timer timer; /* the deadline */
     bool timer_runs;
     struct worker_timer again;
+    unsigned again_ms;
+    uint64_t passed_ms;
     bool again_runs;
     struct ticket *ticket;
     struct node_change *change;
@@ -117,6 +109,7 @@ struct worker_timer *worker_timer_start(struct worker *worker, unsigned ms, void
     assert_false(*runs);
     *timer = (struct worker_timer){run, arg};
     *runs = true;
+    fake.again_ms = is_deadline ? fake.again_ms : ms;
     return timer;
 }
 void worker_timer_cancel(struct worker_timer *timer) {
@@ -185,12 +178,6 @@ enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     fake.call = fake.refuse == OK ? call : NULL;
     return fake.refuse;
 }
-/* Of the row for faults, which has its own tests. */
-bool peer_client_knows(const struct peer_client *client, const char *region) {
-    return false;
-}
-void peer_client_wake(struct peer_client *client) {
-}
 struct view *view_new(struct engine *engine) {
     fake.views++;
     return (struct view *)&fake;
@@ -199,6 +186,10 @@ void view_free(struct view *view) {
     fake.views--;
 }
 enum errc view_applied(const struct view *view, uint64_t *ret) {
+    return OK;
+}
+enum errc view_directory(const struct view *view, Redoubt__Directory **ret) {
+    *ret = NULL;
     return OK;
 }
 enum errc view_join_tokens(const struct view *view, Redoubt__JoinTokens **ret) {
@@ -229,34 +220,6 @@ enum errc view_join_tokens(const struct view *view, Redoubt__JoinTokens **ret) {
     return OK;
 }
 
-void request_start(struct exchange *exchange, const struct service *service, enum request_from from,
-                   struct http_request *forwarded) {
-    fail();
-}
-void request_count_administration(enum errc code, uint64_t us) {
-}
-/* The other rows of the peer listener. */
-void replicate_handle(struct exchange *exchange, const struct service *at) {
-    fail();
-}
-void replicate_for_handle(struct exchange *exchange, const struct service *at) {
-    fail();
-}
-void touch_handle(struct exchange *exchange, const struct service *at) {
-    fail();
-}
-void snapshot_handle(struct exchange *exchange, const struct service *at) {
-    fail();
-}
-
-/* Rows of the administrator's listener that have tests of their own. */
-void replication_regions_run(struct admin_request *admin) {
-    fail();
-}
-void replication_links_run(struct admin_request *admin) {
-    fail();
-}
-
 enum errc root_key_manager_ask(struct root_key_manager *manager, struct root_ask *ask) {
     return ERR_UNAVAILABLE;
 }
@@ -271,7 +234,7 @@ static int64_t wall_ms(void *ctx) {
     return INT64_C(1768480245000);
 }
 static uint64_t mono_ms(void *ctx) {
-    return 1000;
+    return 1000 + fake.passed_ms;
 }
 static void no_random(void *ctx, void *out, size_t len) {
     memset(out, 0xab, len);

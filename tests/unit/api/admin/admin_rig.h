@@ -14,14 +14,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/admin/admin_wire.h"
 #include "api/listeners/admin_listener.h"
 #include "api/listeners/peer_listener.h"
+#include "api/protocol/admin_wire.h"
 #include "base/bytes.h"
 #include "base/wipe.h"
 #include "crypto/digest.h"
 #include "crypto/tls/tls.h"
 #include "tests/unit/api/admin/admin_fakes.h"
+#include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/peer_names.h"
 
 /* --- driving it --- */
@@ -58,6 +59,7 @@ static inline int setup(void **state) {
     service = (struct service){.region = "us-east-1",
                                .world = &world,
                                .regions = peer_names(peers, 1),
+                               .keyring = open_keyring(),
                                .peer_ca = pki.ca,
                                .peer_ca_key = pki.ca_key};
     fake.status = (struct node_status){.role = "leader",
@@ -141,10 +143,11 @@ static inline void leader_is(enum errc code, uint64_t leader) {
     run_posted();
 }
 
-/* The moment after which the next leader is asked. */
+/* Runs the timer that is not the request's deadline. */
 static inline void some_time_passes(void) {
     assert_true(fake.again_runs);
     fake.again_runs = false;
+    fake.passed_ms += fake.again_ms;
     fake.again.run(fake.again.arg);
 }
 

@@ -1,7 +1,6 @@
 /* Comparisons at the listeners, over the fakes of the administrator's listener and one of the
  * comparison itself: who may ask for what, in how many turns, what is proposed, and what is said.
  */
-#define COMPARE_DOOR_IS_REAL
 #include "tests/unit/api/admin/admin_fakes.h"
 #include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/peer_names.h"
@@ -308,22 +307,21 @@ static void expect_other_region(enum errc code, int status, int expected, const 
 static void test_what_the_other_region_says(void **state) {
     expect_other_region(ERR_REGION_UNREACHABLE, 0, 503, "Region eu-west-1 cannot be reached");
     expect_other_region(OK, 404, 409, "runs another release");
-    expect_other_region(OK, 403, 403, "does not know this one as a peer");
+    expect_other_region(OK, 403, 403, "does not know us-east-1 as a peer");
     expect_other_region(OK, 503, 503, "does not answer now");
 }
 
 static void expect_refused(const char *body, int status, const char *part) {
     (void)setup(NULL);
     ask("/v1/regions/compare", body);
-    we_lead();
     expect(status, part);
     (void)teardown(NULL);
 }
 
 static void test_what_is_no_question(void **state) {
-    expect_refused("{}", 400, "is no other region known here");
-    expect_refused("{\"region\":\"us-east-1\"}", 400, "is no other region known here");
-    expect_refused("{\"region\":\"ap-south-1\"}", 400, "is no other region known here");
+    expect_refused("{}", 400, "the name of another region");
+    expect_refused("{\"region\":\"us-east-1\"}", 400, "is this region itself");
+    expect_refused("{\"region\":\"ap-south-1\"}", 400, "ap-south-1 is no peer of us-east-1");
     expect_refused("{\"region\":\"eu-west-1\",\"after\":\"12/a\"}", 400, "after");
     expect_refused("{\"region\":\"eu-west-1\",\"after\":\"" ACCOUNT_TEXT "/\"}", 400, "after");
 }

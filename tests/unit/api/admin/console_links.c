@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "api/admin/console_links.h"
-#include "api/admin/watched_reads.h"
+#include "api/watched_reads.h"
 
 #include <string.h>
 

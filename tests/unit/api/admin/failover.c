@@ -1,4 +1,4 @@
-/* What is asked when a region was lost, over the fakes of api_admin: that a living region is not
+/* What is asked when a region was lost, over admin_fakes.h: that a living region is not
  * promoted by mistake, what is proposed, and what is answered. */
 #include "tests/unit/api/admin/admin_rig.h"
 
@@ -238,22 +238,29 @@ static void test_forwarded_with_all_that_was_said(void **state) {
 static void expect_refused(const char *path, const char *body, const char *reason) {
     exchange.replies = 0;
     ask("POST", path, body);
-    leader_is(OK, SELF);
     expect(400, reason);
 }
 
+static void expect_refused_by_the_leader(const char *body) {
+    exchange.replies = 0;
+    ask("POST", "/v1/return/send", body);
+    leader_is(OK, SELF);
+    expect(400, "secrets");
+}
+
 static void test_what_is_refused(void **state) {
-    expect_refused("/v1/lost/list", "{}", "another region");
+    expect_refused("/v1/lost/list", "{}", "'region'");
     expect_refused("/v1/lost/promote", "{\"region\":\"us-east-1\"}", "another region");
     expect_refused("/v1/return/send", LOST, "secrets");
-    expect_refused("/v1/return/send", "{\"region\":\"eu-west-1\",\"secrets\":\"a\"}", "secrets");
-    expect_refused("/v1/return/send",
-                   "{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:-AbCdEf\"}", "secrets");
+    expect_refused_by_the_leader("{\"region\":\"eu-west-1\",\"secrets\":\"a\"}");
+    expect_refused_by_the_leader("{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:-AbCdEf\"}");
 }
 
 static void test_each_is_told_how_it_went(void **state) {
     ask("POST", "/v1/return/send", NAMED);
     leader_is(OK, SELF);
+    assert_string_equal(fake.call->path, "/v1/overwritten/check");
+    answered(OK, 200, "{\"is_keeping\":true,\"secrets\":[]}");
     assert_int_equal(fake.proposal->type, COMMAND_LINKS_ADD);
     committed(OK, ERR_INVALID_REQUEST, "not now");
     expect(200, "\"reason\":\"not now\"");
@@ -263,7 +270,7 @@ static void test_what_is_not_listed_is_left_alone(void **state) {
     failover_is_listed = false;
     ask("POST", "/v1/stale/delete", NAMED);
     leader_is(OK, SELF);
-    expect(200, "what becomes of it was decided");
+    expect(200, "the conflict is resolved already");
 }
 
 static void test_a_deletion_has_its_window(void **state) {

@@ -1,21 +1,22 @@
-/* Every message of the administrator's API, by its table: what is written is read again, what is
- * unknown is passed over, and a value of another type is refused. */
-#include "api/admin/promotion_notices.h"
-#include "api/admin/region_wire.h"
+/* Pins the JSON members of administrative requests and replies. For the reports it also tests that
+ * written text is read back, that unknown members are ignored, and that wrong types are refused. */
+#define KIT_TWINS 1
+#include "tests/unit/state/commands/commands.h"
+#include "tests/unit/support/peer_names.h"
+
+#include "api/admin/admin.h"
+#include "api/listeners/admin_listener.h"
 #include "api/restore/restore_report.h"
 #include "api/status/backup_report.h"
 #include "api/status/key_report.h"
+#include "api/status/node_report.h"
 #include "api/status/replication_report.h"
 #include "api/status/rotation_report.h"
 #include "model/json_text.h"
 #include "replication/compare_report.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define ROOM (4 * 1024 * 1024)
 
@@ -209,10 +210,9 @@ static void test_table(const struct json_struct *table) {
 
 static void test_all(void **state) {
     static const struct json_struct *const tables[] = {
-        &backup_begun_json,  &backup_job_json,    &backup_status_json, &admin_ask_json,
-        &admin_status_json,  &compare_page_json,  &failover_page_json, &key_status_json,
-        &notices_state_json, &region_rows_json,   &region_ties_json,   &replication_json,
-        &restore_page_json,  &rotation_page_json,
+        &backup_begun_json, &backup_job_json,    &backup_status_json, &admin_status_json,
+        &compare_page_json, &failover_page_json, &key_status_json,    &replication_json,
+        &restore_page_json, &rotation_page_json,
     };
 
     for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
@@ -312,12 +312,6 @@ static void test_answers_keep_their_members(void **state) {
          "{answers:b,secrets:[{account:s}]}"},
         {&key_status_json, "{behind:n,closed:b,in_force:s,keys:n,lost:n,roots:[s],sealed:b,why:s}",
          "{behind:n,closed:b,keys:n,lost:n,roots:[s],sealed:b}"},
-        {&notices_state_json, "{reason:s,region:s,state:s}", "{state:s}"},
-        {&region_rows_json,
-         "{region:s,regions:[{added:b,addresses:s,isolated:b,name:s,paused:b,removed:b,state:s}]}",
-         "{regions:[{added:b,addresses:s,name:s,paused:b,removed:b}]}"},
-        {&region_ties_json, "{links:n,next:s,notices:n,replicas:n}",
-         "{links:n,next:s,notices:n,replicas:n}"},
         {&replication_json,
          "{backup:{damaged:b,failing:b,faults:n,leads:b,locked_backups:n,log_lag_ms:n,newest_ms:n,"
          "proven_ms:n,unchecked:b,unrepaired:b},"
@@ -379,11 +373,208 @@ static void test_a_comparison_keeps_its_members(void **state) {
     buf_fini(&text);
 }
 
+/* --- Requests and replies that shapes describe --- */
+
+/* Writes "{name:type,...}" with the types of expect_types. A required member ends with "!". */
+static void describe(struct buf *out, const struct shape *shape) {
+    buf_append_u8(out, '{');
+    for (size_t i = 0; shape != NULL && i < shape->n_fields; i++) {
+        const struct field *field = &shape->fields[i];
+
+        buf_printf(out, "%s%s:", i > 0 ? "," : "", field->wire);
+        if (field->kind == FIELD_LIST || field->kind == FIELD_STRUCT) {
+            buf_append_str(out, field->kind == FIELD_LIST ? "[" : "");
+            describe(out, field->extra);
+            buf_append_str(out, field->kind == FIELD_LIST ? "]" : "");
+        } else {
+            buf_append_str(out, field->kind == FIELD_STR    ? "s"
+                                : field->kind == FIELD_INT  ? "n"
+                                : field->kind == FIELD_BOOL ? "b"
+                                                            : "?");
+        }
+        buf_append_str(out, (field->flags & F_REQ) != 0 ? "!" : "");
+    }
+    buf_append_u8(out, '}');
+}
+
+static void expect_shape(const struct op *op, const struct shape *shape, const char *expected) {
+    struct buf text;
+
+    buf_init(&text, ROOM);
+    describe(&text, shape);
+    buf_append_u8(&text, '\0');
+    if (strcmp((const char *)text.data, expected) != 0) {
+        fail_msg("%s: expected %s, got %s", op->name, expected, (const char *)text.data);
+    }
+    buf_fini(&text);
+}
+
+/* Programs and former releases rely on these routes and members. `reply` is NULL if the operation
+ * answers with a report, with {"done": true}, or with a body that no shape describes. */
+static const struct pinned_op {
+    const char *name, *route, *request, *reply;
+} pinned[] = {
+    {"ReadStatus", "GET /v1/overview", "{how:s}", NULL},
+    {"ReadRegionStatus", "GET /v1/overview/region", "{how:s}", NULL},
+    {"ReadNodeStatus", "GET /v1/overview/node", "{}", NULL},
+    {"ReadNode", "GET /v1/status", "{}", NULL},
+    {"ListNodes", "GET /v1/members", "{}", NULL},
+    {"PromoteNode", "POST /v1/members/promote", "{id:s!}", NULL},
+    {"RemoveNode", "POST /v1/members/remove", "{id:s!}", NULL},
+    {"TransferLeadership", "POST /v1/members/transfer", "{id:s}", NULL},
+    {"RaiseLevel", "POST /v1/level/raise", "{}", NULL},
+    {"CreateJoinToken", "POST /v1/tokens", "{lifetime:n}", "{token:s,ca_sha256:s,expires_ms:n}"},
+    {"JoinNode", "POST /v1/join", "{id:s!,address:s,token:s,request:s}", NULL},
+    {"RejoinNode", "POST /v1/rejoin", "{id:s,address:s,token:s,request:s}", NULL},
+    {"ReadRootKeys", "GET /v1/key/status", "{}", NULL},
+    {"UnsealNode", "POST /v1/key/unseal", "{typed:s}", NULL},
+    {"SealNode", "POST /v1/key/seal", "{}", NULL},
+    {"RotateRootKey", "POST /v1/key/rotate", "{force:b}", NULL},
+    {"ReadBackupStatus", "GET /v1/backup/status", "{}", NULL},
+    {"CreateBackup", "POST /v1/backup/create", "{target:s}", NULL},
+    {"ReadBackup", "POST /v1/backup/job", "{backup:s!,id:s}", NULL},
+    {"RestoreBackupSecrets", "POST /v1/backup/secrets", "{account:s,document:s,how:s,force:b}",
+     NULL},
+    {"ImportSecrets", "POST /v1/secrets/import", "{account:s,document:s,how:s,force:b}", NULL},
+    {"CreateConsoleLink", "POST /v1/console/link", "{}", "{link:s,expires_ms:n}"},
+    {"ConsoleLogin", "POST /console/session", "{token:s}", NULL},
+    {"CreateEmergencyKey", "POST /v1/emergency-key", "{account:s}", NULL},
+    {"InjectFault", "POST /v1/dev/fault", "{how:s}", "{answer:s}"},
+    {"SetLinkFaults", "POST /v1/faults", "{}", NULL},
+    {"ExplainAccess", "POST /v1/access/explain", "{principal:s!,action:s!,resource:s}",
+     "{allowed:b,reason:s,lacks:s,statements:[{policy:s,kind:s,sid:s,number:n,denies:b,group:s}]}"},
+    {"LookupEvents", "POST /v1/audit/events",
+     "{since:s,until:s,user:s,event:s,error:s,request_id:s,secret:s,after:s,how:s}", NULL},
+    {"ReadReplication", "POST /v1/replication/regions", "{region:s}", NULL},
+    {"ListReplicas", "POST /v1/replication/links", "{region:s,secret:s,account:s}", NULL},
+    {"ListRotations", "POST /v1/rotation/status", "{secret:s,account:s,after:s,how:s}", NULL},
+    {"RunRotation", "POST /v1/rotation/run", "{secret:s!,account:s}", "{arn:s,token:s}"},
+    {"ListRegions", "GET /v1/regions", "{}",
+     "{region:s,regions:[{name:s,addresses:s,added:b,paused:b,removed:b,isolated:b}]}"},
+    {"AddRegion", "POST /v1/regions/add", "{region:s!,addresses:s!,how:s}", NULL},
+    {"IntroduceRegion", "POST /v1/regions/introduce", "{region:s!,addresses:s!,how:s,principal:s}",
+     NULL},
+    {"PauseRegion", "POST /v1/regions/pause", "{region:s!}", NULL},
+    {"ResumeRegion", "POST /v1/regions/resume", "{region:s!}", NULL},
+    {"ReadRegionTies", "POST /v1/regions/ties", "{region:s!,after:s}",
+     "{links:n,replicas:n,notices:n,next:s}"},
+    {"RemoveRegion", "POST /v1/regions/remove", "{region:s!,after:s}",
+     "{links:n,replicas:n,notices:n,next:s}"},
+    {"CompareReplicas", "POST /v1/regions/compare", "{region:s,after:s,how:s}", NULL},
+    {"CompareReplicasHere", "POST /v1/regions/compared", "{region:s,after:s,how:s}", NULL},
+    {"ListLostSecrets", "POST /v1/lost/list", "{region:s!,after:s}", NULL},
+    {"PromoteRegion", "POST /v1/lost/promote", "{region:s!,after:s,force:b}", NULL},
+    {"ListStaleSecrets", "POST /v1/stale/list", "{after:s}", NULL},
+    {"ListLostChanges", "POST /v1/stale/changes", "{after:s}", NULL},
+    {"KeepStaleSecrets", "POST /v1/stale/keep", "{secrets:s!}", NULL},
+    {"DeleteStaleSecrets", "POST /v1/stale/delete", "{secrets:s!}", NULL},
+    {"OverwriteLostChanges", "POST /v1/stale/send", "{region:s!,secrets:s!,force:b}", NULL},
+    {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
+    {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
+    {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
+    {"ReadWaitingNotices", "POST /v1/promotions/notices", "{}", "{notices:s}"},
+    {"ProbeRegion", "POST /v1/promotions/witness", "{region:s,how:s}", "{state:s}"},
+    {"CheckOverwrite", "POST /v1/overwritten/check", "{secrets:s!}", NULL},
+    {"ListOverwrittenSecrets", "POST /v1/overwritten/list", "{account:s,secret:s,after:s}",
+     "{is_keeping:b,next:s,secrets:[{id:s,account:s,name:s,suffix:s,by_region:s,overwritten_ms:n,"
+     "expires_ms:n,values:n,missing:n,name_is_taken:b,primary_region:s}]}"},
+    {"RestoreOverwrittenSecret", "POST /v1/overwritten/restore", "{id:s!}",
+     "{id:s,account:s,name:s,suffix:s,by_region:s,overwritten_ms:n,expires_ms:n,values:n,missing:n,"
+     "name_is_taken:b,primary_region:s}"},
+    {"DiscardOverwrittenSecret", "POST /v1/overwritten/discard", "{id:s!}",
+     "{id:s,account:s,name:s,suffix:s,by_region:s,overwritten_ms:n,expires_ms:n,values:n,missing:n,"
+     "name_is_taken:b,primary_region:s}"},
+    {"ListLockedSecrets", "POST /v1/resource-policies/lockouts", "{account:s,after:s}",
+     "{next:s,secrets:[{account:s,name:s,primary_region:s,denies_reads:b,why:s}]}"},
+    {"RemoveResourcePolicy", "POST /v1/resource-policies/remove", "{account:s,secret:s!}",
+     "{account:s,name:s,suffix:s,policy:s}"},
+    {"ApplyIdentities", "POST /v1/identities/apply", "{document:s,how:s}", "{changes:[{}],done:b}"},
+    {"ExportIdentities", "POST /v1/identities/export", "{account:s,secret:s,after:s}",
+     "{document:{},next:s}"},
+    {"ChangeIdentities", "POST /v1/identities/call", "{how:s,account:s,document:s}", NULL},
+    {"EndSessions", "POST /v1/identities/end-sessions", "{}", NULL},
+    {"FindAccountSecrets", "POST /v1/identities/secrets", "{document:s}", "{account:s}"},
+    {"CreateInvitation", "POST /v1/invitations/create", "{document:s}", NULL},
+    {"ListInvitations", "POST /v1/invitations/list", "{id:s}", NULL},
+    {"RevokeInvitation", "POST /v1/invitations/revoke", "{id:s,how:s!}", NULL},
+    {"FetchInvitation", "POST /v1/invitation", "{}", NULL},
+};
+
+static const struct pinned_op *find_pinned(const struct op *op) {
+    for (size_t i = 0; i < ARRAY_LEN(pinned); i++) {
+        if (strcmp(pinned[i].name, op->name) == 0) {
+            return &pinned[i];
+        }
+    }
+    fail_msg("%s needs a row in `pinned`", op->name);
+    return NULL;
+}
+
+static void test_operations_keep_their_members(void **state) {
+    size_t n = 0;
+
+    for (; admin_ops[n] != NULL; n++) {
+        const struct op *op = admin_ops[n];
+        const struct pinned_op *row = find_pinned(op);
+
+        assert_string_equal(op->admin.route, row->route);
+        expect_shape(op, op->in, row->request);
+        expect_shape(op, op->out, row->reply != NULL ? row->reply : "{}");
+    }
+    assert_int_equal(n, ARRAY_LEN(pinned));
+}
+
+/* Runs a task that does not wait, and checks the types in its answer. */
+static void expect_answer(const struct service *service, const struct op *op, const char *region,
+                          const char *expected) {
+    struct arena arena;
+    struct err err = {.code = OK};
+    struct op_context context = {.op = op, .arena = &arena, .err = &err};
+    struct task task = {.service = service, .context = &context, .arena = &arena, .err = &err};
+    struct buf text;
+
+    arena_init(&arena, LIMIT_ADMIN_ARENA);
+    task.view = view_new(service->engine);
+    task.in = arena_alloc(&arena, op->in->size);
+    task.out = arena_alloc(&arena, op->out->size);
+    for (size_t i = 0; i < op->in->n_fields; i++) {
+        const char *name = op->in->fields[i].wire;
+
+        *shape_member(op->in, task.in, name) = strcmp(name, "region") == 0 ? region : "";
+    }
+    assert_int_equal(op->admin.run(&task), OK);
+    view_free(task.view);
+    buf_init(&text, ROOM);
+    shape_encode(op->out, task.out, &text);
+    expect_types(&text, expected);
+    buf_fini(&text);
+    arena_fini(&arena);
+}
+
+/* A shape leaves out every member that the task does not set, so the shape alone cannot show that
+ * zeros, false and empty texts are still sent. */
+static void test_empty_answers_keep_their_members(void **state) {
+    static const char *const peers[] = {"us-west-2"};
+    static struct machine machine;
+
+    machine_init(&machine, EAST);
+    const struct service service = {
+        .region = EAST, .engine = machine.engines[0], .regions = peer_names(peers, 1)};
+    expect_answer(&service, &op_admin_list_regions, "",
+                  "{region:s,regions:[{added:b,addresses:s,name:s,paused:b,removed:b}]}");
+    expect_answer(&service, &op_admin_read_region_ties, peers[0],
+                  "{links:n,next:s,notices:n,replicas:n}");
+    expect_answer(&service, &op_admin_read_promotion_notices, peers[0], "{state:s}");
+    machine_fini(&machine);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_all),
         cmocka_unit_test(test_answers_keep_their_members),
         cmocka_unit_test(test_a_comparison_keeps_its_members),
+        cmocka_unit_test(test_operations_keep_their_members),
+        cmocka_unit_test(test_empty_answers_keep_their_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

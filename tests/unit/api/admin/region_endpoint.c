@@ -2,7 +2,7 @@
  * proposes, its refusals, and what ties regions together, counted a page at a time. */
 #include "tests/unit/api/admin/admin_rig.h"
 
-#include "api/admin/region_wire.h"
+#include "model/json_text.h"
 
 #define WEST "eu-west-1"
 
@@ -12,21 +12,10 @@ static int reset(void **state) {
 }
 
 static void test_the_list(void **state) {
-    struct region_rows rows;
-
     ask("GET", "/v1/regions", "");
-    expect(200, "\"region\":\"us-east-1\"");
-    assert_int_equal(json_struct_read(&region_rows_json, (const uint8_t *)exchange.body,
-                                      strlen(exchange.body), &rows, NULL),
-                     OK);
-    assert_int_equal(rows.n, 1);
-    assert_string_equal(rows.rows[0].name, WEST);
-    assert_string_equal(rows.rows[0].addresses, "127.0.0.1:1");
-    assert_false(rows.rows[0].is_added || rows.rows[0].is_paused || rows.rows[0].is_removed);
-    region_rows_fini(&rows);
-    assert_int_equal(json_struct_read(&region_rows_json, (const uint8_t *)"{}", 2, &rows, NULL),
-                     ERR_MALFORMED);
-    region_rows_fini(&rows);
+    expect(200, "{\"region\":\"us-east-1\",\"regions\":[{\"name\":\"" WEST
+                "\",\"addresses\":\"127.0.0.1:1\","
+                "\"added\":false,\"paused\":false,\"removed\":false}]}");
 }
 
 static void change(const char *path, const char *body, enum command_type type) {
@@ -55,15 +44,16 @@ static void test_refusals(void **state) {
     } cases[] = {
         {"add", "{\"region\":\"us-east-1\",\"addresses\":\"a:1\"}", 400, "this region itself"},
         {"add", "{\"region\":\"x\",\"addresses\":\"a:1\"}", 400, "such as us-east-1"},
-        {"add", "{}", 400, "such as us-east-1"},
-        {"add", "{\"region\":\"ap-south-1\"}", 400, "host:port"},
+        {"add", "{}", 400, "'region'"},
+        {"add", "{\"region\":\"ap-south-1\"}", 400, "'addresses'"},
         {"add", "{\"region\":\"ap-south-1\",\"addresses\":\"a:1,\"}", 400, "host:port"},
         {"pause", "{\"region\":\"ap-south-1\"}", 404, "no peer"},
         {"resume", "{\"region\":\"ap-south-1\"}", 404, "no peer"},
         {"remove", "{\"region\":\"us-east-1\"}", 400, "this region itself"},
-        {"ties", "{\"region\":\"" WEST "\",\"after\":\"1:1\"}", 400, "as it was answered"},
-        {"ties", "{\"region\":\"" WEST "\",\"after\":\"123456789012:\"}", 400, "as it was"},
-        {"ties", "{\"region\":\"" WEST "\",\"after\":\"123456789012:1x\"}", 400, "as it was"},
+        {"ties", "{\"region\":\"" WEST "\",\"after\":\"1:1\"}", 400, "previous response"},
+        {"ties", "{\"region\":\"" WEST "\",\"after\":\"123456789012:\"}", 400, "previous response"},
+        {"ties", "{\"region\":\"" WEST "\",\"after\":\"123456789012:1x\"}", 400,
+         "previous response"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -71,7 +61,10 @@ static void test_refusals(void **state) {
         assert_int_equal(reset(NULL), 0);
         (void)snprintf(path, sizeof(path), "/v1/regions/%s", cases[i].path);
         ask("POST", path, cases[i].body);
-        leader_is(OK, SELF);
+        if (exchange.replies ==
+            0) { /* the node that was asked refuses a malformed request itself */
+            leader_is(OK, SELF);
+        }
         expect(cases[i].status, cases[i].part);
     }
 }
@@ -80,9 +73,28 @@ static void test_refusals(void **state) {
 
 enum { MANY = 5000 };
 
-static struct region_ties one_page(const char *path, const char *after) {
+struct ties {
+    uint64_t links, replicas, notices;
+    char next[LIMIT_ADMIN_CURSOR + 1];
+};
+
+static struct ties ties_of_answer(void) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    const char *next = "";
+    json_int_t links, replicas, notices;
+
+    assert_int_equal(
+        json_text_parse((const uint8_t *)exchange.body, strlen(exchange.body), &answer, NULL), OK);
+    assert_int_equal(json_unpack(answer, "{s:I,s:I,s:I,s:s}", "links", &links, "replicas",
+                                 &replicas, "notices", &notices, "next", &next),
+                     0);
+    struct ties ties = {(uint64_t)links, (uint64_t)replicas, (uint64_t)notices, ""};
+    (void)snprintf(ties.next, sizeof(ties.next), "%s", next);
+    return ties;
+}
+
+static struct ties one_page(const char *path, const char *after) {
     char body[256];
-    struct region_ties ties;
     bool has_command = strcmp(path, "/v1/regions/remove") == 0;
 
     assert_int_equal(setup(NULL), 0);
@@ -95,15 +107,12 @@ static struct region_ties one_page(const char *path, const char *after) {
         committed(OK, OK, NULL);
     }
     assert_int_equal(exchange.status, 200);
-    assert_int_equal(json_struct_read(&region_ties_json, (const uint8_t *)exchange.body,
-                                      strlen(exchange.body), &ties, NULL),
-                     OK);
-    return ties;
+    return ties_of_answer();
 }
 
 static void test_ties_are_counted_once(void **state) {
     struct fake_secret *secrets = calloc(MANY, sizeof(*secrets));
-    struct region_ties sum = {.links = 0}, page = {.links = 0};
+    struct ties sum = {.links = 0}, page = {.links = 0};
     unsigned n_pages = 0;
 
     assert_non_null(secrets);

@@ -1,24 +1,17 @@
 /* The peer listener, row by row: who gets through with which certificate, and why another region
  * that means harm does none with what it may ask. A row that is not in the list here fails. */
-#include "api/admin/invitation_endpoint.h"
-#include "api/admin/region_endpoint.h"
 #include "api/listeners/peer_listener.h"
 
-#include "api/admin/compare_endpoints.h"
-#include "api/admin/identity_regions.h"
-#include "api/admin/join_endpoint.h"
-#include "api/admin/key_endpoint.h"
-#include "api/admin/overview_endpoint.h"
-#include "api/admin/overwrite_guard.h"
-#include "api/admin/promotion_notices.h"
-#include "api/admin/witnesses.h"
 #include "api/listeners/admin_listener.h"
+#include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
 #include "api/request_state.h"
+#include "tests/unit/support/admin_ops_fake.h"
+#include "tests/unit/support/open_keyring.h"
 #include "tests/unit/support/peer_names.h"
 
 #include <setjmp.h>
@@ -74,6 +67,11 @@ void request_start(struct exchange *exchange, const struct service *service, enu
 static void see(struct exchange *exchange) {
     exchange->n_seen++;
 }
+void request_start_admin(struct exchange *exchange, const struct service *service,
+                         const struct op *op, enum op_via via, struct http_request *forwarded) {
+    assert_int_equal(via, VIA_PEER);
+    see(exchange);
+}
 void replicate_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -83,55 +81,19 @@ void replicate_for_handle(struct exchange *exchange, const struct service *servi
 void compare_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
-void compare_page_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void notices_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void witness_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
 void directory_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void identity_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void overwrite_check_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void touch_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
-void overview_region_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
 void primaries_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void root_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void snapshot_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void admin_forwarded_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void region_introduce_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void invitation_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void join_ca_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void join_handle(struct exchange *exchange, const struct service *service) {
-    see(exchange);
-}
-void rejoin_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 enum errc view_each_peer(const struct view *view,
@@ -225,6 +187,8 @@ static struct exchange knock(const char *region, uint64_t node, const char *meth
     static const char inner[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
     struct service service = {.region = "us-east-1",
                               .regions = peer_names(peers, 1),
+                              .keyring = open_keyring(),
+                              .peer_ca = "/nowhere/ca.pem",
                               .joins_by_certificate = joins_by_certificate};
     struct exchange exchange = {.region = region, .node = node};
     char text[512];
@@ -271,7 +235,7 @@ static void test_joining_by_certificate(void **state) {
     for (size_t i = 0; i < peer_paths_len; i++) {
         const struct peer_path *row = &peer_paths[i];
         const bool anybody = expected_of(row)->anybody;
-        expect(row, "us-east-1", FORMER_MEMBER, anybody || strcmp(row->path, REJOIN_PATH) == 0);
+        expect(row, "us-east-1", FORMER_MEMBER, anybody || strcmp(row->path, "/v1/rejoin") == 0);
         expect(row, "us-east-1", 0, anybody);
         expect(row, "ap-south-1", FORMER_MEMBER, anybody);
         expect(row, "eu-west-1", FORMER_MEMBER, expected_of(row)->region);

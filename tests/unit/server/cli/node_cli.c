@@ -16,8 +16,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "api/admin/admin_wire.h"
 #include "api/http/http_server.h"
+#include "api/protocol/admin_wire.h"
+#include "api/status/node_report.h"
 #include "base/local_socket.h"
 #include "base/node_id.h"
 #include "cluster/raft/bootstrap.h"
@@ -292,12 +293,23 @@ static void make_group(void) {
                                                      .match = 7};
 }
 
+/* Writes the listener's group as a node of `region` reports it, followed by the members `more`. */
+static void write_status(struct buf *out, const char *region, const char *more) {
+    struct admin_status status;
+
+    admin_status_fill(&status, region, &listener.group);
+    buf_append_u8(out, '{');
+    json_struct_write_members(out, &admin_status_json, &status);
+    buf_append_str(out, more);
+    buf_append_u8(out, '}');
+}
+
 static void answer_picture(void) {
     struct buf text;
 
     make_group();
     buf_init(&text, sizeof(listener.answer));
-    admin_status_write(&text, "us-east-1", &listener.group, NULL);
+    write_status(&text, "us-east-1", "");
     (void)snprintf(listener.answer, sizeof(listener.answer), "%.*s", (int)text.len,
                    (const char *)text.data);
     listener.status = 200;
@@ -337,7 +349,7 @@ static void test_words_of_others(void **state) {
     (void)snprintf(listener.group.members[1].address, sizeof(listener.group.members[1].address),
                    "%s", "b:1\x1b[2J\n00000000000000cc  voter,b:2");
     buf_init(&text, sizeof(listener.answer));
-    admin_status_write(&text, "us\x1b[31m\neast", &listener.group, NULL);
+    write_status(&text, "us\x1b[31m\neast", "");
     (void)snprintf(listener.answer, sizeof(listener.answer), "%.*s", (int)text.len,
                    (const char *)text.data);
     listener.status = 200;
@@ -415,17 +427,17 @@ static void test_offline_verbs_see_the_server(void **state) {
 
 static void answer_join(struct exchange *exchange, const struct buf *body) {
     struct buf certificate, more, text;
-    struct admin_ask ask;
+    char request[4096], joiner[NODE_ID_TEXT + 1];
     struct err err;
 
-    assert_int_equal(admin_ask_read(body->data, body->len, &ask, &err), OK);
     buf_init(&certificate, 16384);
     buf_init(&more, 32768);
     buf_init(&text, 65536);
-    if (ask.request != NULL) {
-        assert_int_equal(tls_request_sign(listener.ca, listener.ca_key,
-                                          (const uint8_t *)ask.request, strlen(ask.request),
-                                          "us-east-1", ask.id, &certificate, &err),
+    if (admin_text_read(body, "request", request, sizeof(request))) {
+        assert_true(admin_text_read(body, "id", joiner, sizeof(joiner)));
+        assert_int_equal(tls_request_sign(listener.ca, listener.ca_key, (const uint8_t *)request,
+                                          strlen(request), "us-east-1", strtoull(joiner, NULL, 16),
+                                          &certificate, &err),
                          OK);
         buf_append_str(&more, ",\"certificate\":\"");
         for (size_t i = 0; i < certificate.len; i++) {
@@ -438,12 +450,11 @@ static void answer_join(struct exchange *exchange, const struct buf *body) {
         buf_append_str(&more, "\"");
     }
     buf_append_u8(&more, '\0');
-    admin_status_write(&text, "us-east-1", &listener.group, (const char *)more.data);
+    write_status(&text, "us-east-1", (const char *)more.data);
     say(exchange, 200, text.data, text.len);
     buf_fini(&certificate);
     buf_fini(&more);
     buf_fini(&text);
-    admin_ask_fini(&ask);
 }
 
 static void handle_peer(struct exchange *exchange, void *arg) {

@@ -1,0 +1,186 @@
+/* Searches the audit trail of a region.
+ *
+ * Each node keeps the records of its own requests. The node that a client asks therefore asks the
+ * other nodes too, and merges their answers. A page holds what was found within a few seconds, so
+ * it can be empty and still have a `next`. */
+#include "api/admin/admin.h"
+#include "audit/events_merge.h"
+#include "audit/events_scan.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS };
+
+/* With this `how`, the asking node says that it understands positions as cursors. */
+#define HOW_POSITIONS "positions"
+#define NO_FILE       "keeps its audit trail in no file ([audit] to_file)"
+
+#define IN(X)                                                                                      \
+    IN_TEXT(X, since, F_NONE, 23)                                                                  \
+    IN_TEXT(X, until, F_NONE, 23)                                                                  \
+    IN_TEXT(X, user, F_NONE, 511)                                                                  \
+    IN_TEXT(X, event, F_NONE, 63)                                                                  \
+    IN_TEXT(X, error, F_NONE, 63)                                                                  \
+    IN_TEXT(X, request_id, F_NONE, 63)                                                             \
+    IN_SECRET(X, F_NONE) IN_AFTER(X) IN_HOW(X, F_LOCAL)
+OP_IN(IN)
+
+struct search {
+    struct events_scan *scan; /* owned; it reads this node's trail */
+    uint64_t until_ms;
+    /* The members below are used only at the node that received the client's request. */
+    struct events_source sources[LIMIT_PEERS];
+    size_t n_sources;
+    struct events_source *own; /* NULL if the page has no part from this node */
+    struct peer_call *calls[LIMIT_PEERS];
+    struct events_source *called[LIMIT_PEERS];
+    size_t n_calls;
+    struct events_page *page;
+};
+
+static void search_fini(void *arg) {
+    struct search *search = arg;
+
+    for (size_t i = 0; i < search->n_sources; i++) {
+        events_free(search->sources[i].part.events, search->sources[i].part.n);
+    }
+    events_scan_free(search->scan);
+    if (search->page != NULL) {
+        events_free(search->page->events, search->page->n);
+    }
+}
+
+static void note_missing(struct events_source *source, const char *why) {
+    (void)snprintf(source->missing, sizeof(source->missing), "%s", why);
+}
+
+static void take_part(const struct peer_call *call, struct events_source *source) {
+    struct events_part *part = &source->part;
+    char reason[EVENTS_WHY];
+
+    if (call->code != OK) {
+        note_missing(source, "it does not answer");
+    } else if (call->status != 200) {
+        note_missing(source, admin_text_read(&call->response, "reason", reason, sizeof(reason))
+                                 ? reason
+                                 : "it has refused the search");
+    } else if (!task_call_read(call, &events_part_json, part)) {
+        events_free(part->events, part->n);
+        *part = (struct events_part){.events = NULL};
+        note_missing(source, "its answer cannot be read");
+    }
+}
+
+static enum errc merge_parts(struct task *task) {
+    struct search *search = task->work;
+
+    for (size_t i = 0; i < search->n_calls; i++) {
+        take_part(search->calls[i], search->called[i]);
+    }
+    search->page = task->out;
+    return events_merge(search->sources, search->n_sources, search->page);
+}
+
+static enum errc scan_turn(struct task *task) {
+    struct search *search = task->work;
+    struct events_part part;
+
+    if (!events_scan_turn(search->scan, world_mono_ms(task->service->world) >= search->until_ms)) {
+        return task_pause(task, 0, scan_turn);
+    }
+    if (search->own != NULL) {
+        events_scan_take(search->scan, &search->own->part);
+        return merge_parts(task);
+    }
+    events_scan_take(search->scan, &part);
+    json_struct_write(task->body, &events_part_json, &part);
+    events_free(part.events, part.n);
+    return OK;
+}
+
+static enum errc scan_own_trail(struct task *task) {
+    const struct in *in = task->in;
+    struct search *search = task->work;
+    const char *cursor = search->own != NULL ? search->own->cursor : in->after;
+    const bool is_for_former_release = task->via == VIA_NODE && strcmp(in->how, HOW_POSITIONS) != 0;
+    const struct events_scan_options options = {
+        .path = task->service->audit_file,
+        .files = task->service->audit_files,
+        .terms = {.since = admin_text_or_null(in->since),
+                  .until = admin_text_or_null(in->until),
+                  .user = admin_text_or_null(in->user),
+                  .event = admin_text_or_null(in->event),
+                  .error = admin_text_or_null(in->error),
+                  .request = admin_text_or_null(in->request_id),
+                  .secret = admin_text_or_null(in->secret)},
+        .cursor = cursor,
+        .by_time = is_for_former_release || (cursor[0] != '\0' && cursor[0] != EVENTS_POSITION)};
+
+    search->until_ms = world_mono_ms(task->service->world) + SCAN_MS;
+    search->scan = events_scan_new(&options);
+    return search->scan != NULL ? scan_turn(task) : ERR_NO_MEMORY;
+}
+
+/* A member that seems to be down is asked too, because it may have started a moment ago. */
+static void plan_source(struct task *task, const struct node_status *status,
+                        struct events_source *source) {
+    struct search *search = task->work;
+    struct in in = *(const struct in *)task->in;
+    const struct task_call spec = {
+        .node = source->node, .op = &op_admin_lookup_events, .in = &in, .timeout_ms = NODE_MS};
+
+    in.after = source->cursor;
+    in.how = HOW_POSITIONS;
+    if (source->node == status->id && task->service->audit_file == NULL) {
+        note_missing(source, "it " NO_FILE);
+    } else if (source->node == status->id) {
+        search->own = source;
+    } else if (node_status_member(status, source->node) == NULL) {
+        note_missing(source, "it is no node of this region");
+    } else {
+        search->called[search->n_calls] = source;
+        search->calls[search->n_calls++] = task_call_new(task, &spec);
+    }
+}
+
+static enum errc lookup_events(struct task *task) {
+    const struct in *in = task->in;
+    const struct node_status *status = task_status(task);
+    struct search *search = task_work_new(task, sizeof(*search), search_fini);
+    uint64_t nodes[LIMIT_PEERS + 1] = {status->id};
+    size_t n_nodes = 1;
+
+    if (task->service->audit_file == NULL && (task->via == VIA_NODE || status->n_members <= 1)) {
+        return err_set(task->err, ERR_INVALID_REQUEST, "This node " NO_FILE ".");
+    }
+    if (search == NULL || task->via == VIA_NODE) {
+        return search == NULL ? ERR_NO_MEMORY : scan_own_trail(task);
+    }
+    for (size_t i = 0; i < status->n_members; i++) {
+        if (!status->members[i].is_self) {
+            nodes[n_nodes++] = status->members[i].id;
+        }
+    }
+    if (!events_sources_read(in->after, nodes, n_nodes, search->sources, &search->n_sources)) {
+        return admin_bad_cursor(task);
+    }
+    for (size_t i = 0; i < search->n_sources; i++) {
+        if (search->sources[i].is_asked) {
+            plan_source(task, status, &search->sources[i]);
+        }
+    }
+    return task_call_all(task, search->calls, search->n_calls,
+                         search->own != NULL ? scan_own_trail : merge_parts);
+}
+
+const struct op op_admin_lookup_events = {
+    ADMIN_OP(READ, "LookupEvents", "POST /v1/audit/events", FOR_ADMINISTRATORS),
+    .summary = "Search the region's audit trail, the newest record first. `error` `any` finds "
+               "every refused request. `missing` names each node whose records are left out",
+    .in = &in_shape,
+    .admin.report = &events_page_json,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = lookup_events,
+};

@@ -1,0 +1,374 @@
+/* Gathers the state of the whole deployment (api/status/overview.h). The node that is asked asks
+ * its own leader and all other regions at once, and each leader asks the nodes of its region. A
+ * region or node that does not answer in time is reported with what the others know about it. */
+#include "api/status/overview.h"
+
+#include "api/admin/admin.h"
+#include "api/admin/witnesses.h"
+#include "api/status/overview_checks.h"
+#include "api/status/telemetry.h"
+#include "base/metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Each level waits longer than the level that it asks. */
+enum { NODE_MS = 1000, REGION_MS = 2500, POLL_MS = 10 };
+
+/* With this `how`, a node asks its leader for its own status, and not on behalf of a peer. */
+#define FOR_OWN_REGION "own"
+
+#define IN(X)          IN_HOW(X, F_NONE)
+#define REGION_IN(X)   IN_HOW(X, F_LOCAL)
+OP_IN(IN)
+OP_IN_SUBSET(region, REGION_IN)
+
+struct gathering {
+    struct task *task;
+    const struct node_status *status; /* as it was when the calls were made */
+    struct peer_call *calls[OVERVIEW_REGIONS + OVERVIEW_NODES];
+    size_t n;
+    struct overview_refresh refresh; /* used on the leader */
+    task_fn *reply;                  /* runs when the calls are back and the refresh is over */
+    struct overview_region *region;  /* the answer of ReadRegionStatus, or NULL */
+    struct overview *overview;       /* the answer of ReadStatus, or NULL */
+    struct witnesses *witnesses;
+};
+
+static void gathering_fini(void *arg) {
+    const struct gathering *gathering = arg;
+
+    if (gathering->region != NULL) {
+        overview_region_fini(gathering->region);
+    }
+    if (gathering->overview != NULL) {
+        overview_fini(gathering->overview);
+    }
+}
+
+static struct gathering *gathering_new(struct task *task, task_fn *reply) {
+    struct gathering *gathering = task_work_new(task, sizeof(*gathering), gathering_fini);
+
+    if (gathering != NULL) {
+        gathering->task = task;
+        gathering->status = task_status(task);
+        gathering->reply = reply;
+    }
+    return gathering;
+}
+
+static bool is_leader(const struct gathering *gathering) {
+    return gathering->status->leader == gathering->status->id;
+}
+
+/* Asks another region, or with NULL a node of this region. */
+static void ask(struct gathering *gathering, const char *region, uint64_t node,
+                const struct op *op) {
+    const struct task_call spec = {.region = region,
+                                   .node = node,
+                                   .op = op,
+                                   .in = region == NULL ? &(struct in){FOR_OWN_REGION} : NULL,
+                                   .timeout_ms =
+                                       op == &op_admin_read_node_status ? NODE_MS : REGION_MS};
+
+    CHECK(gathering->n < ARRAY_LEN(gathering->calls));
+    gathering->calls[gathering->n++] = task_call_new(gathering->task, &spec);
+}
+
+static enum errc await_refresh(struct task *task) {
+    struct gathering *gathering = task->work;
+
+    return !is_leader(gathering) || overview_refresh_is_over(task->service, &gathering->refresh)
+               ? gathering->reply(task)
+               : task_pause(task, POLL_MS, await_refresh);
+}
+
+/* Sends the calls. A leader refreshes its own checks meanwhile. */
+static enum errc gather(struct gathering *gathering) {
+    if (is_leader(gathering)) {
+        overview_refresh_begin(gathering->task->service, &gathering->refresh);
+    }
+    return task_call_all(gathering->task, gathering->calls, gathering->n, await_refresh);
+}
+
+/* --- A node --- */
+
+static void read_certificates(const struct telemetry *telemetry, struct overview_node *ret) {
+    for (unsigned i = 0; telemetry != NULL && i < TELEMETRY_CERTIFICATES; i++) {
+        const int64_t ends_s = atomic_load(&telemetry->expiry[i]);
+        char name[LIMIT_METRIC_LABEL + 1];
+        if (ends_s != 0 && (ret->ends_s == 0 || ends_s < ret->ends_s) &&
+            metrics_label_text(METRIC_BY_CERTIFICATE, i, name)) {
+            ret->ends_s = ends_s;
+            (void)snprintf(ret->certificate, sizeof(ret->certificate), "%.*s",
+                           (int)sizeof(ret->certificate) - 1, name);
+        }
+    }
+}
+
+static void read_self(const struct service *service, const struct node_status *status,
+                      struct overview_node *ret) {
+    struct telemetry_disk disk = {.free_bytes = UINT64_MAX, .size_bytes = UINT64_MAX};
+
+    if (service->telemetry != NULL) {
+        telemetry_disk(service->telemetry->data, &disk);
+    }
+    *ret = (struct overview_node){.id = status->id,
+                                  .answers = true,
+                                  .is_voter = status->is_voter,
+                                  .is_leader = status->leader == status->id,
+                                  .is_sealed = status->is_sealed,
+                                  .is_disk_full = status->is_disk_full,
+                                  .is_outdated = status->is_outdated,
+                                  .is_installing = status->is_installing,
+                                  .version = REDOUBT_VERSION,
+                                  .disk_free = disk.free_bytes,
+                                  .disk_size = disk.size_bytes};
+    read_certificates(service->telemetry, ret);
+    overview_node_checks_read(service, status, &ret->checks);
+}
+
+static enum errc read_node_status(struct task *task) {
+    read_self(task->service, task_status(task), task->out);
+    return OK;
+}
+
+const struct op op_admin_read_node_status = {
+    ADMIN_OP(READ, "ReadNodeStatus", "GET /v1/overview/node", VIA_NODE),
+    .summary = "Report this node's disk, certificates and release",
+    .admin.report = &overview_node_json,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = read_node_status,
+};
+
+/* --- A region, as its leader sees it, or a node that has no leader --- */
+
+static void ask_nodes(struct gathering *gathering) {
+    const struct node_status *status = gathering->status;
+
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct node_member *member = &status->members[i];
+
+        /* Without a leader, running nodes may not hear from each other. */
+        if (!member->is_self && (member->is_live || status->leader == 0)) {
+            ask(gathering, NULL, member->id, &op_admin_read_node_status);
+        }
+    }
+}
+
+/* Merges the node's own answer with what the group knows of it. */
+static void fill_node(const struct gathering *gathering, const struct service *service,
+                      const struct node_status *status, const struct node_member *member,
+                      struct overview_node *ret) {
+    bool has_reported = member->is_self;
+    bool is_gone = false; /* no connection could be made, which the group may not know yet */
+
+    if (has_reported) {
+        read_self(service, status, ret);
+    }
+    for (size_t i = 0; i < gathering->n && !has_reported; i++) {
+        if (gathering->calls[i]->node == member->id) {
+            const struct peer_call *call = gathering->calls[i];
+            has_reported = task_call_read(call, &overview_node_json, ret);
+            is_gone = call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
+        }
+    }
+    if (!has_reported) {
+        *ret = (struct overview_node){.disk_free = UINT64_MAX, .disk_size = UINT64_MAX};
+    }
+    ret->id = member->id;
+    (void)snprintf(ret->address, sizeof(ret->address), "%s", member->address);
+    ret->answers = has_reported || (member->is_live && !is_gone); /* 0.1.0 reports nothing */
+    ret->is_voter = member->is_voter;
+    ret->is_leader = member->is_leader;
+    ret->is_sealed = ret->is_sealed || member->is_sealed;
+    ret->is_disk_full = ret->is_disk_full || member->is_disk_full;
+    ret->is_outdated = ret->is_outdated || member->is_outdated;
+    ret->has_twin = member->has_twin;
+    ret->is_installing = ret->is_installing || member->is_installing;
+    ret->level_max = member->level_max;
+}
+
+static enum errc fill_region(const struct gathering *gathering, struct overview_region *ret) {
+    const struct service *service = gathering->task->service;
+    const struct node_status *status = gathering->status;
+    struct replication_report *report = calloc(1, sizeof(*report));
+    enum errc code = report == NULL ? ERR_NO_MEMORY : replication_regions_read(service, report);
+
+    *ret =
+        (struct overview_region){.answers = true, .leader = status->leader, .level = status->level};
+    (void)snprintf(ret->region, sizeof(ret->region), "%s", service->region);
+    for (size_t i = 0; i < status->n_members; i++) {
+        fill_node(gathering, service, status, &status->members[i], &ret->nodes[ret->n_nodes++]);
+    }
+    if (code == OK && is_leader(gathering)) {
+        ret->others = calloc(report->n_regions + 1, sizeof(*ret->others));
+        code = ret->others != NULL ? OK : ERR_NO_MEMORY;
+    }
+    if (ret->others != NULL) {
+        memcpy(ret->others, report->regions, report->n_regions * sizeof(*ret->others));
+        ret->n_others = report->n_regions;
+        code = overview_region_checks_read(service, ret);
+    }
+    free(report);
+    backup_brief_read(service->backups, &ret->backup);
+    ret->overdue = (uint64_t)metric_now(METRIC_ROTATIONS_OVERDUE, 0);
+    return code;
+}
+
+static enum errc reply_region(struct task *task) {
+    struct gathering *gathering = task->work;
+    const enum errc code = fill_region(gathering, gathering->region);
+
+    if (!admin_how_has(((const struct in *)task->in)->how, FOR_OWN_REGION)) {
+        gathering->region->checks.locked_names[0] = '\0'; /* a peer learns no name of a secret */
+    }
+    return code;
+}
+
+static enum errc read_region_status(struct task *task) {
+    struct gathering *gathering = gathering_new(task, reply_region);
+
+    if (gathering == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    gathering->region = task->out;
+    ask_nodes(gathering);
+    return gather(gathering);
+}
+
+const struct op op_admin_read_region_status = {
+    ADMIN_OP(READ, "ReadRegionStatus", "GET /v1/overview/region", FOR_PEERS),
+    .summary = "Report the state of this region and its nodes",
+    .in = &region_shape,
+    .admin.report = &overview_region_json,
+    .admin.site = RUNS_AT_LEADER_IF_ANY,
+    .admin.skips_barrier = true,
+    .admin.run = read_region_status,
+};
+
+/* --- All regions --- */
+
+/* A region in AWS is not asked, because the links to it show its state. */
+static void ask_peer(void *arg, const struct peer_region *region) {
+    struct gathering *gathering = arg;
+
+    if (peer_region_is_peer(region) && !peer_region_is_cloud(region) &&
+        gathering->n < OVERVIEW_REGIONS) {
+        ask(gathering, region->name, 0, &op_admin_read_region_status);
+    }
+}
+
+static int by_name(const void *a, const void *b) {
+    return strcmp(((const struct overview_region *)a)->region,
+                  ((const struct overview_region *)b)->region);
+}
+
+/* Takes the answer of another region, or of this region's leader. */
+static void fill_asked(const struct peer_call *call, struct overview_region *ret) {
+    const char *name = call->region;
+
+    if (!task_call_read(call, &overview_region_json, ret) || strcmp(ret->region, name) != 0) {
+        overview_region_fini(ret);
+        *ret = (struct overview_region){.answers = false};
+        if (call->code == OK) {
+            ret->is_running = true;
+            (void)snprintf(ret->why, sizeof(ret->why), "%s (HTTP status %d)",
+                           call->status == 404   ? "its release reports no state"
+                           : call->status == 403 ? "it does not accept this region as a peer"
+                                                 : "it could not report its state",
+                           call->status);
+        } else {
+            (void)snprintf(ret->why, sizeof(ret->why), "%s",
+                           call->error[0] != '\0' ? call->error : errc_sentence(call->code));
+        }
+        (void)snprintf(ret->region, sizeof(ret->region), "%s", name);
+    }
+}
+
+static enum errc find_problems(struct task *task) {
+    const struct gathering *gathering = task->work;
+    struct overview *overview = task->out;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        struct overview_region *region = &overview->regions[i];
+        struct testimony testimony;
+
+        witnesses_read(gathering->witnesses, region->region, &testimony);
+        (void)snprintf(region->reached_by, sizeof(region->reached_by), "%s", testimony.reached_by);
+        if (task->signer != NULL) { /* ReadStatus does not allow a caller to learn secrets' names */
+            region->checks.locked_names[0] = '\0';
+        }
+    }
+    return overview_judge(overview);
+}
+
+static enum errc merge_regions(struct task *task) {
+    struct gathering *gathering = task->work;
+    struct overview *overview = task->out;
+    bool has_leader_reported = false;
+
+    overview->regions = calloc(OVERVIEW_REGIONS + 1, sizeof(*overview->regions));
+    if (overview->regions == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t i = 0; i < gathering->n; i++) {
+        const struct peer_call *call = gathering->calls[i];
+        struct overview_region *region = &overview->regions[overview->n_regions];
+
+        if (call->node != 0 && call->node != gathering->status->leader) {
+            continue; /* fill_region reads the answers of single nodes */
+        }
+        fill_asked(call, region);
+        if (call->node != 0 && !region->answers) {
+            overview_region_fini(region);
+            continue; /* this node's own knowledge is better */
+        }
+        has_leader_reported = has_leader_reported || call->node != 0;
+        overview->n_regions++;
+    }
+    const enum errc code = has_leader_reported
+                               ? OK
+                               : fill_region(gathering, &overview->regions[overview->n_regions++]);
+    qsort(overview->regions, overview->n_regions, sizeof(*overview->regions), by_name);
+    (void)snprintf(overview->region, sizeof(overview->region), "%s", task->service->region);
+    overview->now_ms = world_wall_ms(task->service->world);
+    overview->is_dev = task->service->dev_socket != NULL;
+    return code == OK
+               ? witnesses_ask_about_silent(task, overview, &gathering->witnesses, find_problems)
+               : code;
+}
+
+static enum errc read_status(struct task *task) {
+    const struct in *in = task->in;
+    struct gathering *gathering = gathering_new(task, merge_regions);
+    const enum errc code =
+        gathering != NULL ? admin_check_how(task, in->how, "here") : ERR_NO_MEMORY;
+
+    if (code != OK) {
+        return code;
+    }
+    gathering->overview = task->out;
+    if (!admin_how_has(in->how, "here")) {
+        peer_regions_each(task->service->regions, ask_peer, gathering);
+    }
+    if (gathering->status->leader != 0 && !is_leader(gathering)) {
+        ask(gathering, NULL, gathering->status->leader, &op_admin_read_region_status);
+    } else {
+        ask_nodes(gathering);
+    }
+    return gather(gathering);
+}
+
+const struct op op_admin_read_status = {
+    ADMIN_OP(READ, "ReadStatus", "GET /v1/overview", FOR_ADMINISTRATORS),
+    .summary = "Show the state of all regions and nodes, and the problems with a fix for each. "
+               "`how` `here` answers at once, for this region alone",
+    .in = &in_shape,
+    .admin.report = &overview_json,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = read_status,
+};

@@ -1,0 +1,387 @@
+/* Lists, adds, pauses and removes the other regions of the deployment.
+ *
+ * The command line checks beforehand that it has found the right region, and that a removal leaves
+ * nothing behind, because it has time to wait for answers. */
+#include "api/admin/admin.h"
+#include "api/admin/invitations.h"
+#include "model/secret_id.h"
+#include "net/cloud_address.h"
+#include "replication/region_ties.h"
+
+#include <string.h>
+
+/* `how` is "isolated" or "trusted". Without it, a known region stays what it was. */
+#define ONE_IN(X)       IN_REGION(X, F_REQ)
+#define PAGE_IN(X)      ONE_IN(X) IN_AFTER(X)
+#define ADD_IN(X)       ONE_IN(X) IN_TEXT(X, addresses, F_REQ, LIMIT_PEER_ADDRESSES) IN_HOW(X, F_NONE)
+/* The node that a peer has asked passes that peer's name on to the leader as `principal`. */
+#define INTRODUCE_IN(X) ADD_IN(X) IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
+#define IN(X)           INTRODUCE_IN(X) IN_AFTER(X)
+DECLARE_SHAPE_STRUCT(in, IN)
+OP_IN_SUBSET(one, ONE_IN)
+OP_IN_SUBSET(page, PAGE_IN)
+OP_IN_SUBSET(add, ADD_IN)
+OP_IN_SUBSET(introduce, INTRODUCE_IN)
+
+#define ROW(X)                                                                                     \
+    OUT_MEMBER(X, STR, name)                                                                       \
+    OUT_MEMBER(X, STR, addresses)                                                                  \
+    OUT_MEMBER(X, BOOL, added)                                                                     \
+    OUT_MEMBER(X, BOOL, paused) OUT_MEMBER(X, BOOL, removed) OUT_MEMBER(X, BOOL, isolated)
+OP_PART(ROW)
+
+#define LIST_OUT(X) OUT_MEMBER(X, STR, region) OUT_LIST(X, regions, part_shape)
+#define TIES_OUT(X)                                                                                \
+    OUT_MEMBER(X, INT, links)                                                                      \
+    OUT_MEMBER(X, INT, replicas) OUT_MEMBER(X, INT, notices) OUT_MEMBER(X, STR, next)
+#define OUT(X) LIST_OUT(X) TIES_OUT(X)
+DECLARE_SHAPE_STRUCT(out, OUT)
+OP_OUT_SUBSET(list, LIST_OUT)
+OP_OUT_SUBSET(ties, TIES_OUT)
+
+static enum errc check_region(struct task *task) {
+    return admin_check_other_region(task, ((const struct in *)task->in)->region);
+}
+
+static enum errc set_peer(struct task *task, Redoubt__Peer *peer) {
+    Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
+
+    peer->name = op_lend(((const struct in *)task->in)->region);
+    command.peer = peer;
+    command.has_now_ms = true;
+    command.now_ms = task->context->now_ms;
+    return task_propose(task, COMMAND_PEER_SET, &command.base, task_done);
+}
+
+/* --- The list --- */
+
+static void count_region(void *arg, const struct peer_region *region) {
+    ++*(size_t *)arg;
+}
+
+/* This runs under the lock of the regions, so it copies their texts. */
+static void list_region(void *arg, const struct peer_region *region) {
+    struct task *task = arg;
+    struct shape_list *list = &((struct out *)task->out)->regions;
+
+    if (list->n < *(const size_t *)task->work) {
+        ((struct part *)list->items)[list->n++] = (struct part){
+            .name = arena_strdup(task->arena, region->name),
+            .addresses = arena_strdup(task->arena, region->all != NULL ? region->all : ""),
+            .added = op_bool(region->added != NULL || region->configured == NULL),
+            .paused = op_bool(region->is_paused),
+            .removed = op_bool(region->is_removed),
+            .isolated = {.present = region->is_isolated, .value = true}};
+    }
+}
+
+static enum errc list_regions(struct task *task) {
+    struct out *out = task->out;
+    size_t room = LIMIT_PEERS; /* regions can be added between the two walks */
+
+    peer_regions_each(task->service->regions, count_region, &room);
+    const enum errc code = admin_list_new(task, &out->regions, &part_shape, room);
+    if (code == OK) {
+        task->work = &room;
+        peer_regions_each(task->service->regions, list_region, task);
+        task->work = NULL;
+    }
+    out->region = task->service->region;
+    return code;
+}
+
+const struct op op_admin_list_regions = {
+    ADMIN_OP(READ, "ListRegions", "GET /v1/regions", FOR_ADMINISTRATORS),
+    .summary = "List the other regions",
+    .in = &op_nothing_shape,
+    .out = &list_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = list_regions,
+};
+
+/* --- Pausing --- */
+
+static enum errc set_paused(struct task *task) {
+    const struct in *in = task->in;
+    Redoubt__Peer peer = REDOUBT__PEER__INIT;
+
+    peer.has_paused = true;
+    peer.paused = task->context->op == &op_admin_pause_region;
+    return peer_regions_know(task->service->regions, in->region)
+               ? set_peer(task, &peer)
+               : err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is no peer of this region.",
+                         in->region);
+}
+
+const struct op op_admin_pause_region = {
+    ADMIN_OP(WRITE, "PauseRegion", "POST /v1/regions/pause", FOR_ADMINISTRATORS),
+    .summary = "Send nothing to a region until ResumeRegion",
+    .in = &one_shape,
+    .admin.check = check_region,
+    .admin.run = set_paused,
+};
+
+const struct op op_admin_resume_region = {
+    ADMIN_OP(WRITE, "ResumeRegion", "POST /v1/regions/resume", FOR_ADMINISTRATORS),
+    .summary = "Send changes to a paused region again",
+    .in = &one_shape,
+    .admin.check = check_region,
+    .admin.run = set_paused,
+};
+
+/* --- Adding --- */
+
+static bool asks_isolation(const struct in *in) {
+    return strcmp(in->how, "isolated") == 0;
+}
+
+static enum errc propose_addresses(struct task *task) {
+    const struct in *in = task->in;
+    Redoubt__Peer peer = REDOUBT__PEER__INIT;
+    struct cloud_address address;
+    struct err ignored;
+    enum errc code =
+        asks_isolation(in) ? task_require_level(task, LEVEL_OF_PEER_MARKS, "An isolated peer") : OK;
+
+    if (code == OK && cloud_address_read(in->addresses, &address, &ignored) == OK &&
+        address.is_without_policies) {
+        code = task_require_level(task, LEVEL_OF_POLICY_CHOICE, "policies=no");
+    }
+    peer.addresses = op_lend(in->addresses);
+    peer.has_isolated = in->how[0] != '\0' && task_status(task)->level >= LEVEL_OF_PEER_MARKS;
+    peer.isolated = asks_isolation(in);
+    return code == OK ? set_peer(task, &peer) : code;
+}
+
+/* Sets *ret to the stored record of the request's region, or to NULL if there is none. */
+static enum errc read_record(struct task *task, Redoubt__Peer **ret) {
+    const enum errc code = view_peer(task->view, ((const struct in *)task->in)->region, ret);
+
+    return code == OK && *ret != NULL && !op_keep(task->arena, *ret) ? ERR_NO_MEMORY : code;
+}
+
+/* An `aws:` peer inherits whatever carries its name. It would be sent the values of secrets whose
+ * owners chose a Redoubt region, and it would overwrite that region's replicas. This checks one
+ * page of secrets in each turn of the worker. */
+static enum errc check_cloud_name(struct task *task) {
+    const char *region = ((const struct in *)task->in)->region;
+    struct ties_page *page = task->work;
+    Redoubt__Peer *record = NULL;
+    enum errc code = read_record(task, &record);
+
+    if (code != OK) {
+        return code;
+    }
+    if (peer_regions_have_cloud(task->service->regions, region) ||
+        (record != NULL && record->was_cloud)) {
+        return propose_addresses(task);
+    }
+    if (peer_regions_know(task->service->regions, region)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s is a Redoubt region and cannot become an aws: peer. Add AWS's region "
+                       "under another name, with region=%s in its address.",
+                       region, region);
+    }
+    const bool was_redoubt = record != NULL && (record->has_was_cloud || record->learned != NULL);
+    code = region_ties_read(task->view, region, page->next, NULL, page);
+    if (code != OK) {
+        return code;
+    }
+    if (page->links > 0 || (was_redoubt && page->replicas > 0)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s cannot become an aws: peer, because secrets are still %s a former peer "
+                       "of that name. %s, or add AWS's region under another name, with region=%s "
+                       "in its address.",
+                       region, page->links > 0 ? "replicated to" : "replicas from",
+                       page->links > 0 ? "End their replication (RemoveRegionsFromReplication)"
+                                       : "Promote them (redoubt region promote)",
+                       region);
+    }
+    return page->next[0] != '\0' ? task_pause(task, 0, check_cloud_name) : propose_addresses(task);
+}
+
+static enum errc check_addition(struct task *task) {
+    const struct in *in = task->in;
+    struct peer_regions *regions = task->service->regions;
+    enum errc code = check_region(task);
+
+    if (code == OK && in->addresses[0] == '\0') {
+        return err_set(task->err, ERR_MALFORMED,
+                       "\"addresses\" must be a comma-separated list of HOST:PORT.");
+    }
+    code = code == OK ? peer_addresses_check(in->region, in->addresses, task->err) : code;
+    if (code == OK && in->how[0] != '\0' && !asks_isolation(in) &&
+        strcmp(in->how, "trusted") != 0) {
+        return err_set(task->err, ERR_MALFORMED,
+                       "\"how\" must be isolated or trusted, or be left out.");
+    }
+    if (code == OK && !peer_regions_know(regions, in->region) &&
+        peer_regions_count(regions) >= LIMIT_PEERS) {
+        return err_set(task->err, ERR_LIMIT_EXCEEDED, "There are %d other regions already.",
+                       LIMIT_PEERS);
+    }
+    return code;
+}
+
+static enum errc add_region(struct task *task) {
+    const struct in *in = task->in;
+    enum errc code = check_addition(task);
+
+    if (code != OK || !cloud_address_is(in->addresses)) {
+        return code == OK ? propose_addresses(task) : code;
+    }
+    code =
+        task_require_level(task, command_kind_find(COMMAND_SECRET_IMPORT)->level, "An aws: peer");
+    if (code == OK && task_work_new(task, sizeof(struct ties_page), NULL) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    return code == OK ? check_cloud_name(task) : code;
+}
+
+/* An address decides where secret values go, and an `aws:` address names files and programs of the
+ * node. No policy can grant that. The leader checks too, because the other node may run an earlier
+ * release. */
+static enum errc refuse_signed(struct task *task) {
+    return task->signer == NULL
+               ? OK
+               : err_set(task->err, ERR_ACCESS_DENIED,
+                         "AddRegion is not served to signed requests, whatever the caller's "
+                         "policies allow. Run `redoubt region add` on a node of %s.",
+                         task->service->region);
+}
+
+const struct op op_admin_add_region = {
+    ADMIN_OP(WRITE, "AddRegion", "POST /v1/regions/add", FOR_ADMINISTRATORS),
+    .summary = "Always refused with AccessDeniedException. To add a peer or change its addresses, "
+               "run `redoubt region add` on a node",
+    .in = &add_shape,
+    .admin.check = refuse_signed,
+    .admin.run = add_region,
+};
+
+/* `redoubt invite` announces a new region to the peers that share its identities. Such a peer is
+ * trusted with everything already. Even so it can only add a Redoubt region under a new name, and
+ * cannot change a peer or undo a removal. */
+static enum errc introduce_region(struct task *task) {
+    const struct in *in = task->in;
+    Redoubt__Peer *record = NULL;
+    enum errc code = check_addition(task);
+
+    if (code == OK && cloud_address_is(in->addresses)) {
+        return err_set(task->err, ERR_ACCESS_DENIED, "Another region cannot add an aws: peer.");
+    }
+    code = code == OK ? read_record(task, &record) : code;
+    if (code != OK || (record == NULL && !peer_regions_know(task->service->regions, in->region))) {
+        return code == OK ? propose_addresses(task) : code;
+    }
+    if (record != NULL && record->addresses != NULL &&
+        strcmp(record->addresses, in->addresses) == 0 && record->isolated == asks_isolation(in)) {
+        return OK;
+    }
+    return err_set(task->err, ERR_RESOURCE_EXISTS,
+                   "%s is or was a peer of %s, and another region cannot change that.", in->region,
+                   task->service->region);
+}
+
+static enum errc check_introducer(struct task *task) {
+    struct in *in = task->in;
+
+    in->principal = task->via == VIA_PEER ? task->peer_region : in->principal;
+    if (!region_name_is_valid(in->principal) || task->service->identity_home == NULL) {
+        task->record.is_skipped = true;
+        return err_set(
+            task->err, ERR_ACCESS_DENIED,
+            "The region keeps its own identities, so its peers cannot add regions to it.");
+    }
+    task->record.identity =
+        arena_printf(task->arena, "{\"type\":\"Region\",\"principalId\":\"%s\"}", in->principal);
+    return op_done(task->context);
+}
+
+const struct op op_admin_introduce_region = {
+    ADMIN_OP(WRITE, "IntroduceRegion", "POST /v1/regions/introduce", FOR_PEERS),
+    .summary = "Add a new region that a trusted peer has invited",
+    .in = &introduce_shape,
+    .admin.check = check_introducer,
+    .admin.run = introduce_region,
+};
+
+/* --- Removing --- */
+
+static enum errc read_ties(struct task *task, struct arena *arena) {
+    const struct in *in = task->in;
+    struct ties_page *page = task_work_new(task, sizeof(*page), NULL);
+    const enum errc code = page != NULL
+                               ? region_ties_read(task->view, in->region, in->after, arena, page)
+                               : ERR_NO_MEMORY;
+
+    return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
+}
+
+static enum errc read_region_ties(struct task *task) {
+    const enum errc code = read_ties(task, NULL);
+    const struct ties_page *page = task->work;
+
+    if (code == OK) {
+        *(struct out *)task->out = (struct out){.links = op_int((int64_t)page->links),
+                                                .replicas = op_int((int64_t)page->replicas),
+                                                .notices = op_int((int64_t)page->notices),
+                                                .next = page->next};
+    }
+    return code;
+}
+
+const struct op op_admin_read_region_ties = {
+    ADMIN_OP(READ, "ReadRegionTies", "POST /v1/regions/ties", FOR_ADMINISTRATORS),
+    .summary = "Count the replicas that RemoveRegion would cut off, a page at a time",
+    .in = &page_shape,
+    .out = &ties_shape,
+    .admin.check = check_region,
+    .admin.run = read_region_ties,
+};
+
+static enum errc reply_removed(struct task *task) {
+    const struct ties_page *page = task->work;
+
+    (void)invitations_sweep(task->service);
+    *(struct out *)task->out = (struct out){.links = op_int(0),
+                                            .replicas = op_int(0),
+                                            .notices = op_int(0),
+                                            .next = page != NULL ? page->next : REGION_TIES_START};
+    return OK;
+}
+
+/* The first request only removes the peer, so that no new link can be created. The later pages mark
+ * the existing links as Failed. */
+static enum errc remove_region(struct task *task) {
+    const struct in *in = task->in;
+    struct peer_regions *regions = task->service->regions;
+    Redoubt__PeerRemove command = REDOUBT__PEER_REMOVE__INIT;
+    const enum errc code = in->after[0] != '\0' ? read_ties(task, task->arena) : OK;
+    struct ties_page *page = task->work;
+
+    if (task_status(task)->level >= LEVEL_OF_PEER_MARKS && peer_regions_know(regions, in->region)) {
+        command.has_was_cloud = true;
+        command.was_cloud = peer_regions_have_cloud(regions, in->region);
+    }
+    if (page != NULL) {
+        command.refs = page->refs;
+        command.n_refs = page->n_refs;
+    }
+    command.name = op_lend(in->region);
+    command.has_now_ms = true;
+    command.now_ms = task->context->now_ms;
+    return code == OK ? task_propose(task, COMMAND_PEER_REMOVE, &command.base, reply_removed)
+                      : code;
+}
+
+const struct op op_admin_remove_region = {
+    ADMIN_OP(WRITE, "RemoveRegion", "POST /v1/regions/remove", FOR_ADMINISTRATORS),
+    .summary = "Remove a region from the peers, a page at a time. Its replicas become Failed",
+    .in = &page_shape,
+    .out = &ties_shape,
+    .effects = EFFECTS(ON_ANY("RemoveRegionsFromReplication", NULL)),
+    .admin.check = check_region,
+    .admin.run = remove_region,
+};

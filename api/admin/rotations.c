@@ -1,0 +1,151 @@
+/* Lists rotations, and starts a rotation at once. */
+#include "api/admin/admin.h"
+#include "api/secretsmanager/op_support.h"
+#include "api/service_event.h"
+#include "api/status/rotation_read.h"
+#include "base/mailbox.h"
+#include "model/secret_id.h"
+#include "rotation/managed.h"
+#include "state/commands/rotation.h"
+#include "storage/rotation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define IN(X)     IN_SECRET(X, F_NONE) IN_ACCOUNT(X) IN_AFTER(X) IN_HOW(X, F_NONE)
+#define RUN_IN(X) IN_SECRET(X, F_REQ) IN_ACCOUNT(X)
+OP_IN(IN)
+OP_IN_SUBSET(run, RUN_IN)
+
+#define OUT(X) OUT_MEMBER(X, STR, arn) OUT_MEMBER(X, STR, token)
+OP_OUT(OUT)
+
+static enum errc list_rotations(struct task *task) {
+    struct in *in = task->in;
+    struct rotation_page *page = task->out;
+    const struct rotation_query query = {.account = in->account,
+                                         .after = in->after,
+                                         .only_failing = admin_how_has(in->how, "failing"),
+                                         .now_ms = task->context->now_ms};
+    Redoubt__Secret *secret = NULL;
+    enum errc code = admin_check_how(task, in->how, "failing");
+
+    (void)snprintf(page->region, sizeof(page->region), "%s", task->service->region);
+    if (code == OK && in->secret[0] == '\0') {
+        code = rotation_read_page(task->view, &query, page);
+        return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
+    }
+    code = code == OK ? admin_find_secret(task, in->secret, &in->account, &secret) : code;
+    if (code == OK) {
+        rotation_read_secret(in->account, secret, query.now_ms, page);
+    }
+    return code;
+}
+
+const struct op op_admin_list_rotations = {
+    ADMIN_OP(READ, "ListRotations", "POST /v1/rotation/status", FOR_ADMINISTRATORS),
+    .summary = "List the secrets with rotation by their next date. `how` `failing` lists only "
+               "failed, late and paused rotations",
+    .in = &in_shape,
+    .admin.report = &rotation_page_json,
+    .admin.site = RUNS_HERE,
+    .admin.run = list_rotations,
+};
+
+/* The command may also have found that an earlier rotation has ended. */
+static enum errc reply_started(struct task *task) {
+    const struct in *in = task->in;
+    const Redoubt__Result *result = task->result;
+    char *arn = arena_alloc(task->arena, ARN_MAX);
+    struct rotation_event event = {
+        .account = in->account, .arn = arn, .time_ms = task->context->now_ms};
+
+    if (task->service->rotations != NULL) {
+        mailbox_wake(task->service->rotations);
+    }
+    if (arn == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    secret_arn(arn, ARN_MAX, task->service->region, in->account, result->name, result->suffix);
+    *(struct out *)task->out = (struct out){arn, result->version_id};
+    task->record.account = in->account;
+    shape_encode(&out_shape, task->out, &task->record.results);
+    buf_append_u8(&task->record.results, '\n');
+    if (result->ended_rotation != NULL) {
+        struct rotation_event ended = event;
+
+        rotation_event_end(result->ended_rotation, &ended);
+        service_event_rotation(&task->record.events, task->service, &ended);
+    }
+    event.news = ROTATION_NEWS_STARTED;
+    event.token = result->version_id;
+    service_event_rotation(&task->record.events, task->service, &event);
+    return OK;
+}
+
+static enum errc propose(struct task *task, const Redoubt__Secret *secret) {
+    const struct in *in = task->in;
+    Redoubt__RotationSet set = REDOUBT__ROTATION_SET__INIT;
+    Redoubt__SecretRef ref = REDOUBT__SECRET_REF__INIT;
+    Redoubt__Quotas quotas;
+    char token[UUID_TEXT];
+
+    world_uuid(task->service->world, token);
+    command_quotas(task->context->quotas, &quotas);
+    quotas.versions_kept = (uint32_t)quotas_most.versions_kept; /* the leader's jobs prune */
+    ref.account = op_lend(in->account);
+    ref.name = secret->name;
+    ref.suffix = secret->suffix;
+    set.ref = &ref;
+    set.token = token;
+    set.has_immediately = set.immediately = set.has_now_ms = true;
+    set.now_ms = task->context->now_ms;
+    set.quotas = &quotas;
+    return task_propose(task, COMMAND_ROTATION_SET, &set.base, reply_started);
+}
+
+/* Like RotateSecret, this first probes the function, which may have been removed since it was
+ * configured. It runs again after the probe, because the secret can change meanwhile. */
+static enum errc run_rotation(struct task *task) {
+    struct in *in = task->in;
+    Redoubt__Secret *secret = NULL;
+    const enum errc code = admin_find_secret(task, in->secret, &in->account, &secret);
+
+    if (code != OK) {
+        return code;
+    }
+    const char *function = secret->rotation != NULL ? secret->rotation->function_arn : NULL;
+    const char *abandoned = rotation_abandoned_version(secret);
+    if (secret->type != NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s is a managed external secret, which a partner of AWS would rotate.",
+                       secret->name);
+    }
+    if (rotation_check_paused(secret, task->err) != OK) {
+        return task->err->code = ERR_INVALID_REQUEST;
+    }
+    if (function != NULL && abandoned != NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Version %s still carries AWSPENDING, although no rotation is under way.",
+                       abandoned);
+    }
+    if (function == NULL || managed_is(function)) {
+        return propose(task, secret);
+    }
+    if (task->probe.name.arn == NULL || strcmp(task->probe.name.arn, function) != 0) {
+        return task_probe(task, in->account, function, run_rotation);
+    }
+    return task->probe.code == OK
+               ? propose(task, secret)
+               : err_set(task->err, ERR_ACCESS_DENIED, "%s", OP_SENTENCE_NO_FUNCTION);
+}
+
+const struct op op_admin_run_rotation = {
+    ADMIN_OP(WRITE, "RunRotation", "POST /v1/rotation/run", FOR_ADMINISTRATORS),
+    .summary = "Rotate a secret now",
+    .in = &run_shape,
+    .out = &out_shape,
+    .effects = EFFECTS(ON_NAMED("RotateSecret", "secret")),
+    .admin.event = "RotateSecret",
+    .admin.run = run_rotation,
+};

@@ -1,0 +1,218 @@
+/* Issues temporary credentials to administrators, through a link to the console (docs/console.md)
+ * or as an emergency key. */
+#include "api/admin/admin.h"
+#include "api/admin/console_links.h"
+#include "api/sts/sts_session.h"
+#include "base/iso_time.h"
+#include "crypto/digest.h"
+#include "model/json_text.h"
+#include "model/secret_id.h"
+
+#include <string.h>
+
+enum {
+    GRANT_MAX = 16 * 1024,
+    EMERGENCY_SECONDS = 60 * 60, /* the longest session that STS gives to a root */
+};
+
+#define LOGIN_IN(X) IN_TEXT(X, token, F_UNTOLD, CONSOLE_LINK_TEXT)
+#define IN(X)       LOGIN_IN(X) IN_ACCOUNT(X)
+DECLARE_SHAPE_STRUCT(in, IN)
+OP_IN_SUBSET(login, LOGIN_IN)
+OP_IN_SUBSET(emergency, IN_ACCOUNT)
+
+#define OUT(X) OUT_MEMBER(X, STR, link) OUT_MEMBER(X, INT, expires_ms)
+OP_OUT(OUT)
+
+/* Issues a session for a person, who may use IAM, unlike a session from GetSessionToken. It belongs
+ * to the root of session->account unless session->entry names a user. 0 seconds are the default. */
+static enum errc issue(const struct task *task, Redoubt__Session *session, int64_t seconds,
+                       struct sts_issued **ret) {
+    const struct caller caller = {.kind = session->entry != NULL ? CALLER_USER : CALLER_ROOT,
+                                  .account = session->account};
+    struct op_context context = *task->context;
+
+    context.caller = &caller;
+    session->has_person = session->person = true;
+    return sts_issue(&context, session,
+                     seconds != 0 ? seconds : sts_own_seconds(&context, (struct opt_int){0}), ret);
+}
+
+/* Writes an unfinished JSON object, with the member names of AWS's credential_process. */
+static void write_credentials(struct buf *out, const struct sts_credentials *credentials) {
+    char time[ISO_TIME];
+
+    iso_time(credentials->expiration.value, time);
+    buf_printf(out, "{\"AccessKeyId\":\"%s\"", credentials->access_key_id);
+    json_text_behind(out, ",\"SecretAccessKey\":", credentials->secret->data,
+                     credentials->secret->len);
+    json_text_behind(out, ",\"SessionToken\":", credentials->token, strlen(credentials->token));
+    buf_printf(out, ",\"Expiration\":\"%s\"", time);
+}
+
+/* --- Links to the console --- */
+
+/* The session ends with the access key that has signed the request. A key of the credentials file
+ * also needs a fingerprint, because an operator can replace its secret and keep its id. */
+static void bind_to_signer(const struct task *task, uint8_t fingerprint[DIGEST_SIZE],
+                           Redoubt__Session *session) {
+    const struct caller *caller = task->context->caller;
+    const struct credentials *file = task->service->credentials;
+    const struct identity *identity = credentials_find(file, caller->access_key_id);
+
+    session->account = op_lend(caller->account);
+    session->parent_key = op_lend(caller->access_key_id);
+    if (caller->kind == CALLER_USER && caller->entry != NULL) {
+        session->entry = op_lend(caller->entry);
+        session->entry_id = op_lend(caller->user_id);
+    }
+    if (identity != NULL) {
+        credentials_fingerprint(file, identity, fingerprint);
+        session->has_parent_fingerprint = true;
+        session->parent_fingerprint = (ProtobufCBinaryData){DIGEST_SIZE, fingerprint};
+    }
+}
+
+/* A link stands for two lines: the userIdentity for the login's audit record, and the answer. */
+static void write_grant(struct buf *out, const Redoubt__Session *session, const char *region,
+                        const struct sts_credentials *credentials) {
+    const char *user = session->entry != NULL ? strrchr(session->entry, '/') + 1 : NULL;
+
+    buf_printf(out, "{\"type\":\"%s\",\"accountId\":\"%s\",\"accessKeyId\":\"%s\"",
+               user != NULL ? "IAMUser" : "Root", session->account, credentials->access_key_id);
+    if (user != NULL) {
+        json_text_behind(out, ",\"userName\":", user, strlen(user));
+    }
+    buf_append_str(out, "}\n");
+    write_credentials(out, credentials);
+    buf_printf(out, ",\"Region\":\"%s\"}", region);
+}
+
+/* At the socket, the link is for the root of the first account that administers the region. */
+static enum errc create_link(struct task *task) {
+    const struct service *service = task->service;
+    char *link = arena_alloc(task->arena, CONSOLE_LINK_TEXT + 1);
+    Redoubt__Session session = REDOUBT__SESSION__INIT;
+    struct sts_issued *issued = NULL;
+    uint8_t fingerprint[DIGEST_SIZE];
+    struct buf grant;
+
+    session.account = arena_printf(task->arena, "%.*s", LIMIT_ACCOUNT, service->administrators);
+    if (link == NULL || session.account == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    if (service->console_links == NULL || !account_is_valid(session.account)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "No account administers this region: set [api] administrators.");
+    }
+    if (task->context->caller->is_temporary) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Temporary credentials cannot create a link. Sign in with them on the "
+                       "console's page.");
+    }
+    if (task->via == VIA_SIGNATURE) {
+        bind_to_signer(task, fingerprint, &session);
+    }
+    enum errc code = issue(task, &session, 0, &issued);
+    if (code != OK) {
+        return code;
+    }
+    buf_init(&grant, GRANT_MAX);
+    write_grant(&grant, &session, service->region, &issued->credentials);
+    code = console_links_add(service->console_links, &grant, link);
+    buf_fini(&grant);
+    *(struct out *)task->out = (struct out){link, op_int(task->context->now_ms + CONSOLE_LINK_MS)};
+    return code;
+}
+
+const struct op op_admin_create_console_link = {
+    ADMIN_OP(WRITE, "CreateConsoleLink", "POST /v1/console/link", VIA_SIGNATURE | VIA_SOCKET),
+    .summary = "Create a link that signs the caller in to the console once",
+    .in = &op_nothing_shape,
+    .out = &out_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.run = create_link,
+};
+
+static enum errc log_in(struct task *task) {
+    const struct in *in = task->in;
+    struct buf grant;
+
+    buf_init(&grant, GRANT_MAX);
+    if (task->service->console_links == NULL ||
+        !console_links_take(task->service->console_links, in->token, &grant)) {
+        buf_fini(&grant);
+        return err_set(task->err, ERR_ACCESS_DENIED,
+                       "This link was used already, or it is older than five minutes. Run `redoubt "
+                       "console` to get another link.");
+    }
+    char *identity = task_keep_text(task, &grant);
+    if (identity == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    char *end = strchr(identity, '\n');
+    *end = '\0';
+    task->record.identity = identity;
+    buf_append_str(task->body, end + 1);
+    return OK;
+}
+
+static enum errc keep_quiet(struct task *task) {
+    task->record.is_quiet = true;
+    return OK;
+}
+
+const struct op op_admin_console_login = {
+    ADMIN_OP(WRITE, "ConsoleLogin", "POST /console/session", VIA_PEER),
+    .summary = "Exchange a link for temporary credentials",
+    .in = &login_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.needs_audit_sink = true,
+    .admin.check = keep_quiet,
+    .admin.run = log_in,
+};
+
+/* --- Emergency keys --- */
+
+static enum errc create_emergency_key(struct task *task) {
+    struct in *in = task->in;
+    const char *usual = credentials_account(task->service->credentials);
+    Redoubt__Session session = REDOUBT__SESSION__INIT;
+    struct sts_issued *issued = NULL;
+    char time[ISO_TIME];
+
+    in->account = in->account[0] == '\0' && usual != NULL ? usual : in->account;
+    if (!account_is_valid(in->account)) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "An emergency key needs an account of twelve digits: run `redoubt "
+                       "access-key emergency --account ID`.");
+    }
+    if (keyring_is_sealed(task->service->keyring)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "This node is sealed. Run `redoubt key unseal`, or ask another node.");
+    }
+    task->record.account = session.account = op_lend(in->account);
+    const enum errc code = issue(task, &session, EMERGENCY_SECONDS, &issued);
+    if (code != OK) {
+        return code;
+    }
+    iso_time(issued->credentials.expiration.value, time);
+    buf_printf(&task->record.results, "{\"accessKeyId\":\"%s\",\"expiration\":\"%s\"}\n",
+               issued->credentials.access_key_id, time);
+    write_credentials(task->body, &issued->credentials);
+    buf_printf(task->body, ",\"AccountId\":\"%s\",\"Version\":1}", in->account);
+    return OK;
+}
+
+/* No node may pass this on, so that a sealed node cannot get a key from an unsealed one. */
+const struct op op_admin_create_emergency_key = {
+    ADMIN_OP(WRITE, "CreateEmergencyKey", "POST /v1/emergency-key", VIA_SOCKET),
+    .summary = "Issue credentials of an account's root that last an hour",
+    .in = &emergency_shape,
+    .admin.site = RUNS_HERE,
+    .admin.skips_barrier = true,
+    .admin.needs_audit_sink = true,
+    .admin.run = create_emergency_key,
+};

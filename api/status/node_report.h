@@ -1,0 +1,18 @@
+/* The JSON that describes a node and its Raft group, as that node sees them. Pure. */
+#ifndef API_STATUS_NODE_REPORT_H
+#define API_STATUS_NODE_REPORT_H
+
+#include "cluster/raft/node.h"
+#include "model/json_struct.h"
+
+struct admin_status {
+    char region[LIMIT_REGION_NAME + 1];
+    struct node_status status;
+};
+
+extern const struct json_struct admin_status_json;
+
+void admin_status_fill(struct admin_status *out, const char *region,
+                       const struct node_status *status);
+
+#endif

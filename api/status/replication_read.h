@@ -1,0 +1,20 @@
+/* Reads the state of replication on the leader (api/status/replication_report.h). Any thread. */
+#ifndef API_STATUS_REPLICATION_READ_H
+#define API_STATUS_REPLICATION_READ_H
+
+#include "api/request.h"
+#include "api/status/replication_report.h"
+
+struct replication_query {
+    const char *region;  /* "" selects all regions */
+    bool wants_unsynced; /* list the links that are not InSync, the worst first */
+    const char *account;
+    const Redoubt__Secret *secret; /* list all links of this secret; may be NULL */
+};
+
+/* Adds the regions and the selected links to a report that has none yet. */
+MUSTCHECK enum errc replication_read(const struct service *service, const struct view *view,
+                                     const struct replication_query *query,
+                                     struct replication_report *ret);
+
+#endif

@@ -1,0 +1,27 @@
+/* Reads the state of rotations from a view (api/status/rotation_report.h). Any thread. */
+#ifndef API_STATUS_ROTATION_READ_H
+#define API_STATUS_ROTATION_READ_H
+
+#include "api/status/rotation_report.h"
+#include "storage/view.h"
+
+struct rotation_query {
+    const char *account; /* "" selects all accounts */
+    const char *after;   /* "" or the `next` of the previous page */
+    bool only_failing;
+    int64_t now_ms;
+};
+
+/* Fills a zeroed page with the secrets that have a rotation, in the order of their next dates.
+ * Returns ERR_MALFORMED for a cursor that cannot be read. */
+MUSTCHECK enum errc rotation_read_page(const struct view *view, const struct rotation_query *query,
+                                       struct rotation_page *ret);
+/* Fills a zeroed page with one secret and its past rotations. */
+void rotation_read_secret(const char *account, const Redoubt__Secret *secret, int64_t now_ms,
+                          struct rotation_page *ret);
+
+/* Returns the id of a version that has AWSPENDING although no rotation is running, or NULL. An
+ * older release, a cancelled rotation or a user can leave such a version behind. */
+const char *rotation_abandoned_version(const Redoubt__Secret *secret);
+
+#endif

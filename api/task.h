@@ -1,0 +1,138 @@
+/* The work of an administrative operation, which the pipeline runs in its step TASK.
+ *
+ * A task is a chain of functions. Each function sees a new view of the state in `view`,
+ * and ends in one of three ways:
+ *
+ * - It returns an error, which is the answer. Without a sentence in `err`, the code's own is used.
+ * - It returns the result of one of the waits below, which names the next function.
+ * - It returns OK without a wait. The answer is then `out`, or `body` if the task has written one.
+ *
+ * A task starts again from its first function if this node loses the leadership before a command is
+ * taken, or if a command was made from outdated state. Everything runs on the request's worker. */
+#ifndef API_TASK_H
+#define API_TASK_H
+
+#include "api/operations/op.h"
+#include "api/protocol/admin_wire.h"
+#include "api/request.h"
+#include "cluster/root_key/root_key_manager.h"
+#include "rotation/functions.h"
+
+/* Details that a task adds to its audit record. Texts must live as long as the request. */
+struct task_record {
+    bool is_skipped;        /* the request changes nothing, so it is recorded like a read */
+    bool is_quiet;          /* anybody can send this request, so a refusal is not logged */
+    const struct op *as;    /* an operation of another service to record in place of this one */
+    const char *account;    /* the account whose resources the request is about */
+    const char *identity;   /* JSON for userIdentity, if the caller came through VIA_PEER */
+    const char *parameters; /* JSON for requestParameters, in place of the request's members */
+    struct buf results;     /* lines of JSON for responseElements; each line becomes an event */
+    struct buf events;      /* lines with whole events that the request has caused */
+};
+
+struct task {
+    const struct service *service;
+    struct op_context *context;
+    struct view *view; /* the same as context->view */
+    struct arena *arena;
+    struct err *err;
+    const struct http_request *http;
+
+    void *in;         /* the decoded request, in which a missing text is "" */
+    void *out;        /* a zeroed struct of the operation's `out` or `report` */
+    struct buf *body; /* for an answer that no table describes */
+    void *work;       /* for the task's own use; NULL at its start */
+    struct task_record record;
+    bool is_committed; /* a change has happened, so a later failure is no refusal */
+
+    enum op_via via;
+    enum op_site site;       /* the operation's `check` may change it */
+    const char *by;          /* the caller's address or "uid N", a slash, and the user's name */
+    const char *signer;      /* the members of a record that name a signed caller, or NULL */
+    const char *peer_region; /* from the certificate of a caller at the peer listener, or "" */
+    uint64_t peer_node;      /* from the same certificate, or 0 */
+    const char *from_region; /* the region that has sent the request to the home, or NULL */
+
+    /* The outcomes of the last waits. */
+    const Redoubt__Result *result;
+    struct proposal **proposals;
+    size_t n_proposals;
+    struct peer_call *call;
+    struct root_ask root;
+    struct function_probe probe;
+
+    /* The remaining members belong to the pipeline. */
+    struct request *request;
+    bool is_admitted; /* the caller may run the operation */
+    bool is_relayed;  /* the answer comes from another node, which has recorded the request */
+    bool is_waiting;
+    task_fn *back; /* checks the outcome of a wait; NULL if `then` does that itself */
+    task_fn *then;
+    struct node_change change;
+    struct node_status status;
+};
+
+/* Sets `work` to zeroed memory that lives as long as the request, and returns it. Returns NULL
+ * without memory. `fini` may be NULL. */
+void *task_work_new(struct task *task, size_t size, void (*fini)(void *work));
+/* Moves a text into the arena and frees the buffer. Returns NULL without memory. */
+char *task_keep_text(struct task *task, struct buf *text);
+/* Returns the node's current status, which stays valid until the next call. */
+const struct node_status *task_status(struct task *task);
+/* Returns ERR_LEVEL if the region's level is lower. `feature` is the subject of the message. */
+MUSTCHECK enum errc task_require_level(struct task *task, unsigned level, const char *feature);
+/* Refuses a request that another node has passed on, unless that node has the root key. */
+MUSTCHECK enum errc task_require_unsealed_sender(struct task *task);
+
+/* --- Waits --- */
+
+/* Continues when the local state has everything that was acknowledged before. */
+MUSTCHECK enum errc task_read(struct task *task, task_fn *then);
+/* With 0, the task continues when the worker has served its other requests. */
+MUSTCHECK enum errc task_pause(struct task *task, unsigned ms, task_fn *then);
+
+/* Continues with `result` if the command succeeds. A refusal becomes the answer. */
+MUSTCHECK enum errc task_propose(struct task *task, enum command_type type,
+                                 const ProtobufCMessage *command, task_fn *then);
+/* Does the same with a proposal, which it takes. NULL stands for a lack of memory. */
+MUSTCHECK enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then);
+/* Proposes several commands together, and borrows them. `then` checks the outcome of each. */
+MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n,
+                                    task_fn *then);
+/* Changes the Raft group. `address` may be NULL. A refusal becomes the answer. */
+MUSTCHECK enum errc task_change(struct task *task, enum node_change_kind kind, uint64_t id,
+                                const char *address, task_fn *then);
+/* Asks this node's root key manager. `then` checks `root.code`. */
+MUSTCHECK enum errc task_root(struct task *task, enum root_ask_kind kind, const char *typed,
+                              task_fn *then);
+/* Asks whether a rotation function can be called. `then` checks `probe.code`. */
+MUSTCHECK enum errc task_probe(struct task *task, const char *account, const char *function,
+                               task_fn *then);
+/* Pass this function as `then` if nothing remains to be done after a wait. */
+task_fn task_done;
+
+/* A call to another region, or to another node of this region. */
+struct task_call {
+    const char *region;  /* copied; NULL for a call to `node` */
+    uint64_t node;       /* only with `op` */
+    const struct op *op; /* with `in`, which may be NULL, this makes the path and the body */
+    const void *in;
+    const char *path;    /* needed without `op`, and otherwise replaces the operation's path */
+    struct buf *body;    /* taken; needed without `op` */
+    unsigned timeout_ms; /* 0 for LIMIT_PEER_CALL_MS */
+    bool names_caller;   /* the other side learns `by` and `signer`, for its audit record */
+};
+
+/* Returns a call that lives as long as the request, or NULL without memory. */
+struct peer_call *task_call_new(struct task *task, const struct task_call *spec);
+/* Makes one call. `then` checks `call`. */
+MUSTCHECK enum errc task_call(struct task *task, const struct task_call *spec, task_fn *then);
+/* Makes the calls together, and borrows the array. `then` checks the outcome of each. A NULL among
+ * the calls stands for a lack of memory. */
+MUSTCHECK enum errc task_call_all(struct task *task, struct peer_call **calls, size_t n,
+                                  task_fn *then);
+/* Returns true if the call has succeeded and its response could be read into *ret. */
+MUSTCHECK bool task_call_read(const struct peer_call *call, const struct json_struct *table,
+                              void *ret);
+
+#endif

@@ -1,0 +1,24 @@
+/* Keeps repeated reads out of the audit trail. Pages and `--watch` send the same request every
+ * second; the trail gets the first, and then one a minute. Any thread. */
+#ifndef API_WATCHED_READS_H
+#define API_WATCHED_READS_H
+
+#include "base/errc.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { WATCHED_READS = 256, WATCHED_MS = 60 * 1000 };
+
+struct watched_reads;
+
+/* Returns owned; NULL without memory. */
+struct watched_reads *watched_reads_new(void);
+void watched_reads_free(struct watched_reads *reads); /* takes NULL too */
+/* Returns true if the same bytes were noted within the last minute, and otherwise notes them. A
+ * full table forgets its oldest entry. With NULL for `reads`, the result is false. */
+bool watched_reads_repeat(struct watched_reads *reads, const void *what, size_t len,
+                          uint64_t now_ms);
+
+#endif
