@@ -1,6 +1,6 @@
 #include "server/administrators.h"
 
-#include "api/admin/console_links.h"
+#include "api/console_links.h"
 #include "api/listeners/admin_listener.h"
 #include "api/watched_reads.h"
 #include "base/world.h"

@@ -1,7 +1,7 @@
 #include "server/server.h"
 
-#include "api/admin/invitations.h"
 #include "api/http/http_log.h"
+#include "api/invitations.h"
 #include "base/folder.h"
 #include "base/log.h"
 #include "base/print.h"

@@ -1,6 +1,6 @@
 /* Creates, lists, revokes and hands out invitations. Each node keeps its own invitations. */
 #include "api/admin/admin.h"
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
 

@@ -3,7 +3,7 @@
  * The command line checks beforehand that it has found the right region, and that a removal leaves
  * nothing behind, because it has time to wait for answers. */
 #include "api/admin/admin.h"
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "replication/region_ties.h"

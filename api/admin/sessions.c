@@ -1,7 +1,7 @@
 /* Issues temporary credentials to administrators, through a link to the console (docs/console.md)
  * or as an emergency key. */
 #include "api/admin/admin.h"
-#include "api/admin/console_links.h"
+#include "api/console_links.h"
 #include "api/sts/sts_session.h"
 #include "base/iso_time.h"
 #include "crypto/digest.h"

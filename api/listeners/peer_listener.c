@@ -1,7 +1,7 @@
 #include "api/listeners/peer_listener.h"
 
 #include "api/admin/admin.h"
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"

@@ -3,7 +3,7 @@
  *   redoubt1-SECRET-FINGERPRINT-REGION@HOST:PEERPORT
  *
  * An encryption key and a ticket are derived from SECRET. The node at HOST stores the new machine's
- * setup, encrypted with the key (api/admin/invitations.h). No server learns the key. The new
+ * setup, encrypted with the key (api/invitations.h). No server learns the key. The new
  * machine sends the ticket only to a node of REGION whose CA has this FINGERPRINT. */
 #ifndef SERVER_SETUP_INVITATION_H
 #define SERVER_SETUP_INVITATION_H

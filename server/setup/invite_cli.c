@@ -1,6 +1,6 @@
 /* `redoubt invite`: stores a setup for each new machine at this node, and prints the line with
  * which the machine fetches its setup. */
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 #include "base/ini_file.h"
 #include "base/print.h"
 #include "cluster/raft/transport/member.h"

@@ -1,5 +1,5 @@
 /* `redoubt join`: sets this machine up from an invitation. */
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 #include "base/print.h"
 #include "base/text_file.h"
 #include "crypto/key_file.h"

@@ -3,8 +3,8 @@
  *
  * A link stands for temporary credentials, which wiped memory holds until somebody uses the link or
  * it expires. A restart ends all links. Any thread. */
-#ifndef API_ADMIN_CONSOLE_LINKS_H
-#define API_ADMIN_CONSOLE_LINKS_H
+#ifndef API_CONSOLE_LINKS_H
+#define API_CONSOLE_LINKS_H
 
 #include "base/buf.h"
 #include "base/errc.h"

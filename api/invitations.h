@@ -1,8 +1,8 @@
 /* Invitations that wait for their machine, a file each in `<data>/invitations`. `redoubt invite`
  * leaves them there, sealed under a key that no server has (server/setup/invitation.h). The server
- * lists them, revokes them, and hands each out once (invite.c). Any thread. */
-#ifndef API_ADMIN_INVITATIONS_H
-#define API_ADMIN_INVITATIONS_H
+ * lists them, revokes them, and hands each out once (api/admin/invite.c). Any thread. */
+#ifndef API_INVITATIONS_H
+#define API_INVITATIONS_H
 
 #include "api/protocol/admin_wire.h"
 #include "api/request.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "api/admin/console_links.h"
+#include "api/console_links.h"
 #include "api/watched_reads.h"
 
 #include <string.h>

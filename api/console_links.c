@@ -1,4 +1,4 @@
-#include "api/admin/console_links.h"
+#include "api/console_links.h"
 
 #include "base/bytes.h"
 #include "base/check.h"

@@ -1,4 +1,4 @@
-#include "api/admin/invitations.h"
+#include "api/invitations.h"
 
 #include "base/bytes.h"
 #include "base/folder.h"
