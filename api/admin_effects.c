@@ -88,7 +88,7 @@ static enum errc check_one(struct op_context *context, const struct service *ser
     if (secret_id_parse(*shape_member(context->op->in, in, "secret"), &id, NULL) != OK) {
         return OK; /* the operation refuses the request */
     }
-    /* The leader could have another default, so the request names the account that was checked. */
+    /* The leader's default account may differ, so put the checked account into the request. */
     if (!id.is_arn && (*account == NULL || **account == '\0')) {
         *account = admin_default_account(service);
     }

@@ -10,8 +10,8 @@
 #include <string.h>
 
 struct link {
-    uint8_t digest[DIGEST_SIZE]; /* of its text */
-    uint64_t until_ms;           /* monotonic; 0: free */
+    uint8_t digest[DIGEST_SIZE]; /* the SHA-256 of the link's text */
+    uint64_t until_ms;           /* the monotonic expiry time; 0 if the slot is free */
     struct secret grant;         /* owned */
 };
 

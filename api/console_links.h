@@ -1,8 +1,8 @@
-/* Links that sign people in to the console. Each works once, within minutes, at the node that made
- * it.
+/* Stores the links that sign people in to the console. A link works once, for CONSOLE_LINK_MS, and
+ * only at the node that created it.
  *
- * A link stands for temporary credentials, which wiped memory holds until somebody uses the link or
- * it expires. A restart ends all links. Any thread. */
+ * Each link maps to temporary credentials, which are kept in wiped memory. A restart invalidates
+ * all links. Any thread. */
 #ifndef API_CONSOLE_LINKS_H
 #define API_CONSOLE_LINKS_H
 
@@ -18,7 +18,7 @@ struct console_links;
 
 /* Returns owned; NULL without memory. */
 struct console_links *console_links_new(const struct world *world);
-void console_links_free(struct console_links *links); /* takes NULL too */
+void console_links_free(struct console_links *links); /* accepts NULL */
 
 /* Copies `grant`, which the user of the link receives. A full table drops its oldest link.
  * ERR_NO_MEMORY. */

@@ -44,7 +44,7 @@ void forward_path_write(const struct forward_origin *origin, bool to_leader,
                    to_leader ? digits : "");
 }
 
-/* What stands behind `name` in the query, up to the next '&'. */
+/* Returns the text between `name` and the next '&' in the query, or NULL. */
 static const char *query_value(const struct http_request *call, const char *name, size_t *ret_len) {
     const char *end = call->target + call->target_len;
     const char *at = call->target + call->path_len;
@@ -81,15 +81,15 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
     }
 }
 
-/* The other side gives up in time with an answer worth waiting for: the leader after
- * LIMIT_REQUEST_MS, a node of another region when it has looked for its leader and asked it. */
+/* These timeouts exceed the receiver's own, so that the receiver's error arrives first. A leader
+ * gives up after LIMIT_REQUEST_MS. A node of another region must first find its leader. */
 enum {
     LEADER_MS = LIMIT_REQUEST_MS + LIMIT_PEER_CONNECT_MS,
     REGION_MS = LIMIT_ELECTION_WAIT_MS + LEADER_MS + LIMIT_PEER_CONNECT_MS,
     LOOK_MS = 100,
-    /* An election is over by then, or this node is the one that is cut off. And a leader that hands
-     * over answers first what it had taken: on a busy machine its successor may be known here
-     * before those answers are. */
+    /* The time to keep waiting for a node that no longer leads. An election should be over by then.
+     * A leader that hands over still answers its open requests, but on a busy machine the answers
+     * may arrive after its successor is known. */
     DEPOSED_MS = 1000,
 };
 
@@ -97,9 +97,9 @@ static bool is_to_leader(const struct request *request) {
     return request->region[0] == '\0';
 }
 
-/* A leader that was paused or cut off would let a request wait to the end of its call, while
- * another node leads. What has not left goes to that one. What has may have been done there, and no
- * second sending could tell: a client with a ClientRequestToken can, and is told so. */
+/* Cancels the call to a deposed leader, so that the request need not wait for the call's timeout.
+ * An unsent request then goes to the new leader. A request that was sent may have been executed, so
+ * it fails with ERR_OUTCOME_UNKNOWN; only a client with a ClientRequestToken can retry safely. */
 static void look_again(struct waiter *waiter) {
     struct request *request = CONTAINER_OF(waiter, struct request, waiter);
     uint64_t leader = node_leader(request->service->node);
@@ -114,14 +114,14 @@ static void look_again(struct waiter *waiter) {
     if (!is_to_leader(request) ||
         (request->deposed_ms != 0 && now_ms - request->deposed_ms >= DEPOSED_MS) ||
         (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS)) {
-        peer_client_cancel(request->service->peers, request->call); /* and that brings it back */
+        peer_client_cancel(request->service->peers, request->call); /* this completes the wait */
     } else {
         waiter_timer(waiter, LOOK_MS, look_again);
     }
 }
 
-/* `is_unsent`: nothing of it can have happened there. Changes of identities have no token by which
- * a second one would be known. */
+/* `is_unsent` means that the other region cannot have executed the request. Changes of identities
+ * have no idempotency token, so their error asks the client to check before it retries. */
 static enum step_result region_failed(struct request *request, bool is_unsent) {
     if (aws_services[request->wire.service].is_regional) {
         return request_fail(request, is_unsent || request->op->class == OP_READ
@@ -136,7 +136,7 @@ static enum step_result region_failed(struct request *request, bool is_unsent) {
     return request_fail(request, ERR_REGION_UNREACHABLE);
 }
 
-/* A read that was only to be noted: what this node has read is answered, without the date. */
+/* The read was forwarded only to store LastAccessedDate. Send this node's own reply instead. */
 static enum step_result answer_here(struct request *request) {
     peer_call_free(request->call);
     request->call = NULL;
@@ -167,7 +167,7 @@ static bool travels_plain(const struct request *request) {
            (request_is_administration(request) && is_to_leader(request));
 }
 
-/* A node that answers from its own state is waited for less long than a task may take. */
+/* A call that another node answers from its own state gets a shorter timeout than a task. */
 static unsigned plain_timeout_ms(const struct request *request) {
     if (!is_to_leader(request)) {
         return LIMIT_PEER_CALL_MS;
@@ -275,17 +275,17 @@ enum step_result step_forward(struct request *request) {
     call->timeout_ms = is_to_leader(request) ? LEADER_MS : REGION_MS;
     request->deposed_ms = 0;
     waiter_timer(&request->waiter, is_to_leader(request) ? LOOK_MS : REGION_MS + LOOK_MS,
-                 look_again); /* in place of the deadline: the call has its own */
+                 look_again); /* replaces the deadline; the call has its own timeout */
     waiter_call(&request->waiter, call);
     return request_wait(request, AT_AWAIT_PEER);
 }
 
-/* What another node's listener refuses has not begun; what it could not answer may be done. */
+/* Returns true if the request had no effect: it was not sent, or the listener refused it. */
 static bool is_undone(const struct peer_call *call) {
     return call->code == OK ? call->status < 500 : call->is_unsent;
 }
 
-/* The leader has not answered with an answer. Did it do what it was asked to? */
+/* The call to the leader has failed. Retry only if the leader cannot have executed the request. */
 static enum step_result leader_failed(struct request *request) {
     const struct peer_call *call = request->call;
 
@@ -293,12 +293,12 @@ static enum step_result leader_failed(struct request *request) {
         return request_next(request, AT_FIND_LEADER);
     }
     if (call->code == OK && call->status < 500) {
-        return request_unavailable(request); /* its listener does not let us in */
+        return request_unavailable(request); /* the leader's listener refused this node */
     }
     return request_fail(request, ERR_OUTCOME_UNKNOWN);
 }
 
-/* The leader has read, too. It may refuse what was allowed here, as by its own request rate. */
+/* The leader repeats a forwarded read, and may refuse it, for example because of a rate limit. */
 static bool is_success(const struct buf *response) {
     static const char start[] = "HTTP/1.1 200 ";
 
@@ -306,7 +306,7 @@ static bool is_success(const struct buf *response) {
            memcmp(response->data, start, sizeof(start) - 1) == 0;
 }
 
-/* The identities' home has answered a signed change, unless the call has failed. */
+/* Handles the outcome of a signed change that was forwarded to the identities' home region. */
 static enum step_result home_answered(struct request *request) {
     static const char wrong_scope[] = "Credential should be scoped to a valid Region";
     const struct peer_call *call = request->call;

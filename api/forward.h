@@ -1,6 +1,5 @@
-/* Bytes for the way to the leader or to another region: a request as it came, framed so that the
- * other side reads the same request; and where it came from. Pure. The steps FORWARD and
- * AWAIT_PEER are in the same file. */
+/* Encodes a request and its origin for forwarding to the leader or to another region. These
+ * functions are pure. forward.c also has the steps FORWARD and AWAIT_PEER. */
 #ifndef API_FORWARD_H
 #define API_FORWARD_H
 
@@ -9,23 +8,21 @@
 
 enum { FORWARD_PATH = 128, FORWARD_ADDRESS = 45 };
 
-/* The raw head, untouched (it is signed), and the body; a body that came in chunks goes out as one
- * chunk. Appends (look at out->failed). */
+/* Appends the request's head, unchanged because it is signed, and its body. A chunked body is
+ * written as one chunk. The caller checks out->failed. */
 void forward_write(struct buf *out, const struct http_request *request);
 
-/* What the other side cannot see of a request, in the path of the call: when a node of its region
- * took it, by that node's wall clock (to the leader only: another region judges by its own), and
- * who sent it how. */
+/* The facts about a request that the receiver cannot observe. They travel in the call's query
+ * string. Only the leader is sent `taken_ms`, because another region uses its own clock. */
 struct forward_origin {
-    int64_t taken_ms;                 /* since 1970 */
+    int64_t taken_ms;                 /* when the first node received it, in Unix time */
     char client[FORWARD_ADDRESS + 1]; /* IPv4 or IPv6 address without a port; "": not known */
-    bool is_encrypted;                /* it came over TLS */
+    bool is_encrypted;                /* the client used TLS */
 };
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,
                         char out[FORWARD_PATH]);
-/* What the call does not say, as those of older releases, or says in another form stays as it is in
- * *origin. */
+/* Parameters that are malformed, or that an older release omits, leave *origin unchanged. */
 void forward_path_read(const struct http_request *call, struct forward_origin *origin);
 
 #endif

@@ -105,9 +105,9 @@ static enum errc delete_file(const char *path, struct err *err) {
                : err_set(err, ERR_IO, "cannot delete %s: %s", path, strerror(errno));
 }
 
-/* After a restart the state may be older than the invitation. Unless `is_current`, only a removal
- * that the state records counts. Below level 8 removals are not counted, so an invitation must be
- * swept before its region is added again. */
+/* Checks whether the invited region was removed. After a restart the state may be older than the
+ * invitation, so a missing peer counts as removed only if `is_current`. Below level 8 removals are
+ * not counted, so an invitation must be swept before its region is added again. */
 static enum errc check_region(const struct service *service, const struct invitation_row *row,
                               bool is_current, bool *ret_is_removed) {
     struct view *view;

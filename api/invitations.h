@@ -1,6 +1,6 @@
-/* Invitations that wait for their machine, a file each in `<data>/invitations`. `redoubt invite`
- * leaves them there, sealed under a key that no server has (server/setup/invitation.h). The server
- * lists them, revokes them, and hands each out once (api/admin/invite.c). Any thread. */
+/* Stores pending invitations, one file each, in `<data>/invitations`. `redoubt invite` encrypts an
+ * invitation under a key that no server has (server/setup/invitation.h). The server lists and
+ * revokes invitations, and hands each out once (api/admin/invite.c). Any thread. */
 #ifndef API_INVITATIONS_H
 #define API_INVITATIONS_H
 
@@ -15,12 +15,12 @@
 enum { INVITATION_LIFETIME_S = 60 * 60 };
 
 enum invitation_kind { INVITATION_NODE, INVITATION_REGION, INVITATION_ISOLATED_REGION };
-/* NULL after the last kind. */
+/* Returns the kind's name, or NULL if `kind` is out of range. */
 const char *invitation_kind_word(unsigned kind);
 
 /* The public description of an invitation. */
 struct invitation_row {
-    uint64_t id; /* the first bytes of the ticket's digest; it cannot fetch anything */
+    uint64_t id; /* the first bytes of the ticket's digest; not a secret */
     enum invitation_kind kind;
     char region[LIMIT_REGION_NAME + 1];
     char address[LIMIT_ADDRESS + 1]; /* the peer listener of the invited machine */
@@ -38,7 +38,7 @@ extern const struct json_struct invitation_row_json, invitation_rows_json;
 
 uint64_t invitation_id(const uint8_t ticket[DIGEST_SIZE]);
 
-/* The machine will fetch the invitation with `ticket`. The folder has only its digest. ERR_IO. */
+/* Stores an invitation that `ticket` can fetch. Only the ticket's digest is stored. ERR_IO. */
 MUSTCHECK enum errc invitations_put(const char *data, const uint8_t ticket[DIGEST_SIZE],
                                     const struct invitation_row *row, const struct buf *sealed,
                                     struct err *err);
@@ -48,7 +48,7 @@ MUSTCHECK enum errc invitations_list(const struct service *service, struct invit
 /* Deletes the invitations that have expired, or whose region was removed. Returns how many files
  * are left. */
 size_t invitations_sweep(const struct service *service);
-/* Deletes an invitation for good, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
+/* Deletes an invitation, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
 MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
                                        struct invitation_row *ret, struct err *err);
 /* Returns true if an invitation that has not expired waits for this ticket. */

@@ -18,10 +18,10 @@ enum node_trust {
     NODE_UNTRUSTED,
 };
 
-/* The exchange is a call from a node of this region. */
+/* The exchange must be a call from a node of this region. */
 enum node_trust node_trust_of(const struct exchange *exchange, const struct service *service);
-/* For requests that a node only relays. Answers the exchange and returns false if the region's
- * level requires a proof and the call has no valid one. */
+/* Checks the sender of a relayed request. Answers the exchange and returns false if the region's
+ * level requires a proof and the call has no valid proof. */
 MUSTCHECK bool node_trust_admit(struct exchange *exchange, const struct service *service);
 
 #endif

@@ -17,7 +17,7 @@
 
 struct step_row {
     enum step_result (*run)(struct request *request);
-    unsigned next; /* bits of steps */
+    unsigned next; /* a bit for each step that may follow */
 };
 
 #define TO(symbol) (1u << AT_##symbol)
@@ -27,7 +27,7 @@ static const struct step_row step_rows[] = {
 #undef X
 };
 
-/* --- life --- */
+/* --- running a request --- */
 
 static struct request *request_of(struct waiter *waiter) {
     return CONTAINER_OF(waiter, struct request, waiter);
@@ -45,7 +45,6 @@ static void request_fini(struct waiter *waiter) {
     }
 }
 
-/* The one loop. */
 static void request_run(struct waiter *waiter) {
     struct request *request = request_of(waiter);
     enum step_result result;
@@ -68,10 +67,10 @@ static void request_overdue(struct waiter *waiter) {
                              "The operation did not finish within %d seconds. %s",
                              LIMIT_ADMIN_MS / 1000, is_change ? TASK_CHECK_FIRST : "Try again."));
     } else if (request->step == AT_AWAIT_NOTE) {
-        (void)request_next(request, AT_RECORD); /* the date may still come */
+        (void)request_next(request, AT_RECORD); /* the read succeeds without its date */
     } else if (request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) {
         (void)request_fail(request, ERR_OUTCOME_UNKNOWN);
-    } else { /* behind a prerequisite nothing of the request itself was proposed yet */
+    } else { /* a prerequisite is not the write itself, so nothing has happened */
         (void)request_unavailable(request);
     }
     request_run(waiter);
@@ -85,8 +84,9 @@ static void request_late(struct waiter *waiter) {
 
 /* --- the answer --- */
 
-/* A forwarded request's signature is checked elsewhere: whoever sends such ones while the other
- * region is away must not be able to fill the log. The shipper tells of the outage. */
+/* The signature of a request for another region is verified only in that region. Unauthenticated
+ * clients must not be able to fill the log while that region is down. The shipper logs the
+ * outage. */
 static bool is_worth_a_warning(const struct request *request) {
     return request->code != OK && request->code != ERR_NOT_LEADER &&
            !request_is_administration(request) && errc_http_status(request->code) >= 500 &&
@@ -110,8 +110,8 @@ static void log_outcome(const struct request *request, uint64_t ms) {
     }
 }
 
-/* An operation may only give the modelled exceptions that it declares: clients generate code from
- * that list. */
+/* An operation may return only the modelled exceptions that it declares, because clients generate
+ * code from that list. */
 static void check_declared(const struct request *request, enum errc code) {
 #ifndef NDEBUG
     if (request->op != NULL && request->task == NULL && errc_is_modelled(code) &&
@@ -134,13 +134,13 @@ enum errc request_public_error(const struct request *request, const char **ret_m
                : request->code == ERR_LEVEL   ? ERR_INVALID_REQUEST
                                               : code;
     }
-    /* Only what is meant for clients keeps its own words. */
+    /* Internal errors get a default message, which reveals no details. */
     *ret_message = code == request->code && code != ERR_INTERNAL_SERVICE ? request->err.message
                                                                          : errc_sentence(code);
     return code;
 }
 
-/* False: it was not for another service of AWS. */
+/* Answers a request for an AWS service that this server lacks. Returns false for other requests. */
 static bool send_unserved(struct request *request, struct exchange *exchange) {
     char headers[UNSERVED_HEADERS];
     struct http_response response;
@@ -177,7 +177,7 @@ static void send_error(struct request *request, struct exchange *exchange) {
         response.error_type = errc_name(code);
         error_body_write(&request->body, code, message);
     }
-    /* AWS's names do not say whether a change may have happened, so the plain word is added. */
+    /* AWS's error names do not show whether a change may have happened, so add Redoubt's own. */
     if (request_is_administration(request) && !request->body.failed) {
         request->body.len--; /* the closing brace */
         buf_printf(&request->body, ",\"error\":\"%s\"}", admin_error_name(request->code));
@@ -206,7 +206,7 @@ static void send_success(const struct request *request, struct exchange *exchang
     response_send(exchange, request->from != FROM_CLIENT, request->service->world, &response);
 }
 
-/* What another node has answered, as it came. */
+/* Relays another node's response unchanged. */
 static void send_answer(const struct request *request, struct exchange *exchange) {
     const struct buf *response = &request->call->response;
 
@@ -299,7 +299,7 @@ static struct request *request_new(struct exchange *exchange, const struct servi
 
 void request_start(struct exchange *exchange, const struct service *service, enum request_from from,
                    struct http_request *forwarded) {
-    /* A node says when it took the request and from which address, and policies depend on both. */
+    /* Policies rely on the time and the client address that a forwarding node reports. */
     if (from == FROM_NODE && !node_trust_admit(exchange, service)) {
         http_request_fini(forwarded);
         return;
@@ -320,7 +320,7 @@ void request_start(struct exchange *exchange, const struct service *service, enu
 
         forward_path_read(exchange_request(exchange), &request->origin);
         if (from != FROM_NODE) {
-            request->origin.taken_ms = taken_ms; /* that region's clocks are not ours */
+            request->origin.taken_ms = taken_ms; /* do not trust another region's clock */
         }
     }
     waiter_start(&request->waiter, request_run);

@@ -1,30 +1,32 @@
-/* The life of one API request, as a table of steps and one loop; and the listeners that start it.
+/* The request pipeline. One loop (request.c) runs each request through a sequence of steps.
+ * request_steps.def lists all steps and transitions. The usual paths are:
  *
- *   ROUTE -> AUTHENTICATE -> THROTTLE -> DECODE -> BARRIER -> RUN ------------> REPLY
- *                |                              (1)    \-> PREPARE (2) ----------^
- *                \-> FORWARD -> AWAIT_PEER --------------------------------------^
- *       An administrative operation goes from BARRIER to ADMIT, which authorizes it. It is then
- *       forwarded like a write, or runs here: BARRIER -> TASK -> TASK ... (api/task.h).
- *   (1) BARRIER -> AWAIT_READ -> RUN, unless this node can read without asking
- *       The first read of a secret on a day is noted: RUN -> NOTE_READ -> AWAIT_NOTE, or at a node
- *       that does not lead FORWARD -> AWAIT_PEER, -> REPLY. Where that fails the answer goes out
- *       all the same.
- *       A long search takes turns with the worker's other requests: RUN -> RUN_ON -> RUN_ON ...
- *   (2) PREPARE -> AWAIT_COMMIT -> WORD -> REPLY; after a prerequisite, and where the command
- *       came too late for what it was made from, AWAIT_COMMIT -> PREPARE again.
- *       A refusal is an answer like a read: PREPARE -> AWAIT_READ -> PREPARE again, once.
- *       Somebody who may be new at the identities' home: a pause, and PREPARE again.
- *       A rotation function that has to be there: PREPARE -> AWAIT_PROBE -> PREPARE again.
- *       Not the leader: FIND_LEADER -> ASK_LEADER -> AWAIT_LEADER -> PREPARE, or FORWARD ->
- *       AWAIT_PEER -> REPLY. As long as nothing has happened yet: back to FIND_LEADER, and after
- *       a pause to ASK_LEADER.
+ *   every request   ROUTE -> AUTHENTICATE -> THROTTLE -> DECODE -> BARRIER, then one of
+ *   a read          [AWAIT_READ ->] RUN
+ *   a write         PREPARE -> AWAIT_COMMIT -> WORD (builds the reply)
+ *   administration  [AWAIT_READ ->] ADMIT -> BARRIER -> [AWAIT_READ ->] TASK ... (api/task.h)
+ *   every outcome   RECORD -> [AWAIT_RECORD ->] REPLY
  *
- * RUN and PREPARE ask first whether the caller may (api/access/authorize.h), in the view that they
- * work on. Every way to REPLY leads over RECORD -> AWAIT_RECORD: the answer waits until the audit
- * trail has the call.
+ * RUN, PREPARE and ADMIT authorize the caller. AWAIT_READ waits until the local state is current,
+ * and AWAIT_RECORD until the audit trail has the call. An error goes straight to RECORD. An
+ * unsigned administrative request starts at AUTHENTICATE and skips THROTTLE.
  *
- * One function answers, once. What a request waits for cannot be cancelled; its client may go away,
- * its deadline may pass: it is answered then, and freed when that comes back (api/waiter.h). */
+ * Forwarding is FORWARD -> AWAIT_PEER. AUTHENTICATE forwards a request that belongs to another
+ * region, and ADMIT an operation that runs elsewhere. A follower finds the leader for a write with
+ * FIND_LEADER -> ASK_LEADER -> AWAIT_LEADER, and retries only if the write cannot have happened.
+ *
+ * A long read continues in RUN_ON, taking turns with the worker's other requests. The first read of
+ * a secret on each day stores LastAccessedDate: NOTE_READ -> AWAIT_NOTE, or FORWARD on a follower.
+ * The read succeeds even if the date cannot be stored.
+ *
+ * PREPARE runs again:
+ *   - after a prerequisite command, or after a command that was prepared from outdated records;
+ *   - after AWAIT_PROBE has checked that a rotation function can be called;
+ *   - after AWAIT_READ, to confirm a refusal against current state;
+ *   - after a pause, if a principal may not have arrived from the identities' home region yet.
+ *
+ * Waits cannot be cancelled. A request whose deadline passes is answered at once, and is freed when
+ * its wait completes (api/waiter.h). */
 #ifndef API_REQUEST_H
 #define API_REQUEST_H
 
@@ -50,54 +52,54 @@ struct console_links;
 struct telemetry;
 struct watched_reads;
 
-/* What all requests of a node share. Borrowed by every request. A reload of the configuration
- * changes the atomic members; what they pointed to stays valid until the service ends. */
+/* The state that all requests of a node share. A reload of the configuration replaces the atomic
+ * members, but their former values stay valid until the service ends. */
 struct service {
     const char *region;
     const char *data; /* the data folder; NULL: no checkpoints are served */
     const struct world *world;
     struct engine *engine;
     struct node *node;
-    struct region_clock *clock; /* NULL: the world's is right */
+    struct region_clock *clock; /* NULL: use the wall clock of `world` */
     struct keyring *keyring;
     struct root_key_manager *manager;
     struct credentials *_Atomic credentials;
-    const char *identity_home;           /* as the settings say; NULL: identities are not shared */
-    struct signing_cache *signing_cache; /* of keys of the directory */
-    struct web_providers *web_providers; /* NULL: none is believed */
+    const char *identity_home;           /* the home region; NULL: identities are not shared */
+    struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
+    struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct peer_client *peers;
-    _Atomic uint64_t *calls;           /* counts requests, for the shipper; NULL: nobody asks */
-    struct ship_board *board;          /* how it goes with other regions */
-    struct link_faults *faults;        /* NULL: none may be made */
-    const char *dev_socket;            /* of the `redoubt dev` that runs this node; NULL: none */
-    struct peer_regions *regions;      /* who is a peer; NULL: nobody */
-    struct confirmation *confirmation; /* request_regions.h; NULL: secrets are read at once */
-    atomic_bool forward;               /* requests of other regions: forward, or refuse */
-    atomic_bool keeps_names;           /* no other region's replica takes a name that is taken */
+    _Atomic uint64_t *calls;           /* counts requests for the shipper; may be NULL */
+    struct ship_board *board;          /* the replication status of each peer region */
+    struct link_faults *faults;        /* NULL: fault injection is off */
+    const char *dev_socket;            /* the socket of the parent `redoubt dev`, or NULL */
+    struct peer_regions *regions;      /* NULL: the region has no peers */
+    struct confirmation *confirmation; /* see request_regions.h; NULL: reads do not wait */
+    atomic_bool forward;               /* forward requests that are signed for other regions */
+    atomic_bool keeps_names;           /* an incoming replica may not overwrite a local secret */
     bool joins_by_certificate;         /* a node of this region needs no token to join */
-    atomic_bool stale_reads;           /* unless the request says otherwise */
-    struct trail *trail;               /* the audit trail; NULL: there is none */
-    const char *audit_file;            /* where it is kept; NULL: in no file */
-    unsigned audit_files;              /* so many, at most */
-    const struct quotas *quotas;       /* NULL: the service's own */
-    struct throttle *_Atomic throttle; /* NULL: requests come at any rate */
-    struct policy_cache *policies;     /* compiled; NULL: none are kept */
-    struct first_reads *first_reads;   /* of a day, under way; NULL: each is written */
-    struct functions *functions;       /* of rotations; NULL: none can be called */
-    struct mailbox *rotations; /* woken when one begins (rotation/runner.h); NULL: none run */
-    struct event_hook *rotation_events;        /* told what becomes of them; NULL: nobody is */
-    struct backup_manager *backups;            /* of backups; NULL: there is none */
-    const struct telemetry *telemetry;         /* what the node tells of itself; NULL: nothing */
+    atomic_bool stale_reads;           /* the default if a request has no consistency header */
+    struct trail *trail;               /* the audit trail, or NULL */
+    const char *audit_file;            /* the path of the audit file, or NULL */
+    unsigned audit_files;              /* the maximum number of audit files */
+    const struct quotas *quotas;       /* NULL: quotas_default */
+    struct throttle *_Atomic throttle; /* NULL: no rate limits */
+    struct policy_cache *policies;     /* caches compiled policies; may be NULL */
+    struct first_reads *first_reads;   /* deduplicates LastAccessedDate writes; may be NULL */
+    struct functions *functions;       /* the rotation functions; NULL: none can be called */
+    struct mailbox *rotations; /* wakes the rotation runner (rotation/runner.h); may be NULL */
+    struct event_hook *rotation_events;        /* receives rotation events; may be NULL */
+    struct backup_manager *backups;            /* may be NULL */
+    const struct telemetry *telemetry;         /* may be NULL */
     const struct op *const *_Atomic admin_ops; /* NULL while signed administration is off */
-    struct watched_reads *watched_reads;       /* by administrators; NULL: each is recorded */
-    struct console_links *console_links;       /* NULL: none are made */
-    const char *_Atomic administrators;        /* accounts whose principals may: "A, B" */
-    const char *_Atomic peer_ca;               /* path of the deployment's authority */
-    const char *peer_ca_key; /* of its key: this node may sign certificates; NULL: it may not */
+    struct watched_reads *watched_reads;       /* NULL: every signed read is audited */
+    struct console_links *console_links;       /* NULL: the node issues no console links */
+    const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
+    const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
+    const char *peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
 };
 
-/* exchange_handler_fn of the API listener; arg is a struct service. Also answers
- * what api/health.h has, without details. */
+/* The exchange_handler_fn for API requests. Its argument is a struct service. It also answers the
+ * health checks of api/health.h, without details. */
 void api_handle(struct exchange *exchange, void *service);
 
 /* Starts an unsigned request for an administrative operation. The listener has found the operation

@@ -1,5 +1,5 @@
-/* The events that a request leaves in the audit trail, and the steps RECORD and AWAIT_RECORD, which
- * keep its answer back until one of the trail's sinks has them. */
+/* Writes a request's audit events. The steps RECORD and AWAIT_RECORD hold the reply back until an
+ * audit sink has the events. */
 #include "api/request_audit.h"
 
 #include "api/audit_identity.h"
@@ -20,10 +20,10 @@
 
 enum { KEY_ID_MAX = 32, EVENT_ROOM = 2048 };
 
-/* ---- Who ---- */
+/* ---- The caller ---- */
 
-/* Ids are capitals and digits. A secret key that was given in the place of its id is longer, and
- * has other characters. */
+/* An access key id has only capitals and digits. This check keeps a secret key out of the trail if
+ * a client sends it in place of the id. */
 void request_audit_claim(struct request *request, const char *access_key_id) {
     size_t len = strspn(access_key_id, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
 
@@ -32,16 +32,16 @@ void request_audit_claim(struct request *request, const char *access_key_id) {
     }
 }
 
-/* ---- What ---- */
+/* ---- Events ---- */
 
-/* One of the calls that a request is. */
+/* One audited call. A request can produce several. */
 struct act {
     enum aws_service_id service;
     const char *name;
     bool is_read;
-    const char *by;        /* the service that made it for the caller; NULL: the caller made it */
-    const char *recipient; /* account in whose trail it is; NULL: the caller's */
-    /* An administrative request brings the members that name its caller, address and id. */
+    const char *by;        /* the service that called on the caller's behalf, or NULL */
+    const char *recipient; /* the account that receives the event; NULL: the caller's */
+    /* The JSON members that identify an administrative request and its caller, or NULL. */
     const char *caller;
     bool is_service_event; /* no AWS API was called */
 };
@@ -96,7 +96,7 @@ const char *request_audit_signer(struct request *request) {
     return task_keep_text(request->task, &text);
 }
 
-/* Up to what differs between successes and failures. */
+/* Writes the leading members, which successes and failures have in common. */
 static void write_head(struct buf *out, const struct request *request, const struct act *act) {
     char time[ISO_TIME];
 
@@ -153,7 +153,7 @@ static void write_parameters(struct buf *out, const struct request *request) {
     }
 }
 
-/* The ARN that a reply of secrets, or a part of one, is about. */
+/* Returns the member "ARN" of a reply or of a nested structure, or NULL. */
 static const char *arn_of(const struct shape *shape, const void *in) {
     for (size_t i = 0; shape != NULL && i < shape->n_fields; i++) {
         const struct field *field = &shape->fields[i];
@@ -164,7 +164,7 @@ static const char *arn_of(const struct shape *shape, const void *in) {
     return NULL;
 }
 
-/* A call that reads many secrets is a read of each of them as well. */
+/* A batch read also gets one event for each secret that it returns. */
 static void write_each(struct buf *out, const struct request *request, const void *reply) {
     const struct shape *shape = request->op->out;
     const struct field *field = shape->fields;
@@ -189,7 +189,7 @@ static void write_each(struct buf *out, const struct request *request, const voi
     }
 }
 
-/* A KMS key that the service used for the caller, as if the caller had called KMS. */
+/* Records the service's use of a KMS key as a call to KMS on the caller's behalf. */
 static void write_key_use(struct buf *out, const struct request *request,
                           const struct op_key_use *use) {
     const struct act act = {.service = AWS_KMS,
@@ -212,7 +212,7 @@ static void write_key_use(struct buf *out, const struct request *request,
     buf_append_str(out, "}},\"responseElements\":null}\n");
 }
 
-/* What the caller was let to do to another account's secret, a copy, on the way. */
+/* Records, for the account that owns a cross-account copy, that the copy was associated. */
 static void write_accepted(struct buf *out, const struct request *request, const char *primary) {
     const char *copy = request->context.accepted;
     struct secret_id id;
@@ -248,7 +248,7 @@ static void write_event(struct buf *out, const struct request *request, const ch
     service_event_write(out, &event);
 }
 
-/* What became of a rotation by this request. */
+/* Records that the request has started or ended a rotation. */
 static void write_rotation(struct buf *out, const struct request *request, const char *arn,
                            struct rotation_event told) {
     told.account = request->context.account;
@@ -299,10 +299,10 @@ static void write_call(struct buf *out, const struct request *request, const voi
     }
 }
 
-/* What became of rotations is told to others than the trail, too. */
+/* Rotation events also go to the webhook, so they are written even without an audit trail. */
 void request_audit_reply(struct request *request, const void *reply) {
     const struct op *op = request->op;
-    const char *made = arn_of(op->out, reply); /* of a new secret too */
+    const char *made = arn_of(op->out, reply); /* only the reply has the ARN of a new secret */
     const char *arn = made != NULL ? made : request->context.target;
 
     if (request->service->trail != NULL) {
@@ -313,10 +313,10 @@ void request_audit_reply(struct request *request, const void *reply) {
     }
 }
 
-/* As the caller was told it, but for one. */
+/* Returns the error name that the caller saw, except for denied access. */
 static const char *error_name(const struct request *request, enum errc code) {
     if (code == ERR_ACCESS_DENIED) {
-        return "AccessDenied"; /* of all services, as in CloudTrail */
+        return "AccessDenied"; /* CloudTrail uses this name for all services */
     }
     return aws_service_speaks_xml(request->wire.service) ? xml_error_name(code) : errc_name(code);
 }
@@ -328,17 +328,17 @@ static void write_failure(struct buf *out, const struct request *request) {
     const struct act act = act_of(request);
 
     if (code == ERR_INCOMPLETE_SIGNATURE) {
-        /* It repeats what stood in the place of a signature or a key's id: a secret key, perhaps,
-         * or a signature that still holds. */
+        /* The original message quotes the malformed input, which may contain a secret key or a
+         * valid signature. */
         message = errc_sentence(code);
     }
     write_head(out, request, &act);
     buf_printf(out, ",\"errorCode\":\"%s\",\"errorMessage\":", name);
-    /* Behind the first line a refused signature shows the request (crypto/sigv4/sigv4_explain.h).
-     */
+    /* Keep only the first line. After it, a signature error quotes the request
+     * (crypto/sigv4/sigv4_explain.h). */
     audit_text_write(out, message, strcspn(message, "\n"), ERR_MESSAGE_MAX);
     write_ids(out, request, &act);
-    if (request->op->resource != RESOURCE_NAME) { /* a secret that might have been is none */
+    if (request->op->resource != RESOURCE_NAME) { /* a secret that was not created has no ARN */
         audit_resource_write(out, request->context.target);
     }
     write_parameters(out, request);
@@ -484,7 +484,7 @@ bool request_needs_record(const struct request *request) {
            request->op->admin.needs_audit_sink;
 }
 
-/* Each call has one record, of the node that judged it. What names no operation is no call. */
+/* Only the node that decides a request records it. An unknown operation is not recorded. */
 static bool is_judged_here(const struct request *request) {
     bool is_passed_on = request->code == OK && request->call != NULL;
     bool is_misdirected = request->code == ERR_NOT_LEADER && request->from == FROM_NODE;
@@ -493,9 +493,8 @@ static bool is_judged_here(const struct request *request) {
            (!request_is_administration(request) || admin_leaves_record(request));
 }
 
-/* No sink has the record (in time). What was asked for may have been done: a write that was
- * committed can be told of as one of which the outcome is not known, and of anything else nothing
- * goes out. */
+/* No sink has accepted the record in time, so the reply is withheld. A write that is or may be
+ * committed fails with ERR_OUTCOME_UNKNOWN, and any other request with ERR_UNRECORDED. */
 static enum step_result not_recorded(struct request *request) {
     bool is_done = request->code == ERR_OUTCOME_UNKNOWN ||
                    (request->code == OK && request->op->class == OP_WRITE);
@@ -522,7 +521,7 @@ enum step_result step_record(struct request *request) {
     if (request->service->trail == NULL || !is_judged_here(request)) {
         return request_next(request, AT_REPLY);
     }
-    if (is_unrecorded) { /* refused at its beginning, because nothing can be */
+    if (is_unrecorded) { /* the request was refused because no sink works */
         metric_add(METRIC_AUDIT_UNRECORDED, 1);
         return request_next(request, AT_REPLY);
     }

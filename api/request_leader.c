@@ -1,11 +1,10 @@
-/* The steps of a write at a node that does not lead: find who does, and go there, or go on here
- * when it is this node after all. */
+/* The steps that find the leader. The request is then forwarded, or continues on this node if this
+ * node has become the leader. */
 #include "api/request_state.h"
 
 enum {
-    /* Who was told to be the leader may not know it yet, or be gone without anybody knowing that;
-       what another region has is not here yet. A random part keeps many requests from coming back
-       together. */
+    /* A retry pauses so that an election or a transfer from another region can finish. The random
+     * part keeps many requests from retrying together. */
     PAUSE_MS = 20,
     PAUSE_MORE_MS = 31,
 };
@@ -18,7 +17,7 @@ enum step_result request_pause(struct request *request, enum step step) {
     return request_wait(request, step);
 }
 
-/* Only as long as nothing has happened, so what was tried can be forgotten. */
+/* A request gets here only if its earlier attempts had no effect, so they can be discarded. */
 enum step_result step_find_leader(struct request *request) {
     uint64_t now_ms = world_mono_ms(request->service->world);
 
@@ -27,7 +26,7 @@ enum step_result step_find_leader(struct request *request) {
     peer_call_free(request->call);
     request->call = NULL;
     if (request->from == FROM_NODE) {
-        return request_fail(request, ERR_NOT_LEADER); /* it asks again itself */
+        return request_fail(request, ERR_NOT_LEADER); /* the forwarding node retries */
     }
     if (request->search_until_ms == 0) {
         request->search_until_ms = now_ms + LIMIT_ELECTION_WAIT_MS;

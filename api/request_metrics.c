@@ -4,10 +4,10 @@
 
 #include <stdio.h>
 
-/* The last places of the dimension, behind all operations. */
+/* These label slots follow the slots of all AWS operations. */
 enum { OPERATION_ADMINISTRATION = 222, OPERATION_NONE = 223 };
 
-/* Services have operations of the same name: those of the others go by their action. */
+/* Services share operation names, so every service but Secrets Manager gets a prefix. */
 static void operation_label(const struct op *op, char label[LIMIT_METRIC_LABEL + 1]) {
     bool is_first = op->service == AWS_SECRETSMANAGER;
 
@@ -49,7 +49,7 @@ void request_count(const struct request *request, uint64_t us) {
     enum errc code = request->code == OK ? OK : request_public_error(request, &message);
 
     metric_add(METRIC_REQUESTS_RUNNING, -1);
-    if (code == OK && request->call != NULL) { /* another node's answer */
+    if (code == OK && request->call != NULL) { /* the node that served the request counts it */
         metric_add_at(METRIC_REQUESTS_FORWARDED, METRIC_OUTCOME_OK, 1);
         metric_observe_us(METRIC_FORWARD_SECONDS, us);
         return;
@@ -58,7 +58,7 @@ void request_count(const struct request *request, uint64_t us) {
         metric_add_at(METRIC_REQUESTS_FORWARDED, METRIC_OUTCOME_FAILED, 1);
     }
     if (request->from == FROM_NODE && code != OK && request->code == ERR_NOT_LEADER) {
-        return; /* nothing happened, and no client sees it: that node asks again */
+        return; /* the client does not see this error, because the forwarding node retries */
     }
     count(operation_place(request->op), code, request->code, us);
 }

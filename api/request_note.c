@@ -1,10 +1,10 @@
-/* NOTE_READ and AWAIT_NOTE: the first read of a secret on a day waits until its LastAccessedDate is
- * written. */
+/* The steps NOTE_READ and AWAIT_NOTE, which store LastAccessedDate when a secret is read for the
+ * first time on a day. */
 #include "api/request_state.h"
 #include "base/log.h"
 
-/* The leader writes the day, and is handed the whole request for it. Nothing is tried twice: the
- * answer is here, and goes out without the date as soon as that cannot be written. */
+/* Only the leader can store the date, so a follower forwards the whole request. There is no retry:
+ * after any failure, the reply that is already built is sent. */
 enum step_result step_note_read(struct request *request) {
     const struct service *service = request->service;
 
@@ -18,7 +18,7 @@ enum step_result step_note_read(struct request *request) {
     if (request->proposal == NULL) {
         return request_next(request, AT_RECORD);
     }
-    waiter_timer(&request->waiter, NOTE_MS, NULL); /* in place of the read's */
+    waiter_timer(&request->waiter, NOTE_MS, NULL); /* replaces the request's deadline */
     waiter_first_read(&request->waiter, request->proposal);
     return request_wait(request, AT_AWAIT_NOTE);
 }

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Nothing is shipped to a region that is paused, or said. */
+/* Paused regions are skipped, because no messages are sent to them. */
 static bool all_have_heard(const struct view *view, struct peer_regions *regions) {
     char region[LIMIT_REGION_NAME + 1] = "", next[LIMIT_REGION_NAME + 1];
     bool has_heard = true;

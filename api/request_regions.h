@@ -1,9 +1,9 @@
-/* After a start of the whole region its state may be an older one (PROTOCOL.md, "When a region goes
- * back in time"). The other regions notice when they hear of it, and until then they say that the
- * replicas here are InSync. So secrets are read here only when every peer has heard, which takes
- * one exchange; who cannot be reached is waited for no longer than LIMIT_CONFIRMATION_MS.
+/* Delays reads of secrets after a whole region has started, because its state may have gone back in
+ * time (PROTOCOL.md, "When a region goes back in time"). Until the peer regions learn of the start,
+ * they report their replicas in this region as InSync. Reads therefore wait for one exchange with
+ * every peer, but for at most LIMIT_CONFIRMATION_MS.
  *
- * Each node asks its own state, so this holds for followers too. Any thread. */
+ * Each node checks its own state, so followers wait too. Any thread. */
 #ifndef API_REQUEST_REGIONS_H
 #define API_REQUEST_REGIONS_H
 
@@ -14,14 +14,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All zero when the server starts. */
+/* The struct is zeroed when the server starts. */
 struct confirmation {
     atomic_bool is_over;
-    atomic_uint_fast64_t
-        begun_ms; /* monotonic: when secrets could first have been read; 0: not yet */
+    atomic_uint_fast64_t begun_ms; /* monotonic; the time of the first check, or 0 */
 };
 
-/* To be asked when the local state is current. NULL: nobody waits. */
+/* Returns true if reads may proceed, or `confirmation` is NULL. The local state must be current. */
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world);
 

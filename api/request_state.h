@@ -1,8 +1,5 @@
-/* One request as the pipeline keeps it: the struct and its steps. For the pipeline's own files only
- * (request.c runs it, request_steps.c has the steps, request_leader.c the search for the leader,
- * request_note.c the date of a read, forward.c the way to another node, request_admin.c and task.c
- * administration). How it waits is in
- * api/waiter.h. Worker's thread only. */
+/* The state of one request, private to the pipeline. request.c runs the steps, which are in
+ * request_*.c and forward.c. Worker's thread only. */
 #ifndef API_REQUEST_STATE_H
 #define API_REQUEST_STATE_H
 
@@ -22,101 +19,100 @@ enum step {
 };
 
 enum step_result {
-    STEP_MORE, /* run the step that the request is at now */
-    STEP_WAIT, /* or when what it waits for has come back */
+    STEP_MORE, /* run request->step now */
+    STEP_WAIT, /* run request->step when the wait completes */
     STEP_DONE,
 };
 
-/* Who sent it. A request makes two hops at most: from a region to another one, and there from any
- * node to the leader; what came through a peer's listener tells by its certificate which is left.
- */
+/* The sender of a request. A request is forwarded at most twice: to another region, and then to
+ * that region's leader. At the peer listener, the certificate shows which hop this is. */
 enum request_from { FROM_CLIENT, FROM_REGION, FROM_NODE };
 
 enum {
-    /* A read that has its answer waits so long for its date to be written: a leader that does not
-     * answer must not hold up all who read. */
+    /* A finished read waits this long for LastAccessedDate to be stored. An unresponsive leader
+     * must not block all readers. */
     NOTE_MS = LIMIT_PEER_CONNECT_MS,
 };
 
 struct request {
-    struct waiter waiter; /* the first member */
+    struct waiter waiter; /* must be the first member */
     enum step step;
     const struct service *service; /* borrowed */
 
     const struct http_request *http; /* NULL after the reply */
-    struct http_request own_http;    /* unless FROM_CLIENT: owned; `http` points here then */
-    enum request_from from; /* unless FROM_CLIENT it is answered with a response in a body */
+    struct http_request own_http;    /* owned; `http` points to it if the request was forwarded */
+    enum request_from from; /* a forwarded API request gets its HTTP response wrapped in a body */
 
     char id[UUID_TEXT];
-    struct wire wire;            /* what was asked for; the name is empty until it is known */
-    uint64_t start_us;           /* by metric_clock_us */
-    const struct op *op;         /* NULL until known, and for what is not implemented */
+    struct wire wire;            /* the service and the operation; the name is "" until known */
+    uint64_t start_us;           /* from metric_clock_us() */
+    const struct op *op;         /* NULL before routing, and for an unknown operation */
     struct task *task;           /* in the arena; NULL unless the operation is administrative */
-    const char *claimed_key;     /* whose signature it says that it has; NULL: not known */
+    const char *claimed_key;     /* the unverified access key id of the signature, or NULL */
     const struct caller *caller; /* in the arena; NULL until it is known */
     struct arena arena;
     void *in;                /* in the arena */
-    bool is_decoded;         /* and valid */
+    bool is_decoded;         /* `in` was decoded and validated */
     void *out;               /* a read's reply, in the arena */
-    struct op_origin sender; /* of `origin` and the head, as policies ask for it */
+    struct op_origin sender; /* built from `origin` and the headers, for policy conditions */
     struct op_context context;
-    int64_t now_ms; /* the same for all that the request does */
-    /* Its signature is judged at the moment when this region took it, so that a leader with another
-     * time does not refuse what healthy nodes took. */
+    int64_t now_ms; /* the request's timestamp; all steps use the same value */
+    /* The signature's date is checked against origin.taken_ms, so that a leader with a wrong clock
+     * does not refuse a request that a healthy node has accepted. */
     struct forward_origin origin;
 
-    /* A read's answer is in `body`, and waits until then for its date to be noted; 0: no answer
-     * waits. */
+    /* The time until which a finished read, whose reply is in `body`, waits for LastAccessedDate to
+     * be stored. 0 if no reply is waiting. */
     uint64_t answer_by_ms;
-    uint64_t last_turn_ms;    /* when a read that takes several turns must end; 0: it took one */
-    bool is_confirmed;        /* the state here was current after the request came */
-    uint64_t search_until_ms; /* for a leader; 0: not begun */
+    uint64_t last_turn_ms;    /* the deadline of a read that takes several turns, or 0 */
+    bool is_confirmed;        /* a read barrier has completed since the request arrived */
+    uint64_t search_until_ms; /* the deadline for finding a leader; 0 before the search */
 
-    struct function_probe probe;         /* without a name: none was asked */
-    const struct rotation_event *begins; /* by the command, for the audit trail; arena, or NULL */
-    bool is_prerequisite;                /* the proposal under way only makes what is missing */
-    unsigned prerequisites;              /* applied */
-    unsigned outdated;         /* commands that came too late for what they were made from */
-    uint64_t copy_until_ms;    /* until when it waits for the identities' home; 0: not yet */
-    struct proposal *proposal; /* owned */
+    struct function_probe probe;         /* its name is NULL until a function is probed */
+    const struct rotation_event *begins; /* the rotation that the command starts, or NULL */
+    bool is_prerequisite;                /* the current proposal is a prerequisite */
+    unsigned prerequisites;              /* the number of prerequisites applied */
+    unsigned outdated;                   /* the number of retries because the state had changed */
+    uint64_t copy_until_ms;              /* the deadline of the wait for a new principal, or 0 */
+    struct proposal *proposal;           /* owned */
 
-    char region[SIGV4_SCOPE_MAX + 1]; /* to forward to; empty: the own one */
-    uint64_t leader;                  /* to forward to, in the own region */
-    uint64_t deposed_ms; /* since when it is not known to lead, while it is waited for; 0: it is */
-    char forward_path[FORWARD_PATH]; /* of the call there */
+    char region[SIGV4_SCOPE_MAX + 1]; /* the region to forward to; "" for this region */
+    uint64_t leader;                  /* the node of this region to forward to */
+    uint64_t deposed_ms; /* when `leader` was first seen not to lead during the call, or 0 */
+    char forward_path[FORWARD_PATH]; /* the storage for call->path */
     struct peer_call *call;          /* owned */
 
-    enum errc code; /* what is answered; OK: `body`, or the response of `call` */
+    enum errc code; /* the outcome; if OK, the reply is `body` or the response of `call` */
     struct err err;
     struct buf body;
-    bool is_stale; /* it is, and says so */
+    bool is_stale; /* the read may be stale, so the reply reports `applied` and `age_ms` */
     uint64_t applied;
     uint64_t age_ms;
 };
 
-/* Takes `forwarded` (moved into the request), which is NULL for FROM_CLIENT. Runs to the first
- * wait. */
+/* Starts a request and runs it until its first wait. Takes ownership of `forwarded`, which is NULL
+ * for FROM_CLIENT. */
 void request_start(struct exchange *exchange, const struct service *service, enum request_from from,
                    struct http_request *forwarded);
-/* The error as the client is told of it. *ret_message is borrowed from the request, or static. */
+/* Returns the error that the client sees. *ret_message is static or borrowed from the request. */
 enum errc request_public_error(const struct request *request, const char **ret_message);
 
 /* --- how a step ends --- */
 
 enum step_result request_next(struct request *request, enum step step);
-/* This step runs when what the waiter was just told to wait for has come back. */
+/* Runs `step` when the wait that the caller has just started completes. */
 enum step_result request_wait(struct request *request, enum step step);
-/* The same after a moment. */
+/* Runs `step` after a short random pause. */
 enum step_result request_pause(struct request *request, enum step step);
-/* The answer will be this error; goes to RECORD. The message is request->err's when that is about
- * `code`, else the default sentence. */
+/* Fails the request and goes to RECORD. The message is taken from request->err if that has the same
+ * code, and is otherwise the code's default. */
 enum step_result request_fail(struct request *request, enum errc code);
-/* The ticket came back without an answer; goes to RECORD. */
+/* Fails the request because the waiter's ticket has failed. */
 enum step_result request_unanswered(struct request *request);
-/* Nothing happened, and cannot happen here now; goes to RECORD. */
+/* Fails the request with ERR_UNAVAILABLE. The request must have had no effect. */
 enum step_result request_unavailable(struct request *request);
 
-/* Whether the caller may do what is asked, in the state that it works on. */
+/* Fills the context, and authorizes the caller against `view`. */
 MUSTCHECK enum errc request_admit(struct request *request, const struct view *view);
 
 /* Prepares the context for one run of a handler. */
@@ -135,7 +131,7 @@ MUSTCHECK enum errc request_task_new(struct request *request, enum op_via via);
 /* These two functions replace the signature check and the decoding for unsigned requests. */
 MUSTCHECK enum errc request_identify(struct request *request);
 MUSTCHECK enum errc request_decode_plain(struct request *request);
-/* Reduces the request's error to one that administration has a word for, and logs it. */
+/* Maps the request's error to one of the administrative error codes, and logs it. */
 void request_settle_error(struct request *request);
 
 static inline bool task_runs_at_leader(const struct task *task) {
@@ -153,7 +149,7 @@ static inline bool request_is_administration(const struct request *request) {
     return request_is_plain(request) || (request->task != NULL && request->task->is_admitted);
 }
 
-/* --- the steps: the one that answers is in request.c --- */
+/* --- the steps --- */
 
 #define X(symbol, function, next) enum step_result function(struct request *request);
 #include "api/request_steps.def"

@@ -1,5 +1,4 @@
-/* The steps of a request, but for its reply: each looks at the request, does one thing, and names
- * the next. */
+/* The main steps of a request, from ROUTE to WORD. Each step does one thing and names the next. */
 #include "api/access/authenticate.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
@@ -28,7 +27,7 @@ enum step_result request_wait(struct request *request, enum step step) {
 enum step_result request_fail(struct request *request, enum errc code) {
     CHECK(code != OK);
     if (request->arena.failed && errc_http_status(code) < 500) {
-        code = ERR_NO_MEMORY; /* what was decided without it is no refusal */
+        code = ERR_NO_MEMORY; /* the refusal may only be the result of a failed allocation */
     }
     if (request->err.code != code) {
         (void)err_default(&request->err, code);
@@ -43,8 +42,7 @@ static bool text_is(const char *text, size_t len, const char *word) {
 
 /* --- ROUTE --- */
 
-/* Services of the Query protocol name it: somebody asks for what AWS has and this server has not.
- */
+/* Query protocol services repeat the operation's name in the error, as AWS does. */
 static enum errc unknown_operation(const struct wire *wire, struct err *err) {
     if (aws_service_speaks_xml(wire->service)) {
         return err_set(err, ERR_INVALID_ACTION, "Could not find operation %s for version %s",
@@ -62,7 +60,7 @@ static enum errc unknown_operation(const struct wire *wire, struct err *err) {
     return code;
 }
 
-/* NULL: there is none of that name, or administration is off. */
+/* Returns NULL if the operation is unknown, or is administrative while administration is off. */
 static const struct op *operation_of(const struct request *request) {
     const struct wire *wire = &request->wire;
 
@@ -82,14 +80,14 @@ enum step_result step_route(struct request *request) {
         }
     }
     if (code != OK) {
-        wire->op_name[0] = '\0'; /* whatever it is, it is none of ours to log */
+        wire->op_name[0] = '\0'; /* the name is arbitrary client input, so it is not logged */
         return request_fail(request, code);
     }
     if (wire->service == AWS_REDOUBT && request_task_new(request, VIA_SIGNATURE) != OK) {
         return request_fail(request, ERR_NO_MEMORY);
     }
-    /* Better before the work than after it, when nobody could say that nothing was done. A leader
-     * hands over then, and the node that asks may soon find another. */
+    /* If the audit trail is down, refuse before the request has any effect. A leader in that state
+     * gives up its leadership, so a forwarding node should look for the next leader. */
     if (request->service->trail != NULL && !trail_is_working(request->service->trail)) {
         return request_fail(request, request->from == FROM_NODE ? ERR_NOT_LEADER : ERR_UNRECORDED);
     }
@@ -98,14 +96,14 @@ enum step_result step_route(struct request *request) {
 
 /* --- AUTHENTICATE --- */
 
-/* An account that there is not. */
+/* The caller of unsigned requests. Its account does not exist. */
 static const struct caller nobody = {.kind = CALLER_NOBODY,
                                      .access_key_id = "",
                                      .account = "000000000000",
                                      .arn = "",
                                      .user_id = ""};
 
-/* Of a client here: what another region sent came to the home, or is refused. */
+/* Only a client's own request is sent to the home region, never a request that was forwarded. */
 static bool changes_identities(const struct request *request) {
     return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE &&
            request->from == FROM_CLIENT;
@@ -120,8 +118,8 @@ static bool is_sent_home(const struct request *request, const struct sigv4_claim
            strcmp(claim->region, exchange_peer_region(request->waiter.exchange)) == 0;
 }
 
-/* Without the root key nobody can be told from anybody else, nor anything be done for them. Another
- * node may lead by the time that a node which forwards looks again. */
+/* A sealed node cannot verify signatures or use secrets. A forwarding node gets ERR_NOT_LEADER,
+ * because another node may lead when it retries. */
 static enum errc check_unsealed(const struct request *request) {
     if (!keyring_is_sealed(request->service->keyring)) {
         return OK;
@@ -187,7 +185,7 @@ enum step_result step_authenticate(struct request *request) {
             return request_fail(request, code);
         }
         if (request->region[0] != '\0') {
-            return request_next(request, AT_FORWARD); /* it is judged there */
+            return request_next(request, AT_FORWARD); /* the home region authenticates it */
         }
     }
     code = check_unsealed(request);
@@ -200,8 +198,8 @@ enum step_result step_authenticate(struct request *request) {
     return request_next(request, AT_THROTTLE);
 }
 
-/* The caller was found in the state that was here when the request came. The one that the operation
- * works on may be newer, and know that the key was revoked before that. */
+/* The caller was authenticated against the state at the request's arrival. The operation's view may
+ * be newer, and may show that the access key had already been revoked. */
 static enum errc authenticate_again(struct request *request, const struct view *state) {
     struct sigv4_request view;
     struct sigv4_claim claim;
@@ -218,8 +216,8 @@ static enum errc authenticate_again(struct request *request, const struct view *
 
 /* --- THROTTLE --- */
 
-/* Behind authentication, because the caller's account is charged and nobody else may spend its
- * requests; before validation, because a request that is refused is a request too. */
+/* Throttling follows authentication, so that nobody can use up another account's rate. It precedes
+ * validation, because invalid requests count too. */
 enum step_result step_throttle(struct request *request) {
     const struct service *service = request->service;
     struct throttle *throttle = service->throttle;
@@ -254,7 +252,7 @@ static enum errc decode_consistency(struct request *request) {
                        "satisfy constraint: Member must satisfy enum value set: [linearizable, "
                        "stale]");
     }
-    /* Credentials outlive the request: nobody gets any by a right that was taken away. */
+    /* Credentials outlive the request, so they must not be issued under a revoked permission. */
     request->context.stale =
         !request->op->gives_credentials &&
         (text != NULL ? text_is(text, len, "stale") : request->service->stale_reads);
@@ -359,8 +357,8 @@ static enum step_result admin_barrier(struct request *request) {
     return op->admin.skips_barrier ? request_next(request, AT_TASK) : ask_to_read(request);
 }
 
-/* Writes prepare from whatever is here: what they propose is judged by the state machine, and a
- * refusal is confirmed by a read before it goes out. */
+/* A write needs no barrier: the state machine validates its command, and a refusal during PREPARE
+ * is confirmed behind a barrier before it is sent. */
 enum step_result step_barrier(struct request *request) {
     if (request->task != NULL) {
         return admin_barrier(request);
@@ -374,8 +372,7 @@ enum step_result step_barrier(struct request *request) {
     }
     if (request->from != FROM_NODE && node_lacks_room(request->service->node) &&
         !node_is_leader(request->service->node)) {
-        return request_next(request,
-                            AT_FIND_LEADER); /* what is here may be old until there is room */
+        return request_next(request, AT_FIND_LEADER); /* a follower with a full disk falls behind */
     }
     return ask_to_read(request);
 }
@@ -393,7 +390,7 @@ enum step_result step_await_read(struct request *request) {
 
 /* --- RUN --- */
 
-/* Afresh for each read and each preparation; what a failed one left must not count. */
+/* The context is rebuilt for every attempt, so that nothing remains of a failed attempt. */
 void request_context_fill(struct request *request, const struct view *view) {
     const struct service *service = request->service;
 
@@ -451,7 +448,6 @@ enum errc request_admit(struct request *request, const struct view *view) {
     return authorize_operation(&request->context, request->op, request->in);
 }
 
-/* A zeroed struct of the reply, in the arena. */
 static void *new_out(struct request *request) {
     return arena_alloc(&request->arena, request->op->out != NULL ? request->op->out->size : 1);
 }
@@ -473,14 +469,14 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
     return code == OK ? request->op->read(&request->context, request->in, request->out) : code;
 }
 
-/* Who accepts an older state gets this node's, and waits for nobody. Nor does a node without room
- * hold up a read for a date that it cannot write. */
+/* A stale read must not wait for the leader, so it stores no date. Neither does a node whose disk
+ * is full. */
 static bool is_to_be_noted(const struct request *request) {
     return request->context.first_reads != NULL && !request->is_stale &&
            !node_lacks_room(request->service->node);
 }
 
-/* A stale read takes what is here, as it is. */
+/* See request_regions.h. A stale read does not wait. */
 static bool waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
 
@@ -518,7 +514,7 @@ enum step_result step_run(struct request *request) {
     }
     request->is_stale = request->context.stale && !request->op->stateless;
     if (request->is_stale) {
-        /* Before the view is made: it is no older than this says. */
+        /* Take the age before the view, so that the view is no older than reported. */
         request->age_ms = node_age_ms(request->service->node);
     }
     view = view_new(request->service->engine);
@@ -528,7 +524,7 @@ enum step_result step_run(struct request *request) {
     return end_turn(request, view, run_in_view(request, view));
 }
 
-/* Each turn has a view of its own, so that a long read keeps no old tables on the disk. */
+/* Each turn has its own view, so that a long read does not keep obsolete tables on disk. */
 enum step_result step_run_on(struct request *request) {
     struct op_context *context = &request->context;
     const struct op_turn turn = context->next_turn;
@@ -551,7 +547,7 @@ enum step_result step_run_on(struct request *request) {
 
 /* --- PREPARE, AWAIT_PROBE, AWAIT_COMMIT, WORD --- */
 
-/* Another function than the one that was asked already: the secret has changed meanwhile. */
+/* A second probe means that the secret's rotation function has changed, so it counts as a retry. */
 static enum errc name_probe(struct request *request, const char *function) {
     if (request->probe.name.arn != NULL && ++request->outdated > LIMIT_OUTDATED) {
         return ERR_OUTDATED;
@@ -562,11 +558,11 @@ static enum errc name_probe(struct request *request, const char *function) {
     return OK;
 }
 
-/* While its nodes are being upgraded a region takes no commands that the former release lacks. */
+/* During a rolling upgrade, the region refuses commands that the former release cannot apply. */
 static enum errc check_level(struct request *request, const struct view *view,
                              enum command_type type) {
     const unsigned needed = command_kind_find((uint16_t)type)->level;
-    unsigned level = command_levels.oldest; /* at least */
+    unsigned level = command_levels.oldest; /* the region has at least this level */
     enum errc code = needed > level ? view_level(view, &level) : OK;
 
     if (code != OK || level >= needed) {
@@ -578,7 +574,7 @@ static enum errc check_level(struct request *request, const struct view *view,
                    level, needed);
 }
 
-/* The proposal, or the name of a function to be asked first. */
+/* Sets request->proposal, or request->probe if a rotation function must be checked first. */
 static enum errc prepare_proposal(struct request *request) {
     struct op_command command = {.message = NULL};
     struct view *view = view_new(request->service->engine);
@@ -598,7 +594,7 @@ static enum errc prepare_proposal(struct request *request) {
         code = copy_access_note(&request->context, &command);
     }
     view_free(view);
-    request->context.view = NULL; /* the rest of the context is for the reply */
+    request->context.view = NULL; /* the reply function uses the rest of the context */
     request->context.secret = NULL;
     if (code != OK) {
         return code;
@@ -616,14 +612,14 @@ static enum errc prepare_proposal(struct request *request) {
     return request->proposal != NULL ? OK : ERR_NO_MEMORY;
 }
 
-/* Whether a refusal is one of the request is for the operation to say. */
+/* The operation decides whether a failed probe fails the request. */
 enum step_result step_await_probe(struct request *request) {
     return request->probe.code == ERR_BUSY ? request_fail(request, ERR_BUSY)
                                            : request_next(request, AT_PREPARE);
 }
 
-/* Who is not here may have been made at the identities' home a moment ago, by the same client. The
- * leader asks there every LIMIT_DIRECTORY_ASK_MS. */
+/* The client may just have created the missing principal in the identities' home region. The leader
+ * polls that region every LIMIT_DIRECTORY_ASK_MS, so the request waits for two polls. */
 static bool waits_for_home(struct request *request) {
     uint64_t now_ms = world_mono_ms(request->service->world);
     char home[LIMIT_REGION_NAME + 1];
@@ -638,8 +634,8 @@ static bool waits_for_home(struct request *request) {
     return now_ms < request->copy_until_ms;
 }
 
-/* A refusal from an old state (of a leader that was deposed and does not know it yet) could tell of
- * what is no longer so. */
+/* A deposed leader may refuse a request because its state is old. Unless the state was known to be
+ * current, pass a read barrier and prepare again. */
 static enum step_result not_prepared(struct request *request, enum errc code, bool was_current) {
     if (errc_http_status(code) < 500 && waits_for_home(request)) {
         return request_pause(request, AT_PREPARE);
@@ -653,8 +649,8 @@ enum step_result step_prepare(struct request *request) {
     bool is_current = request->is_confirmed || node_read_barrier(node) == OK;
     enum errc code;
 
-    /* A new leader may lack the end of what was acknowledged before: a policy, perhaps, that
-     * forbids this. */
+    /* A new leader may not have applied all acknowledged writes yet, such as a policy that forbids
+     * this request. */
     if (!node_is_current_leader(node)) {
         return request_next(request, AT_FIND_LEADER);
     }
@@ -670,7 +666,6 @@ enum step_result step_prepare(struct request *request) {
     return request_wait(request, AT_AWAIT_COMMIT);
 }
 
-/* The state machine's refusal, in its own words. */
 enum errc request_refusal(struct request *request, const Redoubt__Result *result) {
     enum errc code =
         errc_is_known((int)result->code) ? (enum errc)result->code : ERR_INTERNAL_SERVICE;
@@ -681,12 +676,12 @@ enum errc request_refusal(struct request *request, const Redoubt__Result *result
     return err_default(&request->err, code);
 }
 
-/* Nothing of the request itself happened, and another node may be the one to ask. */
+/* Returns true if the write itself has not happened, and can be retried at the current leader. */
 static bool is_elsewhere(const struct request *request, enum errc code) {
     if (code == ERR_OUTCOME_UNKNOWN) {
-        return request->is_prerequisite; /* what is missing is made by it, or again */
+        return request->is_prerequisite; /* a prerequisite is safe to repeat */
     }
-    return code == ERR_NOT_LEADER || code == ERR_UNAVAILABLE; /* this node is stopping */
+    return code == ERR_NOT_LEADER || code == ERR_UNAVAILABLE; /* deposed, or stopping */
 }
 
 static enum step_result not_committed(struct request *request, enum errc code) {
@@ -705,7 +700,7 @@ static enum step_result prepare_again(struct request *request) {
 
 static enum step_result prerequisite_applied(struct request *request, enum errc code) {
     if (code != OK) {
-        /* Not the caller's doing, and none of its operation's errors. */
+        /* The caller is not at fault, and the operation does not declare this error. */
         (void)err_set(&request->err, ERR_INTERNAL_SERVICE, "a prerequisite was refused: %s",
                       errc_name(code));
         return request_fail(request, ERR_INTERNAL_SERVICE);
@@ -747,8 +742,7 @@ static enum errc word_reply(struct request *request) {
     return code == OK ? encode_reply(request, out) : code;
 }
 
-/* The write is done: who gets no reply, for want of memory perhaps, must not take it for refused.
- */
+/* Builds the reply. The write is committed, so a failure here must not look like a refusal. */
 enum step_result step_word(struct request *request) {
     enum errc code = word_reply(request);
 

@@ -33,7 +33,7 @@ struct task_record {
 struct task {
     const struct service *service;
     struct op_context *context;
-    struct view *view; /* the same as context->view */
+    struct view *view; /* equals context->view */
     struct arena *arena;
     struct err *err;
     const struct http_request *http;

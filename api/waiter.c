@@ -127,8 +127,8 @@ void waiter_give_up(struct waiter *waiter) {
 
 /* --- waits --- */
 
-/* Before anything below gets a pointer: the answer may be on its way back before the call returns.
- */
+/* Call this before handing out a pointer: the callback may run before the submitting call
+ * returns. */
 static void begin(struct waiter *waiter, size_t n) {
     CHECK(!waiter->is_out && waiter->exchange != NULL);
     waiter->is_out = true;
@@ -138,7 +138,7 @@ static void begin(struct waiter *waiter, size_t n) {
     }
 }
 
-/* Any thread: passes on, nothing else. */
+/* Runs on any thread. The last completion posts the waiter to its worker. */
 static void pass_on(struct waiter *waiter) {
     if (atomic_fetch_sub(&waiter->n_out, 1) == 1) {
         worker_post(waiter->worker, &waiter->task);
@@ -169,7 +169,7 @@ static void on_root(struct root_ask *ask) {
     pass_on(ask->arg);
 }
 
-/* One of the things is not out, or not any more, in the same turn. */
+/* Counts one completion on the worker's own thread, during the current turn. */
 static void end_here(struct waiter *waiter) {
     if (atomic_fetch_sub(&waiter->n_out, 1) == 1) {
         waiter->is_out = false;
@@ -177,7 +177,7 @@ static void end_here(struct waiter *waiter) {
     }
 }
 
-/* What was given away, unless `code` says why it was refused. */
+/* If a submission was refused, stores `code` as its result and counts it as complete. */
 static void given(struct waiter *waiter, enum errc code, enum errc *ret_code) {
     if (code != OK) {
         *ret_code = code;
@@ -206,7 +206,7 @@ void waiter_read(struct waiter *waiter) {
 }
 
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n) {
-    begin(waiter, n + 1); /* the last one is this turn's */
+    begin(waiter, n + 1); /* the extra count keeps the wait open until the loop ends */
     for (size_t i = 0; i < n; i++) {
         proposals[i]->done_cb = on_proposal;
         proposals[i]->arg = waiter;
@@ -246,7 +246,7 @@ void waiter_call(struct waiter *waiter, struct peer_call *call) {
 }
 
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n) {
-    begin(waiter, n + 1); /* the last one is this turn's */
+    begin(waiter, n + 1); /* the extra count keeps the wait open until the loop ends */
     for (size_t i = 0; i < n; i++) {
         enum errc code;
         calls[i]->done_cb = on_call;
@@ -290,7 +290,7 @@ void waiter_pause(struct waiter *waiter, unsigned ms) {
 
 /* --- the record --- */
 
-/* Any thread: passes on, nothing else. */
+/* Runs on any thread. */
 static void on_record(struct audit_entry *entry) {
     struct waiter *waiter = entry->arg;
 

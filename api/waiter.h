@@ -1,14 +1,13 @@
-/* An answer that has to wait: for the leader, for a command to be committed, for another node, for
- * the audit trail. Embedded, as the first member, by what answers: a client's request, an
- * administrator's, an endpoint for other nodes.
+/* Lets an HTTP handler wait for the leader, a commit, another node or the audit trail. The
+ * handler's state, called the owner, embeds a waiter as its first member.
  *
- * It promises that the exchange is answered once and within a bounded time, that what comes back
- * after the answer was decided finds nobody, and that the memory stays as long as another thread
- * has a pointer into it.
+ * The exchange is answered exactly once, within a bounded time. A completion that arrives after the
+ * answer was decided does not resume the owner. The owner is not freed while another thread has a
+ * pointer into it.
  *
- * Worker's thread only, in turns: in each the owner answers, or starts one wait, which goes on in
- * `resume`. What comes back on another thread is passed on with worker_post; what was refused goes
- * on at the end of the same turn, with the reason in the place of the answer. */
+ * The owner runs in turns on the worker's thread. In each turn it either answers or starts one
+ * wait, and `resume` begins the next turn. If a submission is refused, `resume` runs at the end of
+ * the same turn, and finds the reason in the submission's result code. */
 #ifndef API_WAITER_H
 #define API_WAITER_H
 
@@ -26,12 +25,12 @@ struct waiter;
 typedef void waiter_fn(struct waiter *waiter);
 
 struct waiter_kind {
-    waiter_fn *resume;  /* what was waited for is back */
-    waiter_fn *overdue; /* it is not, in time: answers */
-    waiter_fn *late;    /* it is back after the answer was decided: for the log; may be NULL */
-    waiter_fn *fini;    /* frees what the owner has, but not the owner; may be NULL */
-    unsigned limit_ms;  /* from the first wait until `overdue`, unless a timer runs already */
-    const char *event;  /* of the log, where waiter_answer refuses */
+    waiter_fn *resume;  /* runs when a wait has completed */
+    waiter_fn *overdue; /* runs at the deadline, and must answer */
+    waiter_fn *late;    /* logs a completion that came after the answer was decided; may be NULL */
+    waiter_fn *fini;    /* frees the owner's resources, but not the owner; may be NULL */
+    unsigned limit_ms;  /* the time from the first wait to `overdue`, unless a timer is running */
+    const char *event;  /* the log event for errors that waiter_answer sends */
 };
 
 struct waiter {
@@ -42,60 +41,61 @@ struct waiter {
     struct worker *worker;
     struct worker_timer *timer;
     waiter_fn *on_time;
-    unsigned limit_ms;         /* the kind's, unless the owner changes it */
-    bool is_out;               /* something below has a pointer into the owner */
-    bool is_back;              /* the owner goes on at the end of this turn */
-    bool is_decided;           /* the answer is, and waits for its record */
-    bool is_recording;         /* the audit trail has `record` */
-    atomic_size_t n_out;       /* things, while is_out */
-    struct worker_task task;   /* the way back from another thread */
-    struct ticket ticket;      /* of waiter_ask and waiter_read */
-    struct audit_entry record; /* of waiter_record */
+    unsigned limit_ms;         /* starts as kind->limit_ms; the owner may change it */
+    bool is_out;               /* a wait is in progress, and points into the owner */
+    bool is_back;              /* the owner resumes at the end of this turn */
+    bool is_decided;           /* the answer is fixed, and waits for its audit record */
+    bool is_recording;         /* the audit trail is using `record` */
+    atomic_size_t n_out;       /* the completions that the current wait still expects */
+    struct worker_task task;   /* posted to the worker when the wait completes */
+    struct ticket ticket;      /* used by waiter_ask and waiter_read */
+    struct audit_entry record; /* used by waiter_record */
     struct worker_task on_record;
 };
 
-/* A zeroed struct of `size` bytes with its waiter in front; the waiter frees it. NULL without
- * memory: the exchange was answered then. */
+/* Allocates a zeroed owner of `size` bytes, which the waiter frees later. Without memory, the
+ * function answers the exchange and returns NULL. */
 void *waiter_new(size_t size, const struct waiter_kind *kind, struct exchange *exchange,
                  const struct service *service);
-/* The first turn; the waiter may be gone afterwards. */
+/* Runs the first turn. The waiter may have been freed when the function returns. */
 void waiter_start(struct waiter *waiter, waiter_fn *run);
 
-/* --- the one answer --- */
+/* --- answering --- */
 
-/* The exchange, to be answered now. The owner stays until the end of the turn. */
+/* Returns the exchange, which the caller must answer now. The owner lives until the turn ends. */
 struct exchange *waiter_end(struct waiter *waiter);
-/* To another node: 200 and the body, or the code's status and sentence. */
+/* Answers another node with 200 and `body`, or with the status and the message of `code`. */
 void waiter_answer(struct waiter *waiter, enum errc code, const struct buf *body);
-/* For `overdue`: the same with ERR_UNAVAILABLE. */
+/* An `overdue` function that answers another node with ERR_UNAVAILABLE. */
 void waiter_give_up(struct waiter *waiter);
 
-/* --- waits: the last thing that an owner does in a turn --- */
+/* --- waits: starting a wait must be the owner's last action in a turn --- */
 
-/* The node, until `deadline_ms` (monotonic; 0: for LIMIT_ELECTION_WAIT_MS). */
+/* Submits a ticket to the Raft node. `deadline_ms` is monotonic, and 0 means LIMIT_ELECTION_WAIT_MS
+ * from now. */
 void waiter_ask(struct waiter *waiter, enum ticket_kind kind, uint64_t deadline_ms);
-/* Until the local state holds all that was acknowledged before; at once where that is known. */
+/* Waits for a read barrier: until the local state has every write acknowledged so far. */
 void waiter_read(struct waiter *waiter);
-/* Each has its own outcome. The array and what is in it stay the owner's, as below. */
+/* Each proposal gets its own result. In all waits, the owner keeps ownership of the arguments. */
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n);
-/* Of a day's first read, which may share another one's (api/first_reads.h). */
+/* Proposes a secret's first read of the day, or joins an equal proposal (api/first_reads.h). */
 void waiter_first_read(struct waiter *waiter, struct proposal *proposal);
 void waiter_change(struct waiter *waiter, struct node_change *change);
 void waiter_call(struct waiter *waiter, struct peer_call *call);
-/* Likewise each by itself. */
+/* Waits for all calls. Each call gets its own result. */
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n);
 void waiter_probe(struct waiter *waiter, struct function_probe *probe);
 void waiter_root(struct waiter *waiter, struct root_ask *ask);
-/* 0: until the worker has looked after its other exchanges. */
+/* A pause of 0 ms only lets the worker serve its other exchanges. */
 void waiter_pause(struct waiter *waiter, unsigned ms);
-/* Until the audit trail has waiter->record, or LIMIT_AUDIT_WAIT_MS are over. The answer is decided:
- * what was waited for before does not matter any more. */
+/* Waits until the audit trail has written waiter->record, for at most LIMIT_AUDIT_WAIT_MS. From now
+ * on, the completion of an earlier wait is ignored. */
 void waiter_record(struct waiter *waiter);
 bool waiter_is_recorded(const struct waiter *waiter);
 
 /* --- time --- */
 
-/* The waiter's only timer, in place of the deadline or another one. `run` NULL: `overdue`. */
+/* Starts the waiter's only timer, which replaces the deadline. A NULL `run` means `overdue`. */
 void waiter_timer(struct waiter *waiter, unsigned ms, waiter_fn *run);
 void waiter_stop_timer(struct waiter *waiter);
 

@@ -11,7 +11,7 @@ struct watched_reads {
     pthread_mutex_t lock;
     struct {
         uint8_t digest[DIGEST_SIZE];
-        uint64_t at_ms; /* 0: free */
+        uint64_t at_ms; /* 0 if the slot is free */
     } rows[WATCHED_READS];
 };
 

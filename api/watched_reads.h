@@ -1,5 +1,5 @@
-/* Keeps repeated reads out of the audit trail. Pages and `--watch` send the same request every
- * second; the trail gets the first, and then one a minute. Any thread. */
+/* Keeps repeated reads out of the audit trail. The console and `--watch` send the same request
+ * every second; the trail gets the first, and then one a minute. Any thread. */
 #ifndef API_WATCHED_READS_H
 #define API_WATCHED_READS_H
 
@@ -15,7 +15,7 @@ struct watched_reads;
 
 /* Returns owned; NULL without memory. */
 struct watched_reads *watched_reads_new(void);
-void watched_reads_free(struct watched_reads *reads); /* takes NULL too */
+void watched_reads_free(struct watched_reads *reads); /* accepts NULL */
 /* Returns true if the same bytes were noted within the last minute, and otherwise notes them. A
  * full table forgets its oldest entry. With NULL for `reads`, the result is false. */
 bool watched_reads_repeat(struct watched_reads *reads, const void *what, size_t len,

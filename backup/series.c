@@ -35,7 +35,7 @@ enum segment_state { SEGMENT_NEW, SEGMENT_READ, SEGMENT_BAD };
 struct segment {
     char name[TARGET_NAME];
     uint64_t first;
-    uint64_t until;        /* where the same writer's next segment begins, or UINT64_MAX */
+    uint64_t until;        /* the start of this writer's next segment, or UINT64_MAX */
     uint64_t needed_until; /* see struct series_segment */
     uint32_t writer;
     enum segment_state state;

@@ -168,12 +168,12 @@ void json_struct_write(struct buf *out, const struct json_struct *table, const v
 
 /* --- reading --- */
 
-/* The first member that cannot be read; NULL: *ret is whole. Its hint, or that of a member within
- * it, is in *ret_hint, which is NULL before. */
+/* Returns the first member that cannot be read, or NULL on success. *ret_hint must start as NULL,
+ * and receives the innermost hint for the failure. */
 static const struct json_member *read_struct(const struct json_struct *table, const json_t *json,
                                              void *ret, const char **ret_hint);
 
-/* NULL: no text that a C string can hold. Borrowed. */
+/* Returns the borrowed string, or NULL if the value is not a string or contains a NUL byte. */
 static const char *text_of(const json_t *json) {
     const char *text = json_string_value(json);
 

@@ -1,9 +1,9 @@
-/* A plain C struct as a JSON object and back, both by one table of its members: what the
- * administrator's API says and is asked. (Requests of the AWS API have their own tables, with the
- * service's sentences: api/protocol/shape.h.)
+/* Converts between a C struct and a JSON object, using one table of members for both directions.
+ * The tables describe replies and files that C code also reads back. Requests are described by
+ * api/protocol/shape.h instead.
  *
- * A reader skips members that it does not know. One that is missing is as the kind says; one of
- * another type, or that does not fit, makes the whole object ERR_MALFORMED. Any thread. */
+ * The reader skips unknown members. A missing member gets the default of its kind. A member that
+ * has the wrong type or is too large fails the read with ERR_MALFORMED. Any thread. */
 #ifndef MODEL_JSON_STRUCT_H
 #define MODEL_JSON_STRUCT_H
 
@@ -17,34 +17,35 @@
 enum json_kind {
     MEMBER_TEXT,   /* char[]; "" is left out */
     MEMBER_LONG,   /* char *, owned (wipe_free), at most `max` bytes; NULL and "" are left out */
-    MEMBER_WORD,   /* an enum, by `word`; always there */
-    MEMBER_STATIC, /* const char *: one of `word`, the last of which stands for any other */
+    MEMBER_WORD,   /* an enum, written as the name that `word` returns */
+    MEMBER_STATIC, /* const char *, a name from `word`; unknown text reads as the last name */
     MEMBER_HEX,    /* uint8_t[] */
     MEMBER_ID,     /* uint64_t: 16 hexadecimal digits; 0 is left out */
     MEMBER_BOOL,   /* true or false; missing is false */
-    MEMBER_FLAG,   /* bool, there when it is true; anything else is false */
-    /* Unsigned integers of 2, 4 or 8 bytes, or int64_t; from 0 to `max` where that is given. */
+    MEMBER_FLAG,   /* bool; false is left out, and any value but true reads as false */
+    /* The next three kinds are unsigned integers of 2, 4 or 8 bytes, or int64_t. The reader accepts
+     * values from 0 to `max`, if `max` is set. */
     MEMBER_COUNT,    /* missing is 0 */
-    MEMBER_POSITIVE, /* 0 is none, and left out */
-    MEMBER_KNOWN,    /* of 8 bytes: -1 (UINT64_MAX) is not known, and left out */
-    MEMBER_STRUCT,   /* by `of`; left out when its first member is empty */
-    MEMBER_LIST,     /* an array of structs by `of`, `count` of them */
-    MEMBER_ITEMS,    /* the same behind a pointer: owned (free), at most `max` */
+    MEMBER_POSITIVE, /* 0 is left out */
+    MEMBER_KNOWN,    /* 8 bytes; -1 (UINT64_MAX) means unknown, and is left out */
+    MEMBER_STRUCT,   /* a struct that `of` describes; left out if its first member is empty */
+    MEMBER_LIST,     /* an array of structs that `of` describes; `count` locates its length */
+    MEMBER_ITEMS,    /* like MEMBER_LIST, but an owned pointer (free) to at most `max` structs */
 };
 
 struct json_struct;
 
 struct json_member {
-    const char *name; /* NULL, of an only member: its value stands for the whole struct */
+    const char *name; /* NULL in a table of one member: the struct is written as a bare value */
     enum json_kind kind;
     size_t offset, size;
     bool is_needed; /* always written; missing is ERR_MALFORMED */
-    size_t has;     /* offset of a bool that says whether it is there; 0: see the kind */
-    size_t count;   /* offset of a size_t */
+    size_t has;     /* the offset of a bool that marks the member as present, or 0 */
+    size_t count;   /* the offset of a list's length, a size_t */
     int64_t max;
     const struct json_struct *of;
-    const char *(*word)(unsigned value); /* NULL behind the last */
-    const char *hint;                    /* what is expected, for whoever asked */
+    const char *(*word)(unsigned value); /* returns NULL after the last value */
+    const char *hint;                    /* describes a valid value, for error messages */
 };
 
 struct json_struct {
@@ -53,8 +54,8 @@ struct json_struct {
     size_t n;
 };
 
-/* `#define SELF struct x` stands before a table. A row is {"name", KIND, AT(member)}, with what
- * else the kind asks for; NEEDED in the place of AT for what is_needed. */
+/* Write `#define SELF struct x` before a table. A row is {"name", KIND, AT(member)}, followed by
+ * any fields that the kind needs. Use NEEDED in place of AT for a required member. */
 #define AT(member)     .offset = offsetof(SELF, member), .size = sizeof(((SELF *)0)->member)
 #define NEEDED(member) AT(member), .is_needed = true
 #define HAS(member)    .has = offsetof(SELF, member)
@@ -62,12 +63,12 @@ struct json_struct {
 #define JSON_STRUCT(members)                                                                       \
     { sizeof(SELF), members, sizeof(members) / sizeof((members)[0]) }
 
-/* Appends an object (look at out->failed). */
+/* Appends the struct as JSON. The caller checks out->failed. */
 void json_struct_write(struct buf *out, const struct json_struct *table, const void *in);
-/* The same without its braces, to put others beside them. */
+/* Appends the members without the braces, so that the caller can add more members. */
 void json_struct_write_members(struct buf *out, const struct json_struct *table, const void *in);
-/* Everything in *ret is set. ERR_NO_MEMORY; ERR_MALFORMED, with the member and its hint in *err;
- * what is owned in *ret is the caller's in any case. */
+/* Overwrites all of *ret. Returns ERR_NO_MEMORY, or ERR_MALFORMED with the member's name and hint
+ * in *err. The caller must free the owned members of *ret, even after a failure. */
 MUSTCHECK enum errc json_struct_read(const struct json_struct *table, const uint8_t *data,
                                      size_t len, void *ret, struct err *err);
 

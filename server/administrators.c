@@ -16,8 +16,8 @@ const char *administrators_of(const struct config *config, const struct credenti
     return config->administrators[0] != '\0' ? config->administrators : usual != NULL ? usual : "";
 }
 
-/* A request that has found its operation counts on the table later, so a reload never takes the
- * table away. With "-" no account matches. */
+/* A running request may still use `admin_ops`, so a reload never clears it. Setting "-" disables
+ * administration anyway, because no account matches. */
 void administrators_appoint(struct service *service, const char *accounts) {
     service->administrators = accounts;
     if (strcmp(accounts, "-") != 0) {

@@ -6,14 +6,15 @@
 #include "base/errc.h"
 #include "server/config/config.h"
 
-/* The administering accounts, "A, B"; "-" or "": none. Borrowed from one of the two. */
+/* Returns the administering accounts as "A, B", or "-" or "" if there are none. The text is
+ * borrowed from `config` or `credentials`. */
 const char *administrators_of(const struct config *config, const struct credentials *credentials);
-/* Also while the service runs. Borrows `accounts` until the service ends. */
+/* May be called while the service runs. Borrows `accounts` until the service ends. */
 void administrators_appoint(struct service *service, const char *accounts);
 
 /* ERR_NO_MEMORY. */
 MUSTCHECK enum errc administrators_open(struct service *service, struct err *err);
-/* Once nobody serves any more; also when nothing was opened. */
+/* Call this after the listeners have stopped. It is safe without administrators_open(). */
 void administrators_close(struct service *service);
 
 #endif

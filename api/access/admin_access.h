@@ -1,12 +1,12 @@
-/* What an administrative operation needs besides an Allow of its own action. Real requests,
- * ExplainAccess and the policy simulation share these rules. Worker threads. */
+/* Checks the permissions that an administrative operation needs besides its own action. Real
+ * requests, ExplainAccess and the policy simulation share these rules. Worker threads. */
 #ifndef API_ACCESS_ADMIN_ACCESS_H
 #define API_ACCESS_ADMIN_ACCESS_H
 
 #include "api/access/authorize.h"
 #include "model/access.h"
 
-/* Whether `account` is one of those that administer the region. */
+/* Returns true if `account` administers the region. */
 bool admin_access_admits(const struct op_context *context, const char *account);
 
 /* Applies two rules to a request for question->op that `decision` has allowed so far:

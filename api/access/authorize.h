@@ -1,10 +1,9 @@
-/* May this caller do that? The one place where every request of every service is decided, by all
- * policies that have a say (model/access.h), in the view that the operation works on.
+/* Authorizes the requests of all services. Every applicable policy is evaluated (model/access.h),
+ * in the view that the operation works on.
  *
- * A refusal is ERR_ACCESS_DENIED with the service's sentence (docs/reference/aws.md 1.7) in
- * context->err, and comes before anything is said of whether the thing exists. A caller
- * from another account gets the same refusal for a thing that exists and for one that does not.
- * Worker threads. */
+ * A refusal is ERR_ACCESS_DENIED, with AWS's message (docs/reference/aws.md 1.7) in context->err.
+ * It takes precedence over a "not found" error, so a caller from another account cannot learn
+ * whether a resource exists. Worker threads. */
 #ifndef API_ACCESS_AUTHORIZE_H
 #define API_ACCESS_AUTHORIZE_H
 
@@ -12,25 +11,25 @@
 #include "base/errc.h"
 #include "model/policy_request.h"
 
-/* What KMS says to a caller, about an action, of keys in other accounts, whether they exist or not.
- */
+/* KMS's refusal for a key in another account, whether or not the key exists. The arguments are the
+ * caller and the action. */
 #define KMS_NOT_ALLOWED_THERE                                                                      \
     "User: %s is not authorized to perform: %s on this resource because the resource does not "    \
     "exist in this Region, no resource-based policies allow access, or a resource-based policy "   \
     "explicitly denies access"
 
-/* Borrowed. */
+/* All pointers are borrowed. */
 struct access_question {
     const char *action; /* "secretsmanager:GetSecretValue" */
     struct op_target target;
-    const struct shape *shape; /* of `in`; NULL: no condition key comes from the request */
+    const struct shape *shape; /* describes `in`; NULL: the request supplies no condition keys */
     const void *in;
-    const struct policy_key *more; /* condition keys that only the asker knows */
+    const struct policy_key *more; /* additional condition keys */
     size_t n_more;
-    const struct op *op; /* the administrative operation that has this action; NULL: none has */
+    const struct op *op; /* the administrative operation that has this action, or NULL */
 };
 
-/* The caller as policies name them. False: none can. */
+/* Converts the caller to a policy principal. Returns false if no policy can name the caller. */
 MUSTCHECK bool authorize_principal(const struct caller *caller, struct policy_principal *ret);
 
 MUSTCHECK enum errc authorize(struct op_context *context, const struct access_question *question);
@@ -39,15 +38,15 @@ MUSTCHECK enum errc authorize(struct op_context *context, const struct access_qu
 MUSTCHECK enum errc authorize_unless_denied(struct op_context *context,
                                             const struct access_question *question);
 
-/* All that the operation needs, for the thing that the request is about. From then on
- * context->account is the account of that thing, and context->secret the secret that it is. */
+/* Authorizes every action that the operation needs. On success, context->account is the account
+ * that owns the resource, and context->secret is the secret, if the resource is one. */
 MUSTCHECK enum errc authorize_operation(struct op_context *context, const struct op *op,
                                         const void *in);
-/* The same for one action on the secret that `secret_id` names; NULL: on none. */
+/* Works like authorize_operation(), for one action on one secret. `secret_id` may be NULL. */
 MUSTCHECK enum errc authorize_secret(struct op_context *context, const char *action,
                                      const char *secret_id);
 
-/* The answer without a sentence: what would be if... */
+/* Sets *ret to the decision, without treating a refusal as an error. */
 MUSTCHECK enum errc authorize_would_allow(struct op_context *context,
                                           const struct access_question *question, bool *ret);
 

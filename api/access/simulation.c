@@ -14,7 +14,7 @@
 
 #define SESSION "simulated"
 
-/* --- who --- */
+/* --- the caller --- */
 
 static enum errc read_entry(struct op_context *context, const struct policy_principal *principal,
                             struct caller *caller, const Redoubt__DirectoryEntry **ret) {
@@ -57,7 +57,7 @@ static enum errc fill_user(struct op_context *context, const Redoubt__User *user
     return fill_tags(context, user->tags, user->n_tags, caller);
 }
 
-/* As policies know somebody who has become the role. */
+/* Policies see the caller as a session of the role. */
 static enum errc fill_role(struct op_context *context, const Redoubt__Role *role,
                            struct caller *caller) {
     caller->kind = CALLER_ROLE;
@@ -98,7 +98,7 @@ enum errc simulation_caller(struct op_context *context, const char *arn, struct 
                                             : fill_user(context, (*ret_entry)->user, ret);
 }
 
-/* --- by which policies --- */
+/* --- the policies --- */
 
 enum errc simulation_add(struct simulation *simulation, const struct simulated_policy *policy) {
     enum { FIRST = 16 };
@@ -128,7 +128,7 @@ static enum errc add_document(struct simulation *simulation, struct simulated_po
     return code == OK ? simulation_add(simulation, &policy) : code;
 }
 
-/* One that is not there refuses everything, as it does for real requests. */
+/* A missing managed policy denies everything, as it does for real requests. */
 static enum errc add_managed(struct simulation *simulation, const char *arn,
                              enum access_source source) {
     struct op_context *context = simulation->context;
@@ -164,7 +164,7 @@ static enum errc add_permissions(struct simulation *simulation, const Redoubt__P
                : code;
 }
 
-/* As for real requests, a group that is not there yet refuses everything. */
+/* A missing group denies everything, as it does for real requests. */
 static enum errc add_groups(struct simulation *simulation, const Redoubt__User *user) {
     struct user_groups groups;
     enum errc code = user_groups_read(simulation->context, user, &groups);

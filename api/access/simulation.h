@@ -1,42 +1,42 @@
-/* What policies would decide of a request that nobody makes, and which statements make it so: by
- * model/access.h, as real requests are decided. Everything lives in the request's arena. Worker
- * threads. */
+/* Evaluates policies for a hypothetical request, with the same code as for real requests
+ * (model/access.h). All memory comes from the request's arena. Worker threads. */
 #ifndef API_ACCESS_SIMULATION_H
 #define API_ACCESS_SIMULATION_H
 
 #include "api/access/authorize.h"
 #include "model/access.h"
 
-/* One that has a say. Borrowed. */
+/* A policy that takes part in the simulation. All pointers are borrowed. */
 struct simulated_policy {
     const struct policy *policy;
     const char *document;
     enum access_source source;
-    const char *name;       /* a managed one: its ARN */
-    const char *owner_kind; /* "user", "group" or "role", whose own it is; NULL: nobody's */
+    const char *name;       /* the ARN, if the policy is managed */
+    const char *owner_kind; /* "user", "group" or "role" for an inline policy, else NULL */
     const char *owner;
 };
 
 struct simulation {
-    struct op_context *context; /* its caller is the one who would ask */
-    const char *role_arn;       /* of the role whose session would ask; NULL: none would */
+    struct op_context *context; /* context->caller is the simulated caller */
+    const char *role_arn;       /* set if the caller is a session of this role, else NULL */
     struct simulated_policy *policies;
     size_t n;
     size_t room;
-    bool is_ready; /* `sums` has them all */
+    bool is_ready; /* `sums` is up to date with `policies` */
     struct access_policies sums;
 };
 
-/* The user, role or root of an account that `arn` names, as it would sign a request, and its entry
- * (NULL: a root). ERR_INVALID_PARAMETER: `arn` names no such thing; ERR_RESOURCE_NOT_FOUND. */
+/* Builds a caller for the user, role or account root that `arn` names. *ret_entry is its directory
+ * entry, or NULL for a root. Returns ERR_INVALID_PARAMETER for any other kind of ARN, and
+ * ERR_RESOURCE_NOT_FOUND if the user or role does not exist. */
 MUSTCHECK enum errc simulation_caller(struct op_context *context, const char *arn,
                                       struct caller *ret,
                                       const Redoubt__DirectoryEntry **ret_entry);
 
-/* Of the same source but ACCESS_BY_IDENTITY only the last one counts. */
+/* Identity policies accumulate. A boundary or a resource policy replaces the previous one. */
 MUSTCHECK enum errc simulation_add(struct simulation *simulation,
                                    const struct simulated_policy *policy);
-/* All that binds a user, with its groups', or a role; or what a group has. */
+/* Adds the policies of a user, role or group. A user's policies include those of its groups. */
 MUSTCHECK enum errc simulation_add_entry(struct simulation *simulation,
                                          const Redoubt__DirectoryEntry *entry);
 
@@ -53,7 +53,7 @@ struct simulated {
 MUSTCHECK enum errc simulation_decide(struct simulation *simulation,
                                       const struct access_question *question,
                                       struct simulated *ret);
-/* The policy has a say: it is not replaced by a later one. */
+/* Returns false if a later policy has replaced `policy`. */
 bool simulation_counts(const struct simulation *simulation, const struct simulated_policy *policy);
 
 #endif

@@ -26,7 +26,7 @@ OP_IN_SUBSET(region, REGION_IN)
 
 struct gathering {
     struct task *task;
-    const struct node_status *status; /* as it was when the calls were made */
+    const struct node_status *status; /* a snapshot from when the calls were made */
     struct peer_call *calls[OVERVIEW_REGIONS + OVERVIEW_NODES];
     size_t n;
     struct overview_refresh refresh; /* used on the leader */

@@ -20,7 +20,7 @@ struct target {
     char suffix[LIMIT_ARN_SUFFIX + 1];
     uint64_t revision;
     char kms_key_id[LIMIT_KMS_KEY_ID + 1]; /* empty for the default key and for a replica */
-    char copy_account[LIMIT_ACCOUNT + 1];  /* of its copy in another account */
+    char copy_account[LIMIT_ACCOUNT + 1];  /* the account of its cross-account copy */
 };
 
 struct check {

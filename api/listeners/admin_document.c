@@ -42,7 +42,7 @@ static void write_answer(struct buf *out, const struct json_struct *table, const
         const bool is_list = member->kind == MEMBER_LIST || member->kind == MEMBER_ITEMS;
         char path[PATH_MOST];
         if (member->name == NULL) {
-            continue; /* the value stands for its whole struct */
+            continue; /* the struct is written as a bare value, so it has no named member */
         }
         (void)snprintf(path, sizeof(path), "%s%s%s", prefix, member->name, is_list ? "[]." : ".");
         buf_printf(out, "| `%s%s` | %s |\n", prefix, member->name, type_of(member));

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* False when memory is out or writing failed. */
+/* Returns false without memory, or if writing failed. */
 MUSTCHECK bool admin_markdown_print(FILE *out);
 
 #endif

@@ -1,6 +1,6 @@
-/* Serves the console at /console/ of the API: files that the build embeds (console/). They contain
- * no data of the region. The page requests those from the API, signed by the person who uses it.
- * Worker's thread. */
+/* Serves the console's files, which the build embeds, at /console/ of the API listener. The files
+ * contain no data of the region: the page fetches data with signed API requests. Worker's
+ * thread. */
 #ifndef API_LISTENERS_CONSOLE_PAGE_H
 #define API_LISTENERS_CONSOLE_PAGE_H
 

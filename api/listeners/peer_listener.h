@@ -11,8 +11,8 @@
 enum {
     PEER_REGIONS = 1,  /* nodes of peer regions */
     PEER_NODES = 2,    /* members of this region */
-    PEER_ANYBODY = 4,  /* callers without a certificate too */
-    PEER_NEW = 8,      /* nodes that are no members, if [raft] join_by_certificate is set */
+    PEER_ANYBODY = 4,  /* any caller, even without a certificate */
+    PEER_NEW = 8,      /* non-member nodes, if [raft] join_by_certificate is set */
     PEER_TRUSTED = 16, /* nodes of the peer regions that are not isolated */
 };
 

@@ -4,8 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* The table is in order of file names, which is not that of the operations' names. To look at all
- * of its hundred rows costs nothing beside the request. */
+/* A linear search is cheap compared with the rest of a request. */
 const struct op *op_find(enum aws_service_id service, const char *name) {
     for (size_t i = 0; i < op_table_len; i++) {
         const struct op *op = op_table[i];
@@ -37,7 +36,7 @@ static void *record_alloc(void *arena, size_t size) {
 }
 
 static void record_leave(void *arena, void *at) {
-    (void)arena; /* it all goes together */
+    (void)arena; /* the arena frees everything at once */
     (void)at;
 }
 

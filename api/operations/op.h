@@ -1,9 +1,9 @@
-/* Operations: what each of them declares, and what its functions may use.
+/* Defines how an operation is declared, and the context that its handlers receive.
  *
- * The pipeline (request.c) reads the table: limits, authentication, decoding and validation,
- * authorisation, then by class: READ runs on the worker over a consistent view; WRITE prepares a
- * command, which is proposed, applied and worded as a reply. A handler never touches HTTP, JSON or
- * policies, and never writes. An administrative operation runs as a task instead (api/task.h). */
+ * The pipeline (api/request.h) authenticates, decodes and authorizes a request. A READ then runs on
+ * a consistent view. A WRITE prepares a command, which the pipeline proposes, and builds its reply
+ * from the result. A handler never touches HTTP or JSON, and never writes to the store. An
+ * administrative operation runs as a task instead (api/task.h). */
 #ifndef API_OPERATIONS_OP_H
 #define API_OPERATIONS_OP_H
 
@@ -34,32 +34,30 @@ enum op_class { OP_READ, OP_WRITE };
 
 struct policy_cache;
 
-/* How a request came, as far as policies ask. Texts are NULL where there is no such header. */
+/* The properties of a request that policy conditions can test. A missing header is NULL. */
 struct op_origin {
-    const char *client; /* address; "": not known */
+    const char *client; /* the IP address; "" if it is unknown */
     bool is_encrypted;
     const char *user_agent;
     const char *referer;
 };
 
 enum op_resource {
-    RESOURCE_ANY,    /* no resource in the policy sense (ListSecrets) */
+    RESOURCE_ANY,    /* the action has no resource (ListSecrets) */
     RESOURCE_SECRET, /* the SecretId member */
-    RESOURCE_NAME,   /* a secret to be (CreateSecret) */
-    RESOURCE_KEY,    /* a KMS key: kms_find_key() of api/access/kms_key.h */
+    RESOURCE_NAME,   /* a secret that does not exist yet (CreateSecret) */
+    RESOURCE_KEY,    /* a KMS key; see kms_find_key() in api/access/kms_key.h */
 };
 
-/* That the service used a customer's KMS key for the caller, as the audit trail tells it. In the
- * arena. */
+/* Records for the audit trail that the service used a customer's KMS key on the caller's behalf. */
 struct op_key_use {
-    const struct op_key_use *before; /* NULL: it is the first */
-    const char *operation;           /* of KMS */
+    const struct op_key_use *before; /* the previous use, or NULL */
+    const char *operation;           /* the KMS operation */
     const char *key;                 /* ARN */
     const char *secret;              /* ARN */
     const char *version_id;
 };
 
-/* Who administers the region, and with which operations. */
 struct op_administration {
     const char *accounts;        /* [api] administrators; NULL: no account administers */
     const struct op *const *ops; /* ends with NULL; NULL while signed administration is off */
@@ -67,93 +65,89 @@ struct op_administration {
 
 struct op_context;
 
-/* The rest of a READ that would keep its worker too long. The pipeline calls `run` when the worker
- * has served its other requests, with the same context and a new view. */
+/* The continuation of a long READ. The pipeline calls `run` with the same context and a new view,
+ * after the worker has served its other requests. */
 struct op_turn {
     enum errc (*run)(struct op_context *context, void *arg); /* NULL: the reply is complete */
     void *arg;                                               /* in the arena */
 };
 
-/* What a handler may use. Everything is borrowed and lives as long as the request. */
+/* The environment of a handler. All pointers are borrowed from the request. */
 struct op_context {
     const struct op *op;
     struct arena *arena;
     const struct world *world;
     const struct caller *caller;
-    const struct op_origin *origin;  /* NULL: nothing is known of it */
-    struct policy_cache *policies;   /* NULL: none are kept */
-    const char *account;             /* whose secrets and keys are meant: mostly the caller's */
-    const char *region;              /* own */
-    struct peer_regions *regions;    /* the others that this deployment knows */
-    const struct view *view;         /* READ: of this moment. WRITE: while preparing */
-    struct pending_changes *pending; /* of the directory, not yet in the view; NULL: none */
+    const struct op_origin *origin; /* may be NULL */
+    struct policy_cache *policies;  /* may be NULL */
+    const char *account;            /* owns the resource; usually the caller's account */
+    const char *region;             /* the name of this region */
+    struct peer_regions *regions;
+    const struct view *view;         /* NULL while a WRITE builds its reply */
+    struct pending_changes *pending; /* uncommitted changes to the directory, or NULL */
     struct keyring *keyring;
     const struct quotas *quotas;
-    struct web_providers *web_providers; /* whose tokens are believed; NULL: nobody's */
+    struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct op_administration administration;
     int64_t now_ms;
-    bool is_early;   /* `now_ms` is ahead of the region's time: nothing is removed by it */
+    bool is_early;   /* `now_ms` is ahead of the region's clock, so it must not expire anything */
     struct err *err; /* fill on failure */
-    /* The secret that the request is about, as authorisation has found it. NULL: the request is
-     * about none, or the secret does not exist. */
+    /* The secret that the request names, as authorization loaded it. NULL if the request names no
+     * secret, or the secret does not exist. */
     const Redoubt__Secret *secret;
     bool stale; /* the caller accepted a stale read */
-    /* For the audit trail. ARN of what the request is about, or what the caller typed; NULL:
-     * nothing (yet). */
+    /* The resource for the audit trail: its ARN, or else the id that the caller sent. May be
+     * NULL. */
     const char *target;
-    const struct web_identity *vouched; /* who asks, where nobody has signed; NULL: not known */
-    const struct op_key_use *key_uses;  /* the last one; NULL: none */
-    const char *accepted; /* ARN of another account's secret, a copy, whose owner let the caller
-                             have it associated; NULL: it was not about one */
-    bool lacks_principal; /* a policy names somebody who is not here, or not yet */
-    /* READ: the versions that it read and that nobody has read today, to be noted before the reply
-     * (LastAccessedDate); in the arena; NULL: none. */
+    const struct web_identity *vouched; /* the verified identity of an unsigned caller, or NULL */
+    const struct op_key_use *key_uses;  /* the most recent use, or NULL */
+    const char *accepted; /* the ARN of the cross-account copy being associated, or NULL */
+    bool lacks_principal; /* the request names a principal that this region does not know */
+    /* A READ lists the versions that it is the first to read today, or leaves NULL. The pipeline
+     * updates their LastAccessedDate before it replies. */
     Redoubt__SecretsTouch *first_reads;
-    /* READ: set by a handler that returns OK before its reply is complete. It must not do so in the
-     * last turn, which comes when the request's time is over or its client has gone. */
+    /* A READ sets `next_turn` if it returns OK before its reply is complete. It must not do so in
+     * the last turn, which comes when the time is up or the client has disconnected. */
     struct op_turn next_turn;
     bool is_last_turn;
-    /* WRITE, preparing: the function that was asked for the operation; NULL: none yet. */
+    /* The rotation function that was probed for this WRITE (op_command.probe), or NULL. */
     const char *probed;
-    enum errc probe_code; /* OK: it can be called */
-    /* WRITE, wording its reply: what the preparation of the command left for it. */
+    enum errc probe_code; /* OK if that function can be called */
+    /* The value of op_command.made, for the function that builds the reply. */
     const void *made;
 };
 
-/* The command that a WRITE wants proposed. The message lives in the arena. */
+/* The command that a WRITE asks the pipeline to propose. The message is in the arena. */
 struct op_command {
     enum command_type type;
     const ProtobufCMessage *message;
-    bool prerequisite; /* only makes something that is missing (a key): apply it, then prepare again
-                        */
-    const void *made;  /* for the reply, where the result does not tell it (op_context.made) */
-    /* The rotation that it begins, for the audit trail: its token and whether it is a test, as far
-     * as the operation knows; NULL: none. */
+    bool prerequisite; /* the command only creates a missing key; prepare runs again afterwards */
+    const void *made;  /* data that the reply needs and the command's result lacks */
+    /* The rotation that the command starts, for the audit trail, or NULL. */
     const struct rotation_event *begins;
-    /* Instead of all that: ask first whether this rotation function can be called, and prepare
-     * again with the answer (op_context.probed). */
+    /* If set, nothing is proposed. The pipeline checks whether this rotation function can be
+     * called, and prepares again with the outcome (op_context.probed). */
     const char *probe;
 };
 
-/* What a request is about, as policies see it. Borrows from the arena. */
+/* The resource of a request, as policies see it. The members point into the arena. */
 struct op_target {
-    const char *arn; /* or what the caller typed, where there is no such thing; NULL: the action has
-                        no resource */
-    const char *shown;   /* what a refusal calls it; NULL: `arn` */
-    const char *account; /* whose it is; NULL: the caller's */
-    const char *policy;  /* the policy attached to it; NULL: none */
-    enum policy_use use; /* of that policy */
+    const char *arn;     /* the caller's text if the resource is missing; NULL if none is named */
+    const char *shown;   /* the name to use in a refusal; NULL means `arn` */
+    const char *account; /* the owner; NULL means the caller's account */
+    const char *policy;  /* the resource policy, or NULL */
+    enum policy_use use; /* the kind of `policy` */
     Redoubt__Tag *const *tags;
     size_t n_tags;
-    const char *boundary;          /* of a user or role: ARN of a policy; NULL: none */
-    const Redoubt__Secret *secret; /* NULL: it is none, or is not there */
+    const char *boundary;          /* the ARN of a user's or role's boundary policy, or NULL */
+    const Redoubt__Secret *secret; /* NULL unless the resource is an existing secret */
 };
 
-/* An action that the caller needs besides the operation's own, when a member is given. */
+/* An additional action that the caller needs if the request has a certain member. */
 struct op_besides {
     const char *action; /* NULL: the end of a list */
     const char *member; /* wire name */
-    bool is_resource;   /* it is about what the member's text names, not the operation's target */
+    bool is_resource;   /* the action applies to the resource that the member names */
 };
 
 /* An action of Secrets Manager that an administrative operation performs on secrets. The caller
@@ -166,17 +160,18 @@ struct op_effect {
     const char *word; /* the effect needs this word in the member `how`; NULL: it needs none */
 };
 
-/* Finds that, in the same view as the operation; whether the thing exists is no failure. */
+/* Finds the resource of a request. A resource that does not exist is not an error. */
 typedef enum errc op_target_fn(struct op_context *context, const void *in, struct op_target *ret);
 typedef enum errc op_read_fn(struct op_context *context, const void *in, void *out);
-/* A command that replaces a record names the revision that it was made from. Where that is no
- * longer so, apply refuses it with ERR_OUTDATED, and this function is asked again. */
+/* A command that replaces a record names the revision that it was prepared from. If the record has
+ * changed since, the command fails with ERR_OUTDATED, and this function is called again. */
 typedef enum errc op_prepare_fn(struct op_context *context, const void *in, struct op_command *ret);
-/* `result` has code OK here; refusals are worded by the pipeline. */
+/* Builds the reply. It is called only if the command succeeded. */
 typedef enum errc op_reply_fn(struct op_context *context, const void *in,
                               const Redoubt__Result *result, void *out);
 
-/* The service event that a success is besides the call (docs/reference/aws.md 7.2). */
+/* Returns the name of the service event that a successful call adds to the audit trail
+ * (docs/reference/aws.md 7.2). */
 typedef const char *op_event_fn(const void *in);
 
 typedef enum errc task_fn(struct task *task);
@@ -228,47 +223,47 @@ struct op {
     const char *name;
     enum aws_service_id service;
     const char *iam_action;
-    const char *iam_also; /* another action that the caller needs besides; NULL: none */
-    const struct op_besides *iam_besides; /* more of them, by what is asked; NULL: none */
-    bool is_free; /* whoever has signed may ask: no policy has a say (GetCallerIdentity) */
+    const char *iam_also; /* a second action that the caller always needs, or NULL */
+    const struct op_besides *iam_besides; /* may be NULL */
+    bool is_free; /* no policy can refuse a signed caller (GetCallerIdentity) */
     const char *summary;
     enum op_class class;
-    bool stateless;   /* READ that looks at no state: it waits for no barrier */
-    bool is_unsigned; /* the request itself proves who asks: there is no caller but CALLER_NOBODY */
+    bool stateless;   /* a READ that uses no stored state, and so skips the read barrier */
+    bool is_unsigned; /* the request carries its own proof, and its caller is CALLER_NOBODY */
     enum op_resource resource;
-    op_target_fn *target; /* NULL: by `resource` */
-    /* True: this request needs only the versions that have a label, and the others are not loaded.
-     * NULL: all versions are loaded. */
+    op_target_fn *target; /* NULL: `resource` decides how the target is found */
+    /* Returns true if the request needs only the versions that have a staging label. If the pointer
+     * is NULL, all versions are loaded. */
     bool (*looks_at_labelled)(const void *in);
     const struct shape *in;
     const struct shape *out; /* NULL: the reply has no members */
-    const enum errc *errors; /* modelled ones it may give, ended by OK */
+    const enum errc *errors; /* the modelled exceptions that it may return; ends with OK */
     op_read_fn *read;
     op_prepare_fn *prepare;
     op_reply_fn *reply; /* NULL: the reply has no members */
-    op_event_fn *event; /* NULL: none */
-    /* In the audit trail, what each secret is read by that the first list of the reply shows; NULL:
-     * the call is one call. */
+    op_event_fn *event; /* may be NULL */
+    /* If set, the audit trail also gets an event of this name for each secret in the reply's first
+     * list (BatchGetSecretValue). */
     const char *each;
-    /* READ that is never of an older state. The trail shows its reply too, as far as it is no
-     * secret. */
+    /* This READ issues credentials, so it never uses stale state. The audit trail records the
+     * members of its reply that are not secret. */
     bool gives_credentials;
     struct op_admin admin; /* only with the service AWS_REDOUBT */
     /* Whoever may call this administrative operation can become the root of any account. The caller
      * also needs `iam:*` on every resource (api/access/admin_access.h). */
     bool equals_root;
-    const struct op_effect *effects; /* of an administrative operation; NULL: none */
+    const struct op_effect *effects; /* only for administrative operations; may be NULL */
 };
 
 #define BESIDES(...) ((const struct op_besides[]){__VA_ARGS__, {.action = NULL}})
 #define ERRS(...)    ((const enum errc[]){__VA_ARGS__, OK})
 #define ERRS_NONE    ((const enum errc[]){OK})
 
-/* In the order of op_table.def. */
+/* All AWS operations, in the order of op_table.def. */
 extern const struct op *const op_table[];
 extern const size_t op_table_len;
 
-/* NULL for an unknown name. */
+/* Returns NULL for an unknown name. */
 const struct op *op_find(enum aws_service_id service, const char *name);
 
 /* Returns the operation of `ops` that signed requests can call by this name, or NULL. Policies
@@ -277,15 +272,15 @@ const struct op *op_find_signed(const struct op *const *ops, const char *name, b
 
 const char *op_admin_path(const struct op *op);
 
-/* --- an operation's file ---
+/* --- macros for an operation's file ---
  *
- * It begins with the members of the request and the reply, as lists (api/protocol/shape.h):
+ * The file begins with the members of the request and the reply, as lists (api/protocol/shape.h):
  *
- *     OP_IN(IN)       makes struct in and in_shape
- *     OP_OUT(OUT)     makes struct out and out_shape
- *     OP_PART(PART)   makes struct part and part_shape, for a structure inside one of them
+ *     OP_IN(IN)       defines struct in and in_shape
+ *     OP_OUT(OUT)     defines struct out and out_shape
+ *     OP_PART(PART)   defines struct part and part_shape, for a nested structure
  *
- * Then comes the operation's row, and then its functions, which OP_READS or OP_WRITES announces:
+ * OP_READS or OP_WRITES then declares the handler. The struct op and the handler follow:
  *
  *     OP_READS(in, out)
  *
@@ -296,10 +291,10 @@ const char *op_admin_path(const struct op *op);
  *
  *     static enum errc run(struct op_context *context, const struct in *in, struct out *out) {...}
  *
- * A structure that several operations share is named there instead: `struct NAME`, `NAME_shape`. */
+ * To use a shared `struct NAME` with its `NAME_shape`, pass NAME in place of `in` or `out`. */
 
-/* A member without flags and bounds, as most members of replies are. OP_OF: it holds structures of
- * this shape, or text by this rule. */
+/* These macros declare a member without flags or bounds, as most members of replies are. OP_OF also
+ * takes the shape of a nested structure, or the rule for a string. */
 #define OP_PLAIN(X, kind, member, wire)  X(kind, member, wire, F_NONE, 0, SHAPE_NO_MAX, NULL)
 #define OP_OF(X, kind, member, wire, of) X(kind, member, wire, F_NONE, 0, SHAPE_NO_MAX, &(of))
 
@@ -308,7 +303,7 @@ const char *op_admin_path(const struct op *op);
 #define OP_FIELD_IN(...)   OP_FIELD(struct in, __VA_ARGS__)
 #define OP_FIELD_OUT(...)  OP_FIELD(struct out, __VA_ARGS__)
 #define OP_FIELD_PART(...) OP_FIELD(struct part, __VA_ARGS__)
-/* Makes `name`_shape over a struct that exists. */
+/* Defines `name`_shape for an existing struct. */
 #define OP_SHAPE(name, self, FIELD, LIST)                                                          \
     static const struct field name##_fields[] = {LIST(FIELD)};                                     \
     static const struct shape name##_shape = {sizeof(self), name##_fields,                         \
@@ -316,7 +311,7 @@ const char *op_admin_path(const struct op *op);
 #define OP_IN(LIST)                                                                                \
     DECLARE_SHAPE_STRUCT(in, LIST)                                                                 \
     OP_SHAPE(in, struct in, OP_FIELD_IN, LIST)
-/* Makes `name`_shape from some members of struct in, for a file with several operations. */
+/* Defines `name`_shape from some members of struct in, for a file with several operations. */
 #define OP_IN_SUBSET(name, LIST) OP_SHAPE(name, struct in, OP_FIELD_IN, LIST)
 #define OP_OUT(LIST)                                                                               \
     DECLARE_SHAPE_STRUCT(out, LIST)                                                                \
@@ -326,13 +321,13 @@ const char *op_admin_path(const struct op *op);
     DECLARE_SHAPE_STRUCT(part, LIST)                                                               \
     OP_SHAPE(part, struct part, OP_FIELD_PART, LIST)
 
-/* Announces run(), the op_read_fn with typed parameters. */
+/* Declares run(), a typed op_read_fn. */
 #define OP_READS(in, out)                                                                          \
     static enum errc run(struct op_context *context, const struct in *, struct out *);             \
     static enum errc run_any(struct op_context *context, const void *request, void *reply) {       \
         return run(context, request, reply);                                                       \
     }
-/* Announces prepare(), the op_prepare_fn with typed parameters. */
+/* Declares prepare(), a typed op_prepare_fn. */
 #define OP_WRITES(in)                                                                              \
     static enum errc prepare(struct op_context *context, const struct in *, struct op_command *);  \
     static enum errc prepare_any(struct op_context *context, const void *request,                  \
@@ -340,7 +335,7 @@ const char *op_admin_path(const struct op *op);
         return prepare(context, request, command);                                                 \
     }
 
-/* What a row begins with. The action that the caller needs has the operation's name. */
+/* These macros fill the first members of a struct op. The IAM action has the operation's name. */
 #define OP_NAMED(service_, name_)                                                                  \
     .name = (name_), .service = OP_SERVICE_##service_, .iam_action = #service_ ":" name_
 #define READS(service, name, request, answer)                                                      \
@@ -353,12 +348,12 @@ const char *op_admin_path(const struct op *op);
 #define OP_SERVICE_kms            AWS_KMS
 #define OP_SERVICE_redoubt        AWS_REDOUBT
 
-/* --- what patterns of the service's model are made of --- */
+/* --- character sets for the patterns in AWS's service models --- */
 
 #define LETTERS_AND_DIGITS        "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define WORD_CHARACTERS           LETTERS_AND_DIGITS "_" /* \w */
 
-/* One character or more, all of this set. */
+/* Returns true if `text` is not empty and has only characters from `set`. */
 bool op_is_made_of(const char *text, const char *set);
 
 /* --- shapes that all services have --- */
@@ -375,32 +370,33 @@ extern const struct shape op_nothing_shape;
 
 /* --- for handlers --- */
 
-/* ERR_NO_MEMORY with its sentence. */
+/* Sets context->err and returns ERR_NO_MEMORY. */
 MUSTCHECK enum errc op_no_memory(struct op_context *context);
-/* OK, or that, where the arena ran out of memory under something that the handler has built. */
+/* Returns ERR_NO_MEMORY if any allocation from the arena has failed, and otherwise OK. */
 MUSTCHECK enum errc op_done(struct op_context *context);
-/* The record (a protobuf message) goes with the arena. False: no memory, and it is gone. */
+/* Makes the arena own a protobuf message. Without memory, frees the message and returns false. */
 MUSTCHECK bool op_keep(struct arena *arena, void *record);
-/* For a message that is unpacked into the arena: its parts can be changed and put elsewhere, and
- * nobody frees them one by one. */
+/* Returns an allocator that unpacks messages into the arena. Their parts can then be changed and
+ * shared, because they are never freed individually. */
 ProtobufCAllocator op_allocator(struct arena *arena);
-/* A secret that is wiped with the arena; of no bytes: to be filled. NULL: no memory. */
+/* Returns a secret that is wiped with the arena, or NULL without memory. If `len` is 0, the caller
+ * initializes the secret. */
 struct secret *op_new_secret(struct arena *arena, size_t len);
-/* An id as IAM gives them: "AIDA" and the like, and `len` random letters and digits. NULL: no
- * memory. */
+/* Returns an IAM id: a prefix such as "AIDA", and `len` random letters and digits. Returns NULL
+ * without memory. */
 char *op_new_id(struct op_context *context, const char *prefix, size_t len);
-/* For a message, which borrows: its members are not const. */
+/* Casts away const, so that a protobuf message can borrow the text. */
 static inline char *op_lend(const char *text) {
     return (char *)(uintptr_t)text;
 }
-/* Borrows. NULL: no memory. */
+/* The tag borrows both strings. Returns NULL without memory. */
 Redoubt__Tag *op_new_tag(struct arena *arena, const char *key, const char *value);
-/* What an op_prepare_fn ends with: `message` is complete, unless the arena ran out of memory under
- * a part of it. ERR_NO_MEMORY. */
+/* Ends an op_prepare_fn by storing the command in *ret. Returns ERR_NO_MEMORY if any allocation
+ * from the arena has failed, because `message` may then be incomplete. */
 MUSTCHECK enum errc op_propose(struct op_context *context, enum command_type type,
                                const ProtobufCMessage *message, struct op_command *ret);
-/* Of ARNs that name no region, as the caller writes them: that of the region which the request is
- * signed for; static. */
+/* Returns the partition for ARNs that name no region: the partition of the region that the request
+ * is signed for. The string is static. */
 const char *op_partition(const struct op_context *context);
 struct opt_int op_time(bool present, int64_t ms);
 

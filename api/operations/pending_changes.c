@@ -7,18 +7,18 @@
 
 enum { BYTES_MAX = LIMIT_COMMAND / 2 };
 
-/* An entry that was looked at. */
+/* A directory entry that an operation has read. */
 struct row {
     struct directory_name name;
-    bool was_there; /* in the state, at this revision */
+    bool was_there; /* the view has the entry, at `revision` */
     uint64_t revision;
     bool is_changed;
-    uint8_t *packed; /* owned: as it is now; NULL: not there */
+    uint8_t *packed; /* owned; the entry with all changes so far, or NULL if it does not exist */
     size_t len;
 };
 
 struct pending_changes {
-    struct row *rows[LIMIT_DIRECTORY_COMMAND]; /* in order of name */
+    struct row *rows[LIMIT_DIRECTORY_COMMAND]; /* sorted by name */
     size_t n;
     size_t bytes;
 };
@@ -35,7 +35,7 @@ void pending_changes_free(struct pending_changes *pending) {
     free(pending);
 }
 
-/* Where the entry is, or belongs. */
+/* Returns the index of the entry, or the index at which to insert it. */
 static size_t index_of(const struct pending_changes *pending, const char *name,
                        bool *ret_is_there) {
     size_t from = 0;
@@ -58,7 +58,7 @@ static size_t index_of(const struct pending_changes *pending, const char *name,
     return from;
 }
 
-/* `entry` NULL: it goes. */
+/* A NULL `entry` deletes the row's entry. */
 static enum errc set(struct pending_changes *pending, struct row *row,
                      const Redoubt__DirectoryEntry *entry) {
     size_t len = entry != NULL ? redoubt__directory_entry__get_packed_size(entry) : 0;
@@ -136,7 +136,7 @@ static enum errc change(struct pending_changes *pending, const char *name,
     bool is_there;
     size_t at = index_of(pending, name, &is_there);
 
-    CHECK(is_there); /* what an operation changes it has read */
+    CHECK(is_there); /* an operation reads every entry before changing it */
     pending->rows[at]->is_changed = true;
     return set(pending, pending->rows[at], entry);
 }

@@ -1,9 +1,8 @@
-/* What several operations of IAM make of the directory one after the other, as one change.
+/* Combines the directory changes of several IAM operations into one atomic command.
  *
- * With pending changes in its context an operation finds the entries as those before it left them,
- * and its command is added to the changes instead of the log. In the end there is one command for
- * all: it rests on every entry that was looked at, so that either everything happens as it was
- * checked, or nothing. One thread at a time. */
+ * An operation with pending changes in its context sees the effects of the earlier operations, and
+ * its command is collected instead of proposed. The combined command names the revision of every
+ * entry that was read, so it fails as a whole if any of them has changed. Not thread-safe. */
 #ifndef API_OPERATIONS_PENDING_CHANGES_H
 #define API_OPERATIONS_PENDING_CHANGES_H
 
@@ -15,19 +14,19 @@ struct pending_changes;
 
 /* Returns owned; NULL without memory. */
 struct pending_changes *pending_changes_new(void);
-/* Takes NULL too. */
+/* Accepts NULL. */
 void pending_changes_free(struct pending_changes *pending);
 
-/* An entry with the pending changes, as view_directory_entry gives it. The view is always the same
- * one; `pending` NULL: the entry is as the view has it. ERR_LIMIT_EXCEEDED: more entries than one
- * command may look at. */
+/* Works like view_directory_entry(), but includes the changes in `pending`, which may be NULL.
+ * Every call must pass the same view. Returns ERR_LIMIT_EXCEEDED if the entries read so far do not
+ * fit in one command. */
 MUSTCHECK enum errc pending_changes_read(struct pending_changes *pending, const struct view *view,
                                          const char *name, Redoubt__DirectoryEntry **ret);
-/* An operation's command, which rests on what it read from here. ERR_NO_MEMORY;
- * ERR_LIMIT_EXCEEDED: all together are too large for one command. */
+/* Adds an operation's command. The operation must have read its entries through `pending`. Returns
+ * ERR_NO_MEMORY, or ERR_LIMIT_EXCEEDED if the changes do not fit in one command. */
 MUSTCHECK enum errc pending_changes_take(struct pending_changes *pending,
                                          const Redoubt__DirectoryChange *change);
-/* All of it as one command, in the arena; *ret NULL: nothing changes. ERR_NO_MEMORY. */
+/* Builds the combined command in the arena. *ret is NULL if nothing changes. ERR_NO_MEMORY. */
 MUSTCHECK enum errc pending_changes_command(const struct pending_changes *pending, int64_t now_ms,
                                             struct arena *arena, Redoubt__DirectoryChange **ret);
 

@@ -45,7 +45,7 @@ struct manager_backups {
     /* These members track backups that another history of the region writes to the same target. */
     char stranger[NUMBERED_NAME]; /* the last such backup that was seen */
     uint64_t strange_ms;          /* since when the newest backup has been such a backup, or 0 */
-    bool is_shared;               /* that has lasted for LIMIT_BACKUP_LOOK_MS or longer */
+    bool is_shared;               /* `strange_ms` is at least LIMIT_BACKUP_LOOK_MS ago */
     /* These members describe the newest backup. */
     char series[NUMBERED_NAME]; /* "" if the backup has no log */
     uint64_t bytes;

@@ -1,5 +1,5 @@
-/* What is asked when a region was lost, over admin_fakes.h: that a living region is not
- * promoted by mistake, what is proposed, and what is answered. */
+/* Tests the failover operations over admin_fakes.h: a live region is not promoted by mistake, and
+ * the proposals and replies are correct. */
 #include "tests/unit/api/admin/admin_rig.h"
 
 #define LOST   "{\"region\":\"eu-west-1\"}"
