@@ -75,6 +75,7 @@ class Proxy:
 
     | None | it is handed on |
     | the name of an error | it is answered with that |
+    | a dict | it is answered with that JSON |
     | "cut" | the connection ends before the service has heard of it |
     | "lose" | the service has done it, and the connection ends |
     | "lag" | it gets the service's previous answer to the same call, or ResourceNotFoundException if there was none |
@@ -149,6 +150,8 @@ class Proxy:
                 what = proxy.note(self.headers, body)
                 if what == "cut":
                     return self.hang_up()
+                if isinstance(what, dict):
+                    return self.answer(200, "application/x-amz-json-1.1", json.dumps(what).encode())
                 asked = (self.headers.get("X-Amz-Target"), body)
                 if what == "lag" and asked in proxy.answers:
                     return self.answer(*proxy.answers[asked])

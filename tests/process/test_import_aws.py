@@ -193,6 +193,15 @@ def test_a_secret_that_may_not_be_read_is_told(place):
 
 
 @everywhere
+def test_a_malformed_value_fails_only_its_secret(place):
+    fill(place, "garbled", 3)
+    arn = place.there.describe_secret(SecretId="garbled/1")["ARN"]
+    place.proxy.rule = lambda call: {"SecretBinary": "?!"} if call.operation == "GetSecretValue" and call.members["SecretId"] == arn else None
+    counted, printed = run(place, "garbled/*", status=1)
+    assert counted == (2, 0, 0, 0, 1) and re.search(r"(?m)^garbled/1 +failed +.*not valid base64", printed), printed
+
+
+@everywhere
 def test_secrets_of_two_accounts_stay_apart(place):
     """The other account's are read by a role there."""
     for client, value in ((place.there, "ours"), (place.service.client(place.service.other_key), "theirs")):

@@ -215,15 +215,16 @@ static enum errc add_value(struct filling *filling, struct moved_version *versio
         version->len = json_string_length(string);
     } else if (binary != NULL) {
         const size_t len = strlen(binary);
-        is_good =
-            secret_init(&bytes, len + 1) && base64_decode(binary, len, bytes.data, &bytes.len);
-        version->is_binary = true;
-        version->data = bytes.data;
-        version->len = bytes.len;
+        is_good = secret_init(&bytes, len + 1);
+        if (is_good && base64_decode(binary, len, bytes.data, &bytes.len)) {
+            version->is_binary = true;
+            version->data = bytes.data;
+            version->len = bytes.len;
+        } else if (is_good) {
+            moved_secret_refuse(filling->secret, "One of its binary values is not valid base64.");
+        }
     }
-    if (!is_good) {
-        moved_secret_refuse(filling->secret, "One of its binary values is not valid base64.");
-    } else if (version->data != NULL) {
+    if (version->data != NULL) {
         is_good = moved_secret_add(filling->secret, version);
     }
     secret_fini(&bytes);
