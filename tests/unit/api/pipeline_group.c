@@ -13,9 +13,10 @@
 #include "base/limits.h"
 #include "tests/unit/api/pipeline_rig.h"
 
-#define NOT_NOW     UNAVAILABLE "The service is temporarily unavailable. Try again.\"}"
-#define OVERLOADED  UNAVAILABLE "The service is overloaded. Try again.\"}"
-#define NO_MAJORITY UNAVAILABLE "The nodes of the region that can be reached are no majority.\"}"
+#define NOT_NOW    UNAVAILABLE "The service is temporarily unavailable. Try again.\"}"
+#define OVERLOADED UNAVAILABLE "The service is overloaded. Try again.\"}"
+#define NO_MAJORITY                                                                                \
+    UNAVAILABLE "The region has no quorum: a majority of its nodes cannot be reached.\"}"
 #define NOT_CURRENT                                                                                \
     UNAVAILABLE "Whether this node's state is current cannot be told now. Try again, or accept "   \
                 "an older state with the header x-redoubt-consistency: stale.\"}"

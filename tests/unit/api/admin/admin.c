@@ -227,7 +227,7 @@ static void test_bad_requests(void **state) {
     }
     assert_int_equal(setup(NULL), 0);
     ask("POST", "/v1/members/promote", "{}");
-    expect(400, "'id'");
+    expect(400, "\\\"id\\\"");
     assert_int_equal(setup(NULL), 0);
     ask("GET", "/v1/members/promote", "");
     expect(404, "not_found");

@@ -44,8 +44,8 @@ static void test_refusals(void **state) {
     } cases[] = {
         {"add", "{\"region\":\"us-east-1\",\"addresses\":\"a:1\"}", 400, "this region itself"},
         {"add", "{\"region\":\"x\",\"addresses\":\"a:1\"}", 400, "such as us-east-1"},
-        {"add", "{}", 400, "'region'"},
-        {"add", "{\"region\":\"ap-south-1\"}", 400, "'addresses'"},
+        {"add", "{}", 400, "\\\"region\\\""},
+        {"add", "{\"region\":\"ap-south-1\"}", 400, "\\\"addresses\\\""},
         {"add", "{\"region\":\"ap-south-1\",\"addresses\":\"a:1,\"}", 400, "host:port"},
         {"pause", "{\"region\":\"ap-south-1\"}", 404, "no peer"},
         {"resume", "{\"region\":\"ap-south-1\"}", 404, "no peer"},

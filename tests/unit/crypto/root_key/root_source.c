@@ -257,7 +257,7 @@ static void test_a_program_that_hangs(void **state) {
     (void)clock_gettime(CLOCK_MONOTONIC, &before);
     assert_int_equal(run("sleep 1000 & echo " HEX64 "; sleep 1000", &keys), ERR_IO);
     (void)clock_gettime(CLOCK_MONOTONIC, &after);
-    assert_non_null(strstr(err.message, "too long"));
+    assert_non_null(strstr(err.message, "timed out"));
     assert_duration((after.tv_sec - before.tv_sec) * 1000, LIMIT_ROOT_PROGRAM_MS - 1000,
                     LIMIT_ROOT_PROGRAM_MS + 20 * 1000);
 }
