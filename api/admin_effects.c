@@ -36,8 +36,8 @@ static size_t request_keys(const char *action, const char *const *region,
     return 0;
 }
 
-/* Policies see the secret's own ARN, however the request has spelled it. The suffix "??????" stands
- * in if the secret does not exist, as it does for CreateSecret. */
+/* Policies are checked against the secret's full ARN, even if the request gave only a name. If the
+ * secret does not exist, the ARN gets the suffix "??????", as for CreateSecret. */
 static enum errc check_secret(struct op_context *context, const char *action, const void *in,
                               const char *account, const char *name) {
     struct policy_key keys[KEYS_MAX];

@@ -1,17 +1,17 @@
-/* Applies the rules that a signed administrative request must pass besides its own action. Worker
- * threads. */
+/* Makes the authorization checks that a signed administrative request must pass in addition to the
+ * check of its own action. Runs on worker threads. */
 #ifndef API_ADMIN_EFFECTS_H
 #define API_ADMIN_EFFECTS_H
 
 #include "api/request.h"
 
-/* Refuses callers of accounts that do not administer the region, restricted sessions if the
- * operation equals root, and a request if a Deny applies to any secret that it names (struct
- * op_effect). Completes the account in `in`. */
+/* Refuses the request if the caller's account does not administer the region, if a restricted
+ * session calls an `equals_root` operation, or if a Deny applies to a named secret (struct
+ * op_effect). If `in` names a secret without an account, fills in the default account. */
 MUSTCHECK enum errc admin_effects_check(struct op_context *context, const struct service *service,
                                         void *in);
 
-/* Returns the account of a secret that a request names without one, or "" if there is none. */
+/* Returns the account to assume if a request names none, or "" if the node has no default. */
 const char *admin_default_account(const struct service *service);
 
 #endif

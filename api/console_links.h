@@ -20,8 +20,8 @@ struct console_links;
 struct console_links *console_links_new(const struct world *world);
 void console_links_free(struct console_links *links); /* accepts NULL */
 
-/* Copies `grant`, which the user of the link receives. A full table drops its oldest link.
- * ERR_NO_MEMORY. */
+/* Creates a link and stores a copy of `grant`, the data that the link's user will receive. A full
+ * table drops its oldest link. Can fail with ERR_NO_MEMORY. */
 MUSTCHECK enum errc console_links_add(struct console_links *links, const struct buf *grant,
                                       char ret[CONSOLE_LINK_TEXT + 1]);
 /* Appends the link's grant to `ret`, which the caller must wipe, and deletes the link. Returns

@@ -18,8 +18,8 @@ struct write {
     size_t n_sharers;
 };
 
-/* Each command hashes to one slot. On a collision it is proposed without sharing, so an attacker's
- * choice of names cannot slow down a lookup. */
+/* A hash table with one command in each slot. A command that collides is proposed on its own, so an
+ * attacker's choice of names cannot slow down a lookup. */
 struct first_reads {
     pthread_mutex_t lock;
     size_t n_sharers;

@@ -1,7 +1,7 @@
 /* Deduplicates the commands that record a secret's first read of the day. While such a command is
  * in flight, other readers of the secret wait for it instead of proposing their own.
  *
- * A command leaves the table after it is applied, so the next read finds the date. Any thread. */
+ * A command is forgotten only after it is applied, when readers see the new date. Thread-safe. */
 #ifndef API_FIRST_READS_H
 #define API_FIRST_READS_H
 

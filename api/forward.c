@@ -97,7 +97,7 @@ static bool is_to_leader(const struct request *request) {
     return request->region[0] == '\0';
 }
 
-/* Cancels the call to a deposed leader, so that the request need not wait for the call's timeout.
+/* Runs periodically during a forwarded call, and cancels it if its target has lost the leadership.
  * An unsent request then goes to the new leader. A request that was sent may have been executed, so
  * it fails with ERR_OUTCOME_UNKNOWN; only a client with a ClientRequestToken can retry safely. */
 static void look_again(struct waiter *waiter) {
@@ -160,8 +160,8 @@ static struct peer_call *new_call(const struct request *request) {
 
 /* --- administrative operations --- */
 
-/* Returns true if the request travels in the plain protocol. A signed request goes to another
- * region as it came, so that the other region can verify the signature. */
+/* Returns true if the request is forwarded in the plain protocol (api/protocol/admin_wire.h). A
+ * signed request goes to another region unchanged, so that the signature can be verified there. */
 static bool travels_plain(const struct request *request) {
     return request_is_plain(request) ||
            (request_is_administration(request) && is_to_leader(request));
@@ -298,7 +298,7 @@ static enum step_result leader_failed(struct request *request) {
     return request_fail(request, ERR_OUTCOME_UNKNOWN);
 }
 
-/* The leader repeats a forwarded read, and may refuse it, for example because of a rate limit. */
+/* The leader runs a forwarded read again, and may refuse it, for example under a rate limit. */
 static bool is_success(const struct buf *response) {
     static const char start[] = "HTTP/1.1 200 ";
 

@@ -14,9 +14,9 @@
 
 #define FOLDER "invitations"
 
-/* A file holds the time at which the invitation expires, the length of its description, the
- * description as JSON, and the sealed bytes. Files of 0.2.0 have no description. They are never
- * handed out, because nothing says which region's removal ends them. */
+/* A file holds the expiry time, the length of the description, the description as JSON, and the
+ * encrypted invitation. Files written by 0.2.0 have no description. They are never handed out,
+ * because the server cannot check whether their region has been removed. */
 enum { EXPIRES = 8, HEAD = EXPIRES + 4, DESCRIPTION_MAX = 4096, NAME = 2 * DIGEST_SIZE };
 
 const char *invitation_kind_word(unsigned kind) {
@@ -105,9 +105,9 @@ static enum errc delete_file(const char *path, struct err *err) {
                : err_set(err, ERR_IO, "cannot delete %s: %s", path, strerror(errno));
 }
 
-/* Checks whether the invited region was removed. After a restart the state may be older than the
- * invitation, so a missing peer counts as removed only if `is_current`. Below level 8 removals are
- * not counted, so an invitation must be swept before its region is added again. */
+/* Checks whether the invited region was removed. After a restart the local state may predate the
+ * invitation, so a missing peer counts as removed only if `is_current`. Below level 8 there is no
+ * removal counter, so the invitation must be deleted before its region is added again. */
 static enum errc check_region(const struct service *service, const struct invitation_row *row,
                               bool is_current, bool *ret_is_removed) {
     struct view *view;
@@ -244,8 +244,8 @@ static enum errc visit(const struct service *service, const char *path, struct w
     return OK;
 }
 
-/* Every walk deletes the invitations that are no longer valid. A file that cannot be read does not
- * stop it. */
+/* Visits all invitation files, and deletes the invalid ones. An unreadable file makes the result
+ * ERR_IO, but the remaining files are still visited. */
 static enum errc walk_folder(const struct service *service, struct walk *walk, struct err *err) {
     char path[PATH_MAX];
     enum errc code = folder_path(path, service->data, FOLDER, NULL, err);

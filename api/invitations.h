@@ -9,7 +9,7 @@
 #include "crypto/digest.h"
 #include "model/json_struct.h"
 
-/* The peer listener exchanges a ticket for the sealed setup at this path. */
+/* An invited machine sends its ticket to this path to fetch its encrypted invitation. */
 #define INVITATION_PATH "/v1/invitation"
 
 enum { INVITATION_LIFETIME_S = 60 * 60 };
@@ -28,7 +28,7 @@ struct invitation_row {
     uint64_t node; /* the node that holds the invitation */
     char by[ADMIN_BY_TEXT + 1];
     int64_t expires_ms;
-    uint64_t removals; /* Peer.removals of a new region when it was invited */
+    uint64_t removals; /* the invited region's Peer.removals at the time of the invitation */
 };
 struct invitation_rows {
     struct invitation_row rows[LIMIT_INVITATIONS];
@@ -51,7 +51,7 @@ size_t invitations_sweep(const struct service *service);
 /* Deletes an invitation, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
 MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
                                        struct invitation_row *ret, struct err *err);
-/* Returns true if an invitation that has not expired waits for this ticket. */
+/* Returns true if `ticket` belongs to an invitation that has not expired. */
 bool invitations_find(const struct service *service, const uint8_t ticket[DIGEST_SIZE],
                       struct invitation_row *ret);
 /* Deletes the invitation and appends its sealed bytes. Only one of several callers succeeds. The

@@ -1,5 +1,3 @@
-/* Verifies the proof of a call from another node, and applies the rule for regions below
- * LEVEL_OF_NODE_PROOFS. */
 #include "api/node_trust.h"
 
 #include "api/peer_status.h"

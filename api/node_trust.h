@@ -1,6 +1,6 @@
-/* Decides whether to believe what another node of this region passes on: an administrator's change,
- * the time and the address of a client's request, or another region's batch. The node must prove
- * that it has the root key (net/node_proof.h). Worker threads. */
+/* Decides whether to trust data that another node of this region forwards: an administrator's
+ * change, the time and address of a client's request, or a replication batch. The node must send
+ * proof that it has the root key (net/node_proof.h). Runs on worker threads. */
 #ifndef API_NODE_TRUST_H
 #define API_NODE_TRUST_H
 

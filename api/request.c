@@ -70,7 +70,7 @@ static void request_overdue(struct waiter *waiter) {
         (void)request_next(request, AT_RECORD); /* the read succeeds without its date */
     } else if (request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) {
         (void)request_fail(request, ERR_OUTCOME_UNKNOWN);
-    } else { /* a prerequisite is not the write itself, so nothing has happened */
+    } else { /* at most a prerequisite command was proposed, so the write has not happened */
         (void)request_unavailable(request);
     }
     request_run(waiter);
@@ -84,8 +84,8 @@ static void request_late(struct waiter *waiter) {
 
 /* --- the answer --- */
 
-/* The signature of a request for another region is verified only in that region. Unauthenticated
- * clients must not be able to fill the log while that region is down. The shipper logs the
+/* A 503 for an unauthenticated request is not a warning. Requests for another region are forwarded
+ * unverified, so anybody could fill the log while that region is down. The shipper logs the
  * outage. */
 static bool is_worth_a_warning(const struct request *request) {
     return request->code != OK && request->code != ERR_NOT_LEADER &&
@@ -263,7 +263,7 @@ int64_t request_clock_ms(const struct service *service) {
                                   : world_wall_ms(service->world);
 }
 
-/* Takes `forwarded`. Without memory, the function answers the exchange and returns NULL. */
+/* Takes ownership of `forwarded`. Without memory, answers the exchange and returns NULL. */
 static struct request *request_new(struct exchange *exchange, const struct service *service,
                                    enum request_from from, struct http_request *forwarded) {
     static const struct waiter_kind kind = {.resume = request_run,

@@ -47,7 +47,7 @@ enum errc request_task_new(struct request *request, enum op_via via) {
 
 /* --- Callers who do not sign --- */
 
-/* A node or a region that passes a request on adds these members to it. */
+/* A node or region that forwards a request adds these members to identify the original caller. */
 #define IN(X)                                                                                      \
     X(STR, by, "by", F_NONE, 0, ADMIN_BY_TEXT, NULL)                                               \
     X(STR, signer, "signer", F_UNTOLD, 0, LIMIT_SIGNER, NULL)                                      \
@@ -68,8 +68,8 @@ static enum errc decode_plain(struct request *request, const struct shape *shape
     return code;
 }
 
-/* The plain protocol does not tell a missing text from an empty text. So the decoder requires no
- * member, and the operation refuses "" with its own error. */
+/* The plain protocol treats a missing string as an empty string. F_REQ is therefore ignored here,
+ * and the operation itself refuses "". */
 enum errc request_decode_plain(struct request *request) {
     struct shape shape = *request->op->in;
     struct field *fields = arena_alloc(&request->arena, (shape.n_fields + 1) * sizeof(*fields));
@@ -85,7 +85,7 @@ enum errc request_decode_plain(struct request *request) {
     return decode_plain(request, &shape, request->in);
 }
 
-/* The kernel reports the user id of a caller at the socket. The name is the command's own claim. */
+/* Sets task->by. The address or uid comes from the kernel; the user name is not verified. */
 static void identify_connection(struct task *task, const struct exchange *exchange) {
     char address[ADMIN_BY_TEXT - ADMIN_USER_TEXT];
     size_t len = 0;
@@ -118,7 +118,8 @@ static enum errc identify_passed_on(struct task *task) {
     return code;
 }
 
-/* Some paths of the peer listener are open to anybody, so only a document or a list may be long. */
+/* Some paths of the peer listener are open to anybody, so the body limit is small unless the
+ * operation has a member that needs more room. */
 static size_t peer_body_max(const struct op *op) {
     for (size_t i = 0; op->in != NULL && i < op->in->n_fields; i++) {
         if (op->in->fields[i].kind == FIELD_STR && op->in->fields[i].max >= LIMIT_ADMIN_BODY) {
@@ -166,7 +167,7 @@ enum errc task_require_unsealed_sender(struct task *task) {
                        "another node. Unseal it (redoubt key unseal), or run the command on that "
                        "node.");
     }
-    /* After ERR_UNAVAILABLE, a node that wants to rejoin asks another member. */
+    /* A rejoining node gets ERR_UNAVAILABLE, which makes it try another member. */
     return err_set(task->err,
                    (op->admin.via & VIA_SOCKET) != 0 ? ERR_ACCESS_DENIED : ERR_UNAVAILABLE,
                    "Node %016" PRIx64 " is sealed, so the leader takes no change from it. Unseal "
@@ -216,8 +217,8 @@ static enum errc complete_members(struct task *task, const struct shape *shape) 
     return code;
 }
 
-/* A sealed node may pass on reads, so that its administrator can find out what is wrong. It may not
- * name a signer for the audit trail. */
+/* A sealed node may forward unsigned reads, so that its administrator can diagnose it. Changes and
+ * signed requests need an unsealed sender, because the audit trail trusts the reported signer. */
 static enum errc admit(struct request *request) {
     const struct op *op = request->op;
     struct task *task = request->task;
@@ -251,8 +252,8 @@ static enum step_result go_to_node(struct request *request, uint64_t node) {
     return request_next(request, AT_FORWARD);
 }
 
-/* The home cannot verify that a node of another region has its root key, so the node checks that
- * itself. A request that was passed on already goes to no further region. */
+/* Finds the identities' home region. A sealed node refuses the change itself, because the home
+ * region cannot detect that. A request that was already forwarded stays in this region. */
 static enum errc find_home(struct request *request) {
     const bool is_passed_on = (request->task->via & (VIA_NODE | VIA_PEER)) != 0;
 
@@ -292,7 +293,7 @@ enum step_result step_admit(struct request *request) {
     case RUNS_AT_HOME:
         break;
     }
-    if (task->via == VIA_NODE) { /* the sender waits for an election, if there is one */
+    if (task->via == VIA_NODE) { /* do not wait for an election: the forwarding node does that */
         request->search_until_ms = world_mono_ms(request->service->world);
     }
     return request_next(request, request->region[0] != '\0' ? AT_FORWARD : AT_ASK_LEADER);

@@ -96,7 +96,6 @@ const char *request_audit_signer(struct request *request) {
     return task_keep_text(request->task, &text);
 }
 
-/* Writes the leading members, which successes and failures have in common. */
 static void write_head(struct buf *out, const struct request *request, const struct act *act) {
     char time[ISO_TIME];
 
@@ -367,7 +366,7 @@ static void write_unsigned_caller(struct buf *out, const struct request *request
     buf_printf(out, ",\"userAgent\":\"" ADMIN_SOURCE "\",\"requestID\":\"%s\"", request->id);
 }
 
-/* Names the caller, and the region and the node that have passed the request on. */
+/* Returns JSON members that name the caller, and any region or node that forwarded the request. */
 static const char *admin_caller(struct request *request) {
     const struct task *task = request->task;
     struct buf text;
@@ -431,7 +430,7 @@ static void write_admin_events(struct buf *out, struct request *request) {
         out->failed = true;
         return;
     }
-    /* A task can take a minute, and searches rely on the order of times in the trail. */
+    /* Use the task's end time: a task can take a minute, and searches need times in order. */
     request->origin.taken_ms = world_wall_ms(request->service->world);
     while (request->code == OK && at < record->results.len) {
         const char *end = memchr(results + at, '\n', record->results.len - at);
@@ -484,7 +483,7 @@ bool request_needs_record(const struct request *request) {
            request->op->admin.needs_audit_sink;
 }
 
-/* Only the node that decides a request records it. An unknown operation is not recorded. */
+/* Returns true if this node audits the request: it knows the operation and has not forwarded it. */
 static bool is_judged_here(const struct request *request) {
     bool is_passed_on = request->code == OK && request->call != NULL;
     bool is_misdirected = request->code == ERR_NOT_LEADER && request->from == FROM_NODE;

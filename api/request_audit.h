@@ -6,8 +6,8 @@
 
 /* Keeps the unverified access key id for the audit record, if the text looks like such an id. */
 void request_audit_claim(struct request *request, const char *access_key_id);
-/* Returns the members of a record that name the caller, its address and the request's id. Another
- * node may write the record. The text is in the arena, and NULL without memory. */
+/* Returns the JSON members of an audit record for the caller, its address and the request id, so
+ * that another node can write the record. The text is in the arena, and NULL without memory. */
 const char *request_audit_signer(struct request *request);
 
 /* Returns false if the request may be served while no audit sink works. */

@@ -3,8 +3,8 @@
 #include "api/request_state.h"
 #include "base/log.h"
 
-/* Only the leader can store the date, so a follower forwards the whole request. There is no retry:
- * after any failure, the reply that is already built is sent. */
+/* Only the leader can store the date, so a follower forwards the whole request. If anything fails,
+ * the node sends the reply that it has already built, without retrying. */
 enum step_result step_note_read(struct request *request) {
     const struct service *service = request->service;
 

@@ -1,9 +1,9 @@
-/* Delays reads of secrets after a whole region has started, because its state may have gone back in
- * time (PROTOCOL.md, "When a region goes back in time"). Until the peer regions learn of the start,
- * they report their replicas in this region as InSync. Reads therefore wait for one exchange with
- * every peer, but for at most LIMIT_CONFIRMATION_MS.
+/* Delays reads of secrets after a whole region has started, because it may have lost recent changes
+ * (replication/PROTOCOL.md, "When a region goes back in time"). Until the peer regions learn of the
+ * start, they still report their replicas in this region as InSync. Reads therefore wait until this
+ * region has contacted every peer, but for at most LIMIT_CONFIRMATION_MS.
  *
- * Each node checks its own state, so followers wait too. Any thread. */
+ * Each node checks its own state, so followers wait too. Thread-safe. */
 #ifndef API_REQUEST_REGIONS_H
 #define API_REQUEST_REGIONS_H
 
@@ -14,7 +14,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The struct is zeroed when the server starts. */
 struct confirmation {
     atomic_bool is_over;
     atomic_uint_fast64_t begun_ms; /* monotonic; the time of the first check, or 0 */

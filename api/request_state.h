@@ -41,7 +41,8 @@ struct request {
 
     const struct http_request *http; /* NULL after the reply */
     struct http_request own_http;    /* owned; `http` points to it if the request was forwarded */
-    enum request_from from; /* a forwarded API request gets its HTTP response wrapped in a body */
+    /* unless FROM_CLIENT, the API response is sent as the body of another */
+    enum request_from from;
 
     char id[UUID_TEXT];
     struct wire wire;            /* the service and the operation; the name is "" until known */
@@ -73,14 +74,15 @@ struct request {
     bool is_prerequisite;                /* the current proposal is a prerequisite */
     unsigned prerequisites;              /* the number of prerequisites applied */
     unsigned outdated;                   /* the number of retries because the state had changed */
-    uint64_t copy_until_ms;              /* the deadline of the wait for a new principal, or 0 */
-    struct proposal *proposal;           /* owned */
+    /* the deadline for a new principal to be replicated, or 0 */
+    uint64_t copy_until_ms;
+    struct proposal *proposal; /* owned */
 
     char region[SIGV4_SCOPE_MAX + 1]; /* the region to forward to; "" for this region */
     uint64_t leader;                  /* the node of this region to forward to */
-    uint64_t deposed_ms; /* when `leader` was first seen not to lead during the call, or 0 */
-    char forward_path[FORWARD_PATH]; /* the storage for call->path */
-    struct peer_call *call;          /* owned */
+    uint64_t deposed_ms;              /* when this node saw `leader` lose the leadership, or 0 */
+    char forward_path[FORWARD_PATH];  /* the storage for call->path */
+    struct peer_call *call;           /* owned */
 
     enum errc code; /* the outcome; if OK, the reply is `body` or the response of `call` */
     struct err err;
@@ -107,7 +109,7 @@ enum step_result request_pause(struct request *request, enum step step);
 /* Fails the request and goes to RECORD. The message is taken from request->err if that has the same
  * code, and is otherwise the code's default. */
 enum step_result request_fail(struct request *request, enum errc code);
-/* Fails the request because the waiter's ticket has failed. */
+/* Fails the request after a failed wait for the leader or for a read barrier (waiter.ticket). */
 enum step_result request_unanswered(struct request *request);
 /* Fails the request with ERR_UNAVAILABLE. The request must have had no effect. */
 enum step_result request_unavailable(struct request *request);
@@ -115,11 +117,9 @@ enum step_result request_unavailable(struct request *request);
 /* Fills the context, and authorizes the caller against `view`. */
 MUSTCHECK enum errc request_admit(struct request *request, const struct view *view);
 
-/* Prepares the context for one run of a handler. */
 void request_context_fill(struct request *request, const struct view *view);
 /* Returns the state machine's refusal, and puts its message into request->err. */
 enum errc request_refusal(struct request *request, const Redoubt__Result *result);
-/* Returns the region's time. */
 int64_t request_clock_ms(const struct service *service);
 
 /* --- administrative operations --- */

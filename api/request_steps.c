@@ -109,8 +109,8 @@ static bool changes_identities(const struct request *request) {
            request->from == FROM_CLIENT;
 }
 
-/* An administrator's change of identities is signed for the region that has authorized it first and
- * now forwards it. The home accepts that scope, and decides the request by its own rules. */
+/* Returns true for a change of identities that a trusted peer has forwarded to this home region.
+ * Its signature names the peer's region, which is accepted. This region still authorizes it. */
 static bool is_sent_home(const struct request *request, const struct sigv4_claim *claim) {
     return request->from == FROM_REGION && request->task != NULL &&
            request->task->site == RUNS_AT_HOME && request->service->identity_home != NULL &&
@@ -252,7 +252,7 @@ static enum errc decode_consistency(struct request *request) {
                        "satisfy constraint: Member must satisfy enum value set: [linearizable, "
                        "stale]");
     }
-    /* Credentials outlive the request, so they must not be issued under a revoked permission. */
+    /* Never issue credentials from stale state, in which a revoked permission may still exist. */
     request->context.stale =
         !request->op->gives_credentials &&
         (text != NULL ? text_is(text, len, "stale") : request->service->stale_reads);
@@ -340,8 +340,8 @@ static enum step_result ask_to_read(struct request *request) {
     return request_wait(request, AT_AWAIT_READ);
 }
 
-/* An administrative request passes the barrier twice. The node that takes a signed request needs
- * current policies, and the node that runs the task needs current state. */
+/* An administrative request can need two read barriers. The node that receives a signed request
+ * needs current policies to authorize it, and the node that runs the task needs current state. */
 static enum step_result admin_barrier(struct request *request) {
     const struct op *op = request->op;
     const struct trail *trail = request->service->trail;
@@ -357,8 +357,9 @@ static enum step_result admin_barrier(struct request *request) {
     return op->admin.skips_barrier ? request_next(request, AT_TASK) : ask_to_read(request);
 }
 
-/* A write needs no barrier: the state machine validates its command, and a refusal during PREPARE
- * is confirmed behind a barrier before it is sent. */
+/* A write needs no read barrier, because the state machine validates its command. If PREPARE
+ * refuses the write, not_prepared() passes a barrier and tries again before it reports the
+ * error. */
 enum step_result step_barrier(struct request *request) {
     if (request->task != NULL) {
         return admin_barrier(request);
@@ -469,8 +470,8 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
     return code == OK ? request->op->read(&request->context, request->in, request->out) : code;
 }
 
-/* A stale read must not wait for the leader, so it stores no date. Neither does a node whose disk
- * is full. */
+/* Returns true if LastAccessedDate must be updated. A stale read skips the update, because it must
+ * not wait for the leader. A node whose disk is full skips it too. */
 static bool is_to_be_noted(const struct request *request) {
     return request->context.first_reads != NULL && !request->is_stale &&
            !node_lacks_room(request->service->node);
@@ -524,7 +525,7 @@ enum step_result step_run(struct request *request) {
     return end_turn(request, view, run_in_view(request, view));
 }
 
-/* Each turn has its own view, so that a long read does not keep obsolete tables on disk. */
+/* Each turn of a long read takes a new view, because an open view pins obsolete storage files. */
 enum step_result step_run_on(struct request *request) {
     struct op_context *context = &request->context;
     const struct op_turn turn = context->next_turn;
@@ -547,7 +548,7 @@ enum step_result step_run_on(struct request *request) {
 
 /* --- PREPARE, AWAIT_PROBE, AWAIT_COMMIT, WORD --- */
 
-/* A second probe means that the secret's rotation function has changed, so it counts as a retry. */
+/* A second probe means that the rotation function has changed. LIMIT_OUTDATED bounds the probes. */
 static enum errc name_probe(struct request *request, const char *function) {
     if (request->probe.name.arn != NULL && ++request->outdated > LIMIT_OUTDATED) {
         return ERR_OUTDATED;

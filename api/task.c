@@ -184,7 +184,7 @@ static void write_member(struct buf *out, const char **comma, const char *name, 
     }
 }
 
-/* A node of this region gets a whole HTTP request, and another region gets only its body. */
+/* Another node of this region gets a whole HTTP request. Another region gets only the JSON body. */
 static void write_request(struct buf *out, const struct task *task, const struct task_call *spec) {
     struct buf body;
 

@@ -21,7 +21,7 @@
 /* Details that a task adds to its audit record. Texts must live as long as the request. */
 struct task_record {
     bool is_skipped;        /* the request changes nothing, so it is recorded like a read */
-    bool is_quiet;          /* anybody can send this request, so a refusal is not logged */
+    bool is_quiet;          /* do not log a refusal, because anybody can cause one */
     const struct op *as;    /* an operation of another service to record in place of this one */
     const char *account;    /* the account whose resources the request is about */
     const char *identity;   /* JSON for userIdentity, if the caller came through VIA_PEER */
@@ -40,18 +40,18 @@ struct task {
 
     void *in;         /* the decoded request, in which a missing text is "" */
     void *out;        /* a zeroed struct of the operation's `out` or `report` */
-    struct buf *body; /* for an answer that no table describes */
+    struct buf *body; /* the reply as raw bytes, if the task does not use `out` */
     void *work;       /* for the task's own use; NULL at its start */
     struct task_record record;
-    bool is_committed; /* a change has happened, so a later failure is no refusal */
+    bool is_committed; /* a change was made, so later errors must not imply otherwise */
 
     enum op_via via;
     enum op_site site;       /* the operation's `check` may change it */
     const char *by;          /* the caller's address or "uid N", a slash, and the user's name */
-    const char *signer;      /* the members of a record that name a signed caller, or NULL */
+    const char *signer;      /* JSON members that identify a signed caller for auditing, or NULL */
     const char *peer_region; /* from the certificate of a caller at the peer listener, or "" */
     uint64_t peer_node;      /* from the same certificate, or 0 */
-    const char *from_region; /* the region that has sent the request to the home, or NULL */
+    const char *from_region; /* the region that forwarded a change of identities, or NULL */
 
     /* The outcomes of the last waits. */
     const Redoubt__Result *result;
@@ -79,27 +79,27 @@ void *task_work_new(struct task *task, size_t size, void (*fini)(void *work));
 char *task_keep_text(struct task *task, struct buf *text);
 /* Returns the node's current status, which stays valid until the next call. */
 const struct node_status *task_status(struct task *task);
-/* Returns ERR_LEVEL if the region's level is lower. `feature` is the subject of the message. */
+/* Returns ERR_LEVEL if the region is below `level`. The error message begins with `feature`. */
 MUSTCHECK enum errc task_require_level(struct task *task, unsigned level, const char *feature);
 /* Refuses a request that another node has passed on, unless that node has the root key. */
 MUSTCHECK enum errc task_require_unsealed_sender(struct task *task);
 
 /* --- Waits --- */
 
-/* Continues when the local state has everything that was acknowledged before. */
+/* Waits for a read barrier: until the local state has every write acknowledged so far. */
 MUSTCHECK enum errc task_read(struct task *task, task_fn *then);
-/* With 0, the task continues when the worker has served its other requests. */
+/* Waits for `ms` milliseconds. With 0, it only yields to the worker's other requests. */
 MUSTCHECK enum errc task_pause(struct task *task, unsigned ms, task_fn *then);
 
-/* Continues with `result` if the command succeeds. A refusal becomes the answer. */
+/* Proposes a command. On success, `then` runs with task->result; otherwise the task fails. */
 MUSTCHECK enum errc task_propose(struct task *task, enum command_type type,
                                  const ProtobufCMessage *command, task_fn *then);
-/* Does the same with a proposal, which it takes. NULL stands for a lack of memory. */
+/* Works like task_propose, but takes ownership of `proposal`. NULL gives ERR_NO_MEMORY. */
 MUSTCHECK enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then);
 /* Proposes several commands together, and borrows them. `then` checks the outcome of each. */
 MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n,
                                     task_fn *then);
-/* Changes the Raft group. `address` may be NULL. A refusal becomes the answer. */
+/* Changes the Raft membership or leader. `address` may be NULL. An error fails the task. */
 MUSTCHECK enum errc task_change(struct task *task, enum node_change_kind kind, uint64_t id,
                                 const char *address, task_fn *then);
 /* Asks this node's root key manager. `then` checks `root.code`. */
@@ -115,20 +115,20 @@ task_fn task_done;
 struct task_call {
     const char *region;  /* copied; NULL for a call to `node` */
     uint64_t node;       /* only with `op` */
-    const struct op *op; /* with `in`, which may be NULL, this makes the path and the body */
+    const struct op *op; /* if set, the path and the body are built from `op` and `in` */
     const void *in;
     const char *path;    /* needed without `op`, and otherwise replaces the operation's path */
-    struct buf *body;    /* taken; needed without `op` */
+    struct buf *body;    /* ownership is taken; required if `op` is NULL */
     unsigned timeout_ms; /* 0 for LIMIT_PEER_CALL_MS */
-    bool names_caller;   /* the other side learns `by` and `signer`, for its audit record */
+    bool names_caller;   /* also send task->by and task->signer, for the audit record */
 };
 
 /* Returns a call that lives as long as the request, or NULL without memory. */
 struct peer_call *task_call_new(struct task *task, const struct task_call *spec);
 /* Makes one call. `then` checks `call`. */
 MUSTCHECK enum errc task_call(struct task *task, const struct task_call *spec, task_fn *then);
-/* Makes the calls together, and borrows the array. `then` checks the outcome of each. A NULL among
- * the calls stands for a lack of memory. */
+/* Makes the calls in parallel, and borrows the array. `then` checks the outcome of each. Returns
+ * ERR_NO_MEMORY if any of the calls is NULL. */
 MUSTCHECK enum errc task_call_all(struct task *task, struct peer_call **calls, size_t n,
                                   task_fn *then);
 /* Returns true if the call has succeeded and its response could be read into *ret. */

@@ -127,8 +127,8 @@ void waiter_give_up(struct waiter *waiter) {
 
 /* --- waits --- */
 
-/* Call this before handing out a pointer: the callback may run before the submitting call
- * returns. */
+/* Starts a wait for `n` completions. Call this before submitting the work, because its callback may
+ * run before the submitting function returns. */
 static void begin(struct waiter *waiter, size_t n) {
     CHECK(!waiter->is_out && waiter->exchange != NULL);
     waiter->is_out = true;

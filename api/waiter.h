@@ -1,13 +1,13 @@
 /* Lets an HTTP handler wait for the leader, a commit, another node or the audit trail. The
  * handler's state, called the owner, embeds a waiter as its first member.
  *
- * The exchange is answered exactly once, within a bounded time. A completion that arrives after the
- * answer was decided does not resume the owner. The owner is not freed while another thread has a
- * pointer into it.
+ * The HTTP request (`exchange`) is answered exactly once, within a bounded time. A completion that
+ * arrives after the answer was decided does not resume the owner. The owner is not freed while
+ * another thread has a pointer into it.
  *
- * The owner runs in turns on the worker's thread. In each turn it either answers or starts one
- * wait, and `resume` begins the next turn. If a submission is refused, `resume` runs at the end of
- * the same turn, and finds the reason in the submission's result code. */
+ * The owner runs on the worker's thread, in turns. In each turn it either answers or starts one
+ * wait, and `resume` begins the next turn. If the work cannot even be submitted, `resume` runs at
+ * the end of the same turn, and finds the error in the `code` of the ticket, proposal or call. */
 #ifndef API_WAITER_H
 #define API_WAITER_H
 
@@ -29,7 +29,7 @@ struct waiter_kind {
     waiter_fn *overdue; /* runs at the deadline, and must answer */
     waiter_fn *late;    /* logs a completion that came after the answer was decided; may be NULL */
     waiter_fn *fini;    /* frees the owner's resources, but not the owner; may be NULL */
-    unsigned limit_ms;  /* the time from the first wait to `overdue`, unless a timer is running */
+    unsigned limit_ms;  /* the time from the first wait to `overdue`; see waiter_timer */
     const char *event;  /* the log event for errors that waiter_answer sends */
 };
 
@@ -42,7 +42,7 @@ struct waiter {
     struct worker_timer *timer;
     waiter_fn *on_time;
     unsigned limit_ms;         /* starts as kind->limit_ms; the owner may change it */
-    bool is_out;               /* a wait is in progress, and points into the owner */
+    bool is_out;               /* a wait is in progress, so the owner must not be freed */
     bool is_back;              /* the owner resumes at the end of this turn */
     bool is_decided;           /* the answer is fixed, and waits for its audit record */
     bool is_recording;         /* the audit trail is using `record` */
@@ -71,14 +71,14 @@ void waiter_give_up(struct waiter *waiter);
 
 /* --- waits: starting a wait must be the owner's last action in a turn --- */
 
-/* Submits a ticket to the Raft node. `deadline_ms` is monotonic, and 0 means LIMIT_ELECTION_WAIT_MS
- * from now. */
+/* Asks the Raft node for a read barrier or for the leader's id; the result is in waiter->ticket.
+ * `deadline_ms` is monotonic, and 0 means LIMIT_ELECTION_WAIT_MS from now. */
 void waiter_ask(struct waiter *waiter, enum ticket_kind kind, uint64_t deadline_ms);
 /* Waits for a read barrier: until the local state has every write acknowledged so far. */
 void waiter_read(struct waiter *waiter);
 /* Each proposal gets its own result. In all waits, the owner keeps ownership of the arguments. */
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n);
-/* Proposes a secret's first read of the day, or joins an equal proposal (api/first_reads.h). */
+/* Proposes an update of LastAccessedDate, or joins an identical one (api/first_reads.h). */
 void waiter_first_read(struct waiter *waiter, struct proposal *proposal);
 void waiter_change(struct waiter *waiter, struct node_change *change);
 void waiter_call(struct waiter *waiter, struct peer_call *call);
@@ -86,7 +86,8 @@ void waiter_call(struct waiter *waiter, struct peer_call *call);
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n);
 void waiter_probe(struct waiter *waiter, struct function_probe *probe);
 void waiter_root(struct waiter *waiter, struct root_ask *ask);
-/* A pause of 0 ms only lets the worker serve its other exchanges. */
+/* Resumes the owner after `ms` milliseconds. With 0, the owner resumes as soon as the worker has
+ * served its other pending requests, which lets a long job yield. */
 void waiter_pause(struct waiter *waiter, unsigned ms);
 /* Waits until the audit trail has written waiter->record, for at most LIMIT_AUDIT_WAIT_MS. From now
  * on, the completion of an earlier wait is ignored. */
@@ -95,7 +96,7 @@ bool waiter_is_recorded(const struct waiter *waiter);
 
 /* --- time --- */
 
-/* Starts the waiter's only timer, which replaces the deadline. A NULL `run` means `overdue`. */
+/* Calls `run` (or `overdue` if NULL) after `ms`. This replaces any earlier timer or deadline. */
 void waiter_timer(struct waiter *waiter, unsigned ms, waiter_fn *run);
 void waiter_stop_timer(struct waiter *waiter);
 

@@ -1,5 +1,5 @@
 /* Keeps repeated reads out of the audit trail. The console and `--watch` send the same request
- * every second; the trail gets the first, and then one a minute. Any thread. */
+ * every second. Only the first is audited, and after that one a minute. Thread-safe. */
 #ifndef API_WATCHED_READS_H
 #define API_WATCHED_READS_H
 

@@ -1,6 +1,6 @@
-/* The macros and helpers that the files of administrative operations share. Such a file declares
- * its requests and replies like that of any other operation (api/operations/op.h), and implements
- * each operation as a task (api/task.h). A new operation also needs a line in admin_ops.def. */
+/* Macros and helpers for the files that implement administrative operations. These files declare
+ * requests and replies in the usual way (api/operations/op.h), and implement each operation as a
+ * task (api/task.h). A new operation also needs a line in admin_ops.def. */
 #ifndef API_ADMIN_ADMIN_H
 #define API_ADMIN_ADMIN_H
 
@@ -12,7 +12,7 @@
 #include "api/admin/admin_ops.def"
 #undef X
 
-/* Every row begins with this macro. `class_` is READ or WRITE, and `via_` says who may call. */
+/* Fills the first members of a struct op. `class_` is READ or WRITE; `via_` has op_via bits. */
 #define ADMIN_OP(class_, name_, route_, via_)                                                      \
     OP_NAMED(redoubt, name_), .class = OP_##class_, .target = admin_target, .errors = ERRS_NONE,   \
                               .admin.route = (route_), .admin.via = (via_)
@@ -41,9 +41,9 @@
 #define OUT_MEMBER(X, kind, member)    OP_PLAIN(X, kind, member, #member)
 #define OUT_LIST(X, member, shape)     OP_OF(X, LIST, member, #member, shape)
 
-/* Policies see the resource arn:aws:redoubt:REGION:ACCOUNT:region/NAME, where NAME is the region
- * that the request names or else this region. With admin.is_about_node they see node/ID. `in` may
- * be NULL. */
+/* Finds the resource that policies are checked against: arn:aws:redoubt:REGION:ACCOUNT:region/NAME.
+ * NAME is the region in the request, or else this region. If admin.is_about_node is set, the ARN
+ * ends in node/ID instead. `in` may be NULL. */
 op_target_fn admin_target;
 
 /* Returns the value of an IN_ID member, or 0 if the member is missing. */
@@ -53,7 +53,6 @@ static inline const char *admin_text_or_null(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
 
-/* An empty filter matches every text. */
 static inline bool admin_filter_matches(const char *filter, const char *text) {
     return filter[0] == '\0' || strcmp(filter, text) == 0;
 }
@@ -62,12 +61,12 @@ static inline bool admin_filter_matches(const char *filter, const char *text) {
 MUSTCHECK enum errc admin_list_new(struct task *task, struct shape_list *list,
                                    const struct shape *shape, size_t room);
 
-/* Returns the sentence with which the state machine has refused a command. */
+/* Returns the error message of a command that the state machine has refused. */
 const char *admin_refusal_text(const Redoubt__Result *result);
 
-/* The member `how` holds words that spaces or commas separate. Only whole words count. */
+/* Returns true if `word` is in `how`, a list of options separated by spaces or commas. */
 bool admin_how_has(const char *how, const char *word);
-/* Refuses a word that is not among `words`. */
+/* Returns an error if `how` has an option that is not listed in `words`. */
 MUSTCHECK enum errc admin_check_how(struct task *task, const char *how, const char *words);
 
 /* Refuses a malformed name, and the name of this region. */

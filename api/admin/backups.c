@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-/* A target names a folder or a bucket that the node writes to, so no policy can grant it. */
+/* `target` makes the node write to any folder or bucket, which is too much power for a policy to
+ * grant. F_LOCAL therefore makes the server ignore this member in signed requests. */
 #define CREATE_IN(X) IN_TEXT(X, target, F_LOCAL, LIMIT_BACKUP_TARGET - 1)
 #define JOB_IN(X)    IN_ID(X, backup, F_REQ) IN_ID(X, id, F_NONE)
 #define IN(X)        CREATE_IN(X) JOB_IN(X)
@@ -28,7 +29,8 @@ const struct op op_admin_read_backup_status = {
     .admin.run = read_backup_status,
 };
 
-/* Only the leader writes to the region's own target. Any other target is the asked node's. */
+/* The leader runs backups to the configured target. A backup to any other target runs on the node
+ * that received the request. */
 static enum errc choose_node(struct task *task) {
     const struct in *in = task->in;
     struct backup_status status;

@@ -152,7 +152,7 @@ static enum errc compare_replicas(struct task *task) {
                : ERR_NO_MEMORY;
 }
 
-/* Another region may compare only its own replicas, and may change nothing. */
+/* A request from another region is limited to that region's replicas, and cannot repair them. */
 static enum errc check_request(struct task *task) {
     struct in *in = task->in;
     struct name_place after;

@@ -12,7 +12,8 @@
 
 enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS };
 
-/* With this `how`, the asking node says that it understands positions as cursors. */
+/* A node sends this in `how` to show that it accepts cursors that are positions in the audit file.
+ * Former releases accept only timestamps as cursors. */
 #define HOW_POSITIONS "positions"
 #define NO_FILE       "keeps its audit trail in no file ([audit] to_file)"
 

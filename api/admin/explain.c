@@ -1,7 +1,7 @@
 /* Explains whether a user or role may do something, and lists the statements that apply.
  *
- * The decision is the one that api/access/authorize.h would make now. Conditions on the parameters,
- * the address or the time of a request see no value. */
+ * The decision is the one that api/access/authorize.h would make now. There is no real request, so
+ * the condition keys for its parameters, source address and time are missing. */
 #include "api/access/access_policies.h"
 #include "api/access/access_target.h"
 #include "api/access/key_access.h"
@@ -30,8 +30,9 @@ OP_IN(IN)
     OUT_MEMBER(X, INT, number) OUT_MEMBER(X, BOOL, denies) OUT_MEMBER(X, STR, group)
 OP_PART(STATEMENT)
 
-/* `lacks` is "deny", or it names the place that lacks an Allow: identity, boundary, session,
- * resource, key (the value's KMS key) or account (which does not administer the region). */
+/* `lacks` is "deny" after an explicit Deny. Otherwise it names the policy that lacks an Allow
+ * ("identity", "boundary", "session", "resource", or "key" for the value's KMS key), or it is
+ * "account" if the caller's account does not administer the region. */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, BOOL, allowed)                                                                   \
     OUT_MEMBER(X, STR, reason) OUT_MEMBER(X, STR, lacks) OUT_LIST(X, statements, part_shape)
@@ -132,8 +133,7 @@ static enum errc add_resource(struct simulation *simulation, const struct op_tar
     return code == OK ? simulation_add(simulation, &policy) : code;
 }
 
-/* Without a resource, an administrative operation is about the region that answers, as it is in a
- * real request that names none. */
+/* If no resource is given, an administrative action is checked against this region's ARN. */
 static enum errc find_target(struct op_context *context, const struct in *in,
                              struct op_target *ret) {
     static const char prefix[] = "redoubt:";

@@ -13,8 +13,8 @@
 #include <string.h>
 
 enum {
-    PROBE_MS = 5000, /* a living region elects a leader in less time */
-    PROBES = 3,      /* each goes to another node, if the previous node hangs */
+    PROBE_MS = 5000, /* longer than an election in a healthy region */
+    PROBES = 3,      /* if a node hangs, the next probe tries another */
     WINDOW_DAYS = 30,
 };
 
@@ -44,7 +44,7 @@ static enum errc load_page(struct task *task, enum failover_list list, const cha
     return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
 }
 
-/* The secrets of a page as a command names them. The texts are borrowed from the page. */
+/* References to a page's secrets, for use in a command. The strings are borrowed from the page. */
 struct refs {
     Redoubt__SecretRef items[LIMIT_BATCH_ITEMS];
     Redoubt__SecretRef *pointers[LIMIT_BATCH_ITEMS];
@@ -63,7 +63,8 @@ static Redoubt__SecretRef **refs_of(struct failover_page *page, struct refs *ref
 
 /* --- The replicas of a lost region --- */
 
-/* The first page is preceded by an inquiry: does the region answer this region or a witness? */
+/* Before the first page is built, this region probes the lost region. If the probe fails, the other
+ * peers (the witnesses) are asked to probe it too. */
 struct inquiry {
     unsigned probes;
     struct witnesses *witnesses; /* NULL if none were asked */
@@ -108,8 +109,8 @@ static enum errc inquire(struct task *task, task_fn *then) {
                : inquiry_done(task);
 }
 
-/* An operator who sees these secrets corrects the cause and asks again. So the next poll of AWS
- * retries them even if they are not due. */
+/* Lists the replicas that are outdated because their secrets cannot be read from AWS. The operator
+ * will probably fix the cause and repeat the command, so make the next poll retry them early. */
 static void load_unreadable(const struct service *service, const char *region,
                             struct ship_unreadable *ret) {
     ship_board_read_unreadable(service->board, region, ret);
@@ -228,8 +229,8 @@ const struct op op_admin_promote_region = {
 
 /* --- Secrets that a request names --- */
 
-/* Puts the named secrets into the page. A secret that is not in the list gets `otherwise` as the
- * reason why nothing is done with it. */
+/* Adds a row to the page for each secret that the request names. If a secret does not belong to
+ * `list`, its row gets `otherwise` as the `reason`, which makes later steps skip the row. */
 static enum errc load_named(struct task *task, enum failover_list list, const char *region,
                             const char *otherwise) {
     const struct in *in = task->in;
@@ -275,7 +276,7 @@ static void free_proposal(void *proposal) {
 /* Returns an owned proposal for one row of the page, or NULL without memory. */
 typedef struct proposal *propose_fn(const struct task *task, size_t row, Redoubt__SecretRef *ref);
 
-/* Proposes a command for every row that has no reason against it. */
+/* Proposes a command for every row whose `reason` is empty. */
 static enum errc propose_each(struct task *task, propose_fn *propose) {
     struct failover_page *page = task->out;
     struct proposal **proposals = arena_alloc(task->arena, page->n * sizeof(struct proposal *));
@@ -357,7 +358,7 @@ static struct proposal *propose_deletion(const struct task *task, size_t row,
     return proposal_new(COMMAND_SECRET_DELETE, &command.base);
 }
 
-/* If the promoted secret is in AWS, it arrives here as a replica and takes over the name. */
+/* If the secret was promoted in AWS, a replica of the AWS secret then takes over the local name. */
 static enum errc delete_stale_secrets(struct task *task) {
     struct failover_page *page = task->out;
     enum errc code = load_stale(task);
@@ -382,7 +383,7 @@ const struct op op_admin_delete_stale_secrets = {
 
 /* --- Replicating over another region's secrets --- */
 
-/* The replica keeps its KMS key, because a link without a key would select the default key. */
+/* The link must name the replica's KMS key, or the replica would switch to the default key. */
 static struct proposal *propose_link(const struct task *task, size_t row, Redoubt__SecretRef *ref) {
     const struct in *in = task->in;
     Redoubt__LinksAdd command = REDOUBT__LINKS_ADD__INIT;

@@ -1,7 +1,8 @@
-/* Manages accounts, users, roles and policies as the root of every account.
+/* Manages accounts, users, roles and policies, with the rights of every account's root user.
  *
- * Identities change in their home region, to which the pipeline passes a change on. Before an
- * account is deleted, the home asks every other region whether the account has secrets. */
+ * Only the home region changes identities, so the pipeline forwards changes to that region. Before
+ * it deletes an account, the home region asks every other region whether the account has
+ * secrets. */
 #include "api/access/session_keys.h"
 #include "api/admin/admin.h"
 #include "api/audit_shape.h"
@@ -21,8 +22,8 @@
 enum {
     ANSWER_END = 64,     /* bytes after the list of changes */
     EVENT_CHANGES = 200, /* in one audit event */
-    /* This is less than LIMIT_PEER_CALL_MS, so that the region which has asked the home learns in
-     * time that another region hangs. */
+    /* The timeout for asking a region about an account's secrets. It is below LIMIT_PEER_CALL_MS,
+     * so that a region that forwarded the change gets the error before its own call times out. */
     SECRETS_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
 };
 
@@ -36,7 +37,7 @@ OP_IN_SUBSET(call, CALL_IN)
 OP_IN_SUBSET(export, EXPORT_IN)
 OP_IN_SUBSET(accounts, IN_DOCUMENT)
 
-/* The tasks write the first two answers themselves, so these shapes only document them. */
+/* CHANGES_OUT and DOCUMENT_OUT only serve the documentation: the tasks write that JSON by hand. */
 #define CHANGES_OUT(X) OUT_LIST(X, changes, op_nothing_shape) OUT_MEMBER(X, BOOL, done)
 #define DOCUMENT_OUT(X)                                                                            \
     OP_OF(X, STRUCT, document, "document", op_nothing_shape) OUT_MEMBER(X, STR, next)
@@ -59,7 +60,7 @@ static struct identity_ground ground_of(const struct task *task) {
                                     .now_ms = context->now_ms};
 }
 
-/* The home can move while a request is on its way. */
+/* Checks that this region is still the home region, which can change while a request is queued. */
 static enum errc check_home(struct task *task) {
     char home[LIMIT_REGION_NAME + 1];
     const enum errc code = identity_home_elsewhere(task->service, home, sizeof(home));
@@ -71,8 +72,8 @@ static enum errc check_home(struct task *task) {
                          home);
 }
 
-/* IAM refuses changes to AWS's managed policies as "access denied". Here the caller is allowed
- * everything, so the fault is in the request. */
+/* IAM reports a change to an AWS managed policy as "access denied". An administrator has every
+ * permission, so report the refusal as an invalid parameter instead. */
 static enum errc refusal_of(struct task *task, enum errc code) {
     if (code == ERR_ACCESS_DENIED || code == ERR_INVALID_REQUEST) {
         return task->err->code = ERR_INVALID_PARAMETER;
@@ -110,7 +111,8 @@ static enum errc record_changes(struct task *task) {
 
 static task_fn region_answered;
 
-/* Asks the next region for secrets of the deleted accounts, or else carries out the plan. */
+/* Asks the next peer whether the accounts to be deleted have secrets. After the last peer, proposes
+ * the change. */
 static enum errc continue_plan(struct task *task) {
     struct plan *plan = task->work;
     char next[LIMIT_REGION_NAME + 1] = "";
@@ -209,7 +211,8 @@ const struct op op_admin_apply_identities = {
     .admin.run = apply_identities,
 };
 
-/* A region with identities of its own has its own accounts, whatever their numbers are. */
+/* A region that does not share identities reports nothing: its accounts are unrelated to the
+ * caller's, even if they have the same numbers. */
 static enum errc find_account_secrets(struct task *task) {
     const struct in *in = task->in;
     struct out *out = task->out;
@@ -260,7 +263,6 @@ const struct op op_admin_export_identities = {
 
 /* --- ChangeIdentities --- */
 
-/* One call of an operation of IAM. */
 struct iam_call {
     const struct op *op;
     struct iam_request in;
@@ -326,8 +328,8 @@ static bool note_entry(void *arg, const char *name, const Redoubt__DirectoryEntr
     return false;
 }
 
-/* An account exists once it has a name, an identity, a secret, or a key in this node's file.
- * Without this check, a mistyped account would come into being, with a key that works. */
+/* An account exists if it has a name, an identity, a secret, or a key in the credentials file.
+ * Without this check, a mistyped number would create a new account with a working access key. */
 static enum errc check_account(struct task *task, const char *account) {
     static const enum directory_kind kinds[] = {DIRECTORY_USER, DIRECTORY_ROLE, DIRECTORY_POLICY};
     const struct credentials *file = task->service->credentials;

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* `document` is a struct invitation_row as JSON. `id` names a node, and `how` an invitation. */
+/* `document` is a struct invitation_row as JSON. `id` is a node's id, `how` an invitation's id. */
 #define LIST_IN(X)   IN_ID(X, id, F_NONE)
 #define REVOKE_IN(X) LIST_IN(X) IN_ID(X, how, F_REQ)
 #define IN(X)        REVOKE_IN(X) IN_DOCUMENT(X)
@@ -17,7 +17,7 @@ OP_IN_SUBSET(create, IN_DOCUMENT)
 OP_IN_SUBSET(list, LIST_IN)
 OP_IN_SUBSET(revoke, REVOKE_IN)
 
-/* The audit record describes the invitation in place of the request. */
+/* Makes the audit record show the invitation instead of the request's parameters. */
 static enum errc record_row(struct task *task, const struct invitation_row *row) {
     struct buf text;
 
@@ -41,8 +41,8 @@ static enum errc read_removals(struct task *task, struct invitation_row *row) {
     return code;
 }
 
-/* A region can be invited again only after its removal, which has ended the earlier invitations.
- * Below level 8 this node may have missed the removal. */
+/* Revokes older invitations for `region`. The region's removal normally invalidates them, but below
+ * level 8 removals are not counted, so this node may have missed the removal. */
 static enum errc revoke_earlier(struct task *task, const char *region) {
     struct invitation_rows *rows = arena_alloc(task->arena, sizeof(*rows));
     enum errc code =
@@ -134,8 +134,8 @@ const struct op op_admin_revoke_invitation = {
     .admin.run = revoke_invitation,
 };
 
-/* The body is a ticket. Anybody can invent tickets, so a wrong ticket leaves neither a record nor a
- * line in the log. */
+/* The body is the invitation's ticket. Anybody can send made-up tickets, so a wrong ticket is
+ * neither audited nor logged. */
 static enum errc check_ticket(struct task *task) {
     const struct buf *ticket = &task->http->body;
     struct invitation_row row;
@@ -149,7 +149,7 @@ static enum errc check_ticket(struct task *task) {
     return task->record.identity != NULL ? record_row(task, &row) : ERR_NO_MEMORY;
 }
 
-/* The read barrier keeps a node that is cut off or removed from handing anything out. */
+/* This runs after a read barrier, so a partitioned or removed node hands out no invitation. */
 static enum errc fetch_invitation(struct task *task) {
     const uint8_t *ticket = task->http->body.data;
     const enum errc code = invitations_take(task->service, ticket, task->body, task->err);

@@ -65,7 +65,7 @@ static enum errc use_token(struct task *task, task_fn *then) {
     return task_propose(task, COMMAND_JOIN_TOKEN_USE, &command.base, then);
 }
 
-/* Sets *ret to the stored token of the request, or to NULL if the region does not know it. */
+/* Sets *ret to the stored record of the request's token, or to NULL if the token is unknown. */
 static enum errc find_token(struct task *task, const Redoubt__JoinToken **ret) {
     const struct in *in = task->in;
     Redoubt__JoinTokens *tokens = NULL;
@@ -193,8 +193,8 @@ static enum errc admit_node(struct task *task) {
                                                                            : add_node(task);
 }
 
-/* A certificate for a member's id would let its holder vote in that member's place. So a member may
- * only repeat the request that made it a learner, with the same token. */
+/* Refuses the id of an existing member, because a second certificate for that id could vote in the
+ * member's name. The exception is a learner that retries its own join with the same token. */
 static enum errc check_joiner(struct task *task, const Redoubt__JoinToken *token) {
     const struct in *in = task->in;
     const uint64_t id = admin_id(in->id);
@@ -236,8 +236,8 @@ static enum errc join_node(struct task *task) {
     return code == OK ? use_token(task, admit_node) : code;
 }
 
-/* Anybody can invent tokens. Until the leader has found the token, the request must leave nothing
- * in the Raft log, the server's log or the audit trail. */
+/* Anybody can send made-up tokens. Until the leader has verified the token, the request must leave
+ * nothing in the Raft log, the server's log or the audit trail. */
 static enum errc check_join(struct task *task) {
     task->record.is_quiet = task->record.is_skipped = true;
     return name_node(task);
@@ -270,9 +270,10 @@ static enum errc bind_token(struct task *task) {
     return use_token(task, remove_node);
 }
 
-/* A voter's promises are lost with its data, so the node leaves and comes back as a learner. If
- * the leader died between these two changes, no member would know the node any more. So the token
- * that the node brings is first made valid, for this node only and for a short time. */
+/* A node that has lost its data has forgotten its votes and log entries, so it is removed and added
+ * again as a learner. If the leader dies between these two changes, the node needs a token to join.
+ * The token in its request is therefore registered first, for this node only and for a short
+ * time. */
 static enum errc rejoin_node(struct task *task) {
     const struct in *in = task->in;
     const uint64_t id = admin_id(in->id);
@@ -298,7 +299,7 @@ static enum errc rejoin_node(struct task *task) {
     return set_token(task, in->token, REJOIN_SECONDS, bind_token);
 }
 
-/* A node asks only for itself, whatever its request says. It may do so while it is sealed. */
+/* A node can rejoin only itself, even while sealed: the id is taken from its certificate. */
 static enum errc check_rejoin(struct task *task) {
     struct in *in = task->in;
     const char *own = arena_printf(task->arena, "%016" PRIx64, task->peer_node);

@@ -1,5 +1,5 @@
-/* Shows and changes the nodes of the region. The changes skip the read barrier, because the
- * consensus core checks the quorum itself and explains a refusal better. */
+/* Shows and changes the nodes of the region. Membership changes skip the read barrier, because the
+ * consensus core checks the quorum itself and gives a more precise error. */
 #include "api/admin/admin.h"
 #include "api/status/node_report.h"
 

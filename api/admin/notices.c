@@ -1,8 +1,8 @@
 /* Finds out whether other regions have reported every replica that they have promoted. Only then
  * are the lists of `redoubt region rejoin` complete.
  *
- * A promotion leaves a notice in the outbox towards the former primary's region, until that region
- * has acknowledged it. So each peer is asked whether such a notice still waits. */
+ * A region that promotes a replica queues a notice for the former primary's region, and keeps the
+ * notice until it is acknowledged. Each peer is asked whether it still has such a notice queued. */
 #include "api/admin/admin.h"
 #include "storage/lives.h"
 

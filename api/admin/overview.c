@@ -1,6 +1,6 @@
-/* Gathers the state of the whole deployment (api/status/overview.h). The node that is asked asks
- * its own leader and all other regions at once, and each leader asks the nodes of its region. A
- * region or node that does not answer in time is reported with what the others know about it. */
+/* Gathers the state of the whole deployment (api/status/overview.h). The node that receives the
+ * request queries its leader and all other regions in parallel, and each leader queries its nodes.
+ * A region or node that does not answer in time is reported with what the others know about it. */
 #include "api/status/overview.h"
 
 #include "api/admin/admin.h"
@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Each level waits longer than the level that it asks. */
+/* REGION_MS exceeds NODE_MS, because a region's leader must first wait for its nodes. */
 enum { NODE_MS = 1000, REGION_MS = 2500, POLL_MS = 10 };
 
-/* With this `how`, a node asks its leader for its own status, and not on behalf of a peer. */
+/* A node sends this `how` when it queries its own leader. Calls for a peer region lack it. */
 #define FOR_OWN_REGION "own"
 
 #define IN(X)          IN_HOW(X, F_NONE)
@@ -62,7 +62,7 @@ static bool is_leader(const struct gathering *gathering) {
     return gathering->status->leader == gathering->status->id;
 }
 
-/* Asks another region, or with NULL a node of this region. */
+/* Adds a call to `region`, or to `node` of this region if `region` is NULL. */
 static void ask(struct gathering *gathering, const char *region, uint64_t node,
                 const struct op *op) {
     const struct task_call spec = {.region = region,
@@ -84,7 +84,7 @@ static enum errc await_refresh(struct task *task) {
                : task_pause(task, POLL_MS, await_refresh);
 }
 
-/* Sends the calls. A leader refreshes its own checks meanwhile. */
+/* Sends the calls. Meanwhile, a leader refreshes its region-wide health checks. */
 static enum errc gather(struct gathering *gathering) {
     if (is_leader(gathering)) {
         overview_refresh_begin(gathering->task->service, &gathering->refresh);
@@ -151,19 +151,19 @@ static void ask_nodes(struct gathering *gathering) {
     for (size_t i = 0; i < status->n_members; i++) {
         const struct node_member *member = &status->members[i];
 
-        /* Without a leader, running nodes may not hear from each other. */
+        /* Without a leader there are no heartbeats, so a running node may not be `is_live`. */
         if (!member->is_self && (member->is_live || status->leader == 0)) {
             ask(gathering, NULL, member->id, &op_admin_read_node_status);
         }
     }
 }
 
-/* Merges the node's own answer with what the group knows of it. */
+/* Merges a node's own report with the state that Raft has for that member. */
 static void fill_node(const struct gathering *gathering, const struct service *service,
                       const struct node_status *status, const struct node_member *member,
                       struct overview_node *ret) {
     bool has_reported = member->is_self;
-    bool is_gone = false; /* no connection could be made, which the group may not know yet */
+    bool is_gone = false; /* the connection failed, although Raft may consider the node live */
 
     if (has_reported) {
         read_self(service, status, ret);
@@ -223,7 +223,7 @@ static enum errc reply_region(struct task *task) {
     const enum errc code = fill_region(gathering, gathering->region);
 
     if (!admin_how_has(((const struct in *)task->in)->how, FOR_OWN_REGION)) {
-        gathering->region->checks.locked_names[0] = '\0'; /* a peer learns no name of a secret */
+        gathering->region->checks.locked_names[0] = '\0'; /* hide secret names from other regions */
     }
     return code;
 }
@@ -251,7 +251,7 @@ const struct op op_admin_read_region_status = {
 
 /* --- All regions --- */
 
-/* A region in AWS is not asked, because the links to it show its state. */
+/* An AWS peer is not queried: its state is derived from the replication links. */
 static void ask_peer(void *arg, const struct peer_region *region) {
     struct gathering *gathering = arg;
 
@@ -266,7 +266,6 @@ static int by_name(const void *a, const void *b) {
                   ((const struct overview_region *)b)->region);
 }
 
-/* Takes the answer of another region, or of this region's leader. */
 static void fill_asked(const struct peer_call *call, struct overview_region *ret) {
     const char *name = call->region;
 
@@ -298,7 +297,7 @@ static enum errc find_problems(struct task *task) {
 
         witnesses_read(gathering->witnesses, region->region, &testimony);
         (void)snprintf(region->reached_by, sizeof(region->reached_by), "%s", testimony.reached_by);
-        if (task->signer != NULL) { /* ReadStatus does not allow a caller to learn secrets' names */
+        if (task->signer != NULL) { /* the ReadStatus permission does not cover secret names */
             region->checks.locked_names[0] = '\0';
         }
     }
@@ -324,7 +323,7 @@ static enum errc merge_regions(struct task *task) {
         fill_asked(call, region);
         if (call->node != 0 && !region->answers) {
             overview_region_fini(region);
-            continue; /* this node's own knowledge is better */
+            continue; /* the leader did not report, so fill_region is used below */
         }
         has_leader_reported = has_leader_reported || call->node != 0;
         overview->n_regions++;

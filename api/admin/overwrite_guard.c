@@ -1,4 +1,4 @@
-/* Both ends of the check that precedes a forced overwrite by an administrator. */
+/* Implements the check before a forced overwrite, for both the sender and the target region. */
 #include "api/admin/overwrite_guard.h"
 
 #include "api/admin/admin.h"
@@ -15,7 +15,7 @@ enum { CHECK_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS, CHECK_TRIES = 
 
 OP_IN(IN_SECRETS)
 
-/* The secret that has the name in the target region. All members are empty if there is none. */
+/* The target region's secret of the same name. All members are empty if it has no such secret. */
 struct target {
     char suffix[LIMIT_ARN_SUFFIX + 1];
     uint64_t revision;
@@ -200,7 +200,7 @@ enum errc overwrite_guard(struct task *task, const struct overwrite *overwrite, 
     }
     guard->overwrite = *overwrite;
     guard->then = then;
-    /* AWS Secrets Manager keeps the former values as versions without labels. */
+    /* AWS needs no check, because it keeps overwritten values as unlabelled versions. */
     return peer_regions_have_cloud(task->service->regions, overwrite->region) ? then(task)
                                                                               : ask_target(task);
 }

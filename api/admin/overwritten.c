@@ -1,4 +1,4 @@
-/* Lists, restores and discards the secrets that a return or a forced replication has replaced. */
+/* Lists, restores and discards secrets that `region return` or a forced replication overwrote. */
 #include "storage/overwritten.h"
 
 #include "api/admin/admin.h"
@@ -18,8 +18,8 @@ DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(list, LIST_IN)
 OP_IN_SUBSET(one, ONE_IN)
 
-/* `missing` counts the values that the secret which has the name now lacks. `primary_region` is set
- * if that secret is a replica. */
+/* `missing` counts the overwritten values that are absent from the current secret of that name.
+ * `primary_region` is set if the current secret is a replica. */
 #define ROW(X)                                                                                     \
     OUT_MEMBER(X, STR, id)                                                                         \
     OUT_MEMBER(X, STR, account)                                                                    \
@@ -38,7 +38,7 @@ OP_PART(ROW)
     OUT_MEMBER(X, BOOL, is_keeping) OUT_MEMBER(X, STR, next) OUT_LIST(X, secrets, part_shape)
 OP_OUT(OUT)
 
-/* The digest of a value does not depend on the id of its version. */
+/* Compares digests, so it also finds the value under another version id. */
 static bool has_value(const Redoubt__Secret *secret, const Redoubt__Version *version) {
     for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
         if (version_has_digest(secret->versions[i], &version->digest)) {

@@ -1,7 +1,7 @@
 /* Lists, adds, pauses and removes the other regions of the deployment.
  *
- * The command line checks beforehand that it has found the right region, and that a removal leaves
- * nothing behind, because it has time to wait for answers. */
+ * Slow checks are left to the command line: whether an address belongs to the named region, and
+ * whether a removal would cut off replicas. */
 #include "api/admin/admin.h"
 #include "api/invitations.h"
 #include "model/secret_id.h"
@@ -10,11 +10,11 @@
 
 #include <string.h>
 
-/* `how` is "isolated" or "trusted". Without it, a known region stays what it was. */
+/* `how` is "isolated" or "trusted". If it is omitted, an existing peer keeps its setting. */
 #define ONE_IN(X)       IN_REGION(X, F_REQ)
 #define PAGE_IN(X)      ONE_IN(X) IN_AFTER(X)
 #define ADD_IN(X)       ONE_IN(X) IN_TEXT(X, addresses, F_REQ, LIMIT_PEER_ADDRESSES) IN_HOW(X, F_NONE)
-/* The node that a peer has asked passes that peer's name on to the leader as `principal`. */
+/* `principal` is the calling peer region. A follower sets it when it forwards the request. */
 #define INTRODUCE_IN(X) ADD_IN(X) IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
 #define IN(X)           INTRODUCE_IN(X) IN_AFTER(X)
 DECLARE_SHAPE_STRUCT(in, IN)
@@ -59,7 +59,7 @@ static void count_region(void *arg, const struct peer_region *region) {
     ++*(size_t *)arg;
 }
 
-/* This runs under the lock of the regions, so it copies their texts. */
+/* The strings of `region` are valid only while peer_regions_each holds its lock, so copy them. */
 static void list_region(void *arg, const struct peer_region *region) {
     struct task *task = arg;
     struct shape_list *list = &((struct out *)task->out)->regions;
@@ -77,7 +77,7 @@ static void list_region(void *arg, const struct peer_region *region) {
 
 static enum errc list_regions(struct task *task) {
     struct out *out = task->out;
-    size_t room = LIMIT_PEERS; /* regions can be added between the two walks */
+    size_t room = LIMIT_PEERS; /* spare room, in case regions are added after the count */
 
     peer_regions_each(task->service->regions, count_region, &room);
     const enum errc code = admin_list_new(task, &out->regions, &part_shape, room);
@@ -161,9 +161,9 @@ static enum errc read_record(struct task *task, Redoubt__Peer **ret) {
     return code == OK && *ret != NULL && !op_keep(task->arena, *ret) ? ERR_NO_MEMORY : code;
 }
 
-/* An `aws:` peer inherits whatever carries its name. It would be sent the values of secrets whose
- * owners chose a Redoubt region, and it would overwrite that region's replicas. This checks one
- * page of secrets in each turn of the worker. */
+/* Refuses to reuse a Redoubt region's name for an `aws:` peer while secrets still refer to that
+ * name. Otherwise values meant for the Redoubt region would be sent to AWS, and AWS would overwrite
+ * that region's replicas. Each run scans one page of secrets, and then yields to other requests. */
 static enum errc check_cloud_name(struct task *task) {
     const char *region = ((const struct in *)task->in)->region;
     struct ties_page *page = task->work;
@@ -239,9 +239,9 @@ static enum errc add_region(struct task *task) {
     return code == OK ? check_cloud_name(task) : code;
 }
 
-/* An address decides where secret values go, and an `aws:` address names files and programs of the
- * node. No policy can grant that. The leader checks too, because the other node may run an earlier
- * release. */
+/* A peer's address decides where secret values are sent, and an `aws:` address can name local files
+ * and programs. That is too much power for a policy to grant. The leader repeats the check, because
+ * the forwarding node may run an earlier release. */
 static enum errc refuse_signed(struct task *task) {
     return task->signer == NULL
                ? OK
@@ -260,9 +260,9 @@ const struct op op_admin_add_region = {
     .admin.run = add_region,
 };
 
-/* `redoubt invite` announces a new region to the peers that share its identities. Such a peer is
- * trusted with everything already. Even so it can only add a Redoubt region under a new name, and
- * cannot change a peer or undo a removal. */
+/* `redoubt invite` announces a new region to the peers that share its identities. Although the
+ * calling region is fully trusted, it may only add a Redoubt region under an unused name. It cannot
+ * change an existing peer or undo a removal. */
 static enum errc introduce_region(struct task *task) {
     const struct in *in = task->in;
     Redoubt__Peer *record = NULL;

@@ -7,7 +7,7 @@
 OP_IN(IN)
 OP_IN_SUBSET(regions, REGIONS_IN)
 
-/* A mistyped name must not look like a region for which nothing waits. */
+/* An unknown region is an error. Otherwise a mistyped name would look fully replicated. */
 static enum errc read_report(struct task *task, const struct replication_query *query) {
     const struct replication_report *report = task->out;
     const struct replication_region *first = &report->regions[0];

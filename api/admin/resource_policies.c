@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A page reads at most so many secrets, because each can have a policy that must be compiled. */
+/* The maximum number of secrets scanned for one page. Each may need its policy compiled. */
 enum { PAGE_SCAN = 500 };
 
 #define LIST_IN(X)   IN_ACCOUNT(X) IN_AFTER(X)
@@ -101,7 +101,7 @@ const struct op op_admin_list_locked_secrets = {
     .admin.run = list_locked_secrets,
 };
 
-/* The record keeps the removed document, so that it can be put back, unless it is very long. */
+/* The audit record includes the removed policy, unless it is very long, so it can be put back. */
 static enum errc record_removal(struct task *task) {
     const struct out *out = task->out;
     struct buf *result = &task->record.results;

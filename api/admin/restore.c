@@ -14,10 +14,10 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A task plans so many secrets before the worker serves its other requests. */
+/* The number of secrets that a task plans before it yields to the worker's other requests. */
 enum { TURN = 16 };
 
-/* `force` lets replicas replace the secrets that have their names in other regions. */
+/* With `force`, a restored secret's replicas overwrite same-named secrets in other regions. */
 #define IN(X) IN_ACCOUNT(X) IN_DOCUMENT(X) IN_HOW(X, F_NONE) IN_FORCE(X)
 OP_IN(IN)
 
@@ -26,7 +26,7 @@ struct work {
     Redoubt__PastSecrets *past; /* owned, in `memory` */
     struct view *view;          /* owned; all turns plan from the same state */
     struct restore_commands commands;
-    size_t starts[RESTORE_ROWS + 1]; /* row i has the commands from starts[i] to starts[i + 1] */
+    size_t starts[RESTORE_ROWS + 1]; /* row i's commands are in [starts[i], starts[i + 1]) */
     bool has_made_key;
 };
 
@@ -114,7 +114,7 @@ static void write_arn(const struct task *task, const struct restore_row *row, ch
     secret_arn(out, ARN_MAX, task->service->region, row->account, row->name, row->suffix);
 }
 
-/* Puts the first refusal among a secret's commands into its row, and records what has changed. */
+/* Copies the first error of secret i's commands into its row, and audits any change. */
 static void finish_row(struct task *task, size_t i) {
     const struct work *work = task->work;
     struct restore_row *row = &((struct restore_page *)task->out)->rows[i];
@@ -165,7 +165,7 @@ static enum errc finish(struct task *task) {
     return OK;
 }
 
-/* If the outcome stays unknown, the record must name every secret that may have changed. */
+/* Lists the affected secrets in the audit record first, in case the outcome stays unknown. */
 static enum errc propose(struct task *task) {
     const struct in *in = task->in;
     const struct restore_page *page = task->out;

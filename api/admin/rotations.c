@@ -52,7 +52,7 @@ const struct op op_admin_list_rotations = {
     .admin.run = list_rotations,
 };
 
-/* The command may also have found that an earlier rotation has ended. */
+/* Starting a rotation can also end an earlier one, which gets its own audit event. */
 static enum errc reply_started(struct task *task) {
     const struct in *in = task->in;
     const Redoubt__Result *result = task->result;
@@ -92,7 +92,7 @@ static enum errc propose(struct task *task, const Redoubt__Secret *secret) {
 
     world_uuid(task->service->world, token);
     command_quotas(task->context->quotas, &quotas);
-    quotas.versions_kept = (uint32_t)quotas_most.versions_kept; /* the leader's jobs prune */
+    quotas.versions_kept = (uint32_t)quotas_most.versions_kept; /* leave pruning to the leader */
     ref.account = op_lend(in->account);
     ref.name = secret->name;
     ref.suffix = secret->suffix;
@@ -104,8 +104,8 @@ static enum errc propose(struct task *task, const Redoubt__Secret *secret) {
     return task_propose(task, COMMAND_ROTATION_SET, &set.base, reply_started);
 }
 
-/* Like RotateSecret, this first probes the function, which may have been removed since it was
- * configured. It runs again after the probe, because the secret can change meanwhile. */
+/* Like RotateSecret, this first checks that the rotation function can still be called. After that
+ * probe, run_rotation starts over, because the secret may have changed meanwhile. */
 static enum errc run_rotation(struct task *task) {
     struct in *in = task->in;
     Redoubt__Secret *secret = NULL;

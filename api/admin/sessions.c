@@ -24,8 +24,9 @@ OP_IN_SUBSET(emergency, IN_ACCOUNT)
 #define OUT(X) OUT_MEMBER(X, STR, link) OUT_MEMBER(X, INT, expires_ms)
 OP_OUT(OUT)
 
-/* Issues a session for a person, who may use IAM, unlike a session from GetSessionToken. It belongs
- * to the root of session->account unless session->entry names a user. 0 seconds are the default. */
+/* Issues a session that may call IAM, unlike a session from GetSessionToken. The session belongs to
+ * the user in session->entry, or else to the account's root. If `seconds` is 0, the default
+ * lifetime applies. */
 static enum errc issue(const struct task *task, Redoubt__Session *session, int64_t seconds,
                        struct sts_issued **ret) {
     const struct caller caller = {.kind = session->entry != NULL ? CALLER_USER : CALLER_ROOT,
@@ -38,7 +39,7 @@ static enum errc issue(const struct task *task, Redoubt__Session *session, int64
                      seconds != 0 ? seconds : sts_own_seconds(&context, (struct opt_int){0}), ret);
 }
 
-/* Writes an unfinished JSON object, with the member names of AWS's credential_process. */
+/* Writes JSON in the format of AWS's credential_process. The caller adds the closing brace. */
 static void write_credentials(struct buf *out, const struct sts_credentials *credentials) {
     char time[ISO_TIME];
 
@@ -52,8 +53,9 @@ static void write_credentials(struct buf *out, const struct sts_credentials *cre
 
 /* --- Links to the console --- */
 
-/* The session ends with the access key that has signed the request. A key of the credentials file
- * also needs a fingerprint, because an operator can replace its secret and keep its id. */
+/* Makes the session valid only as long as the access key that signed the request. For a key in the
+ * credentials file, a fingerprint is stored too, because its secret can change under the same
+ * id. */
 static void bind_to_signer(const struct task *task, uint8_t fingerprint[DIGEST_SIZE],
                            Redoubt__Session *session) {
     const struct caller *caller = task->context->caller;
@@ -73,7 +75,8 @@ static void bind_to_signer(const struct task *task, uint8_t fingerprint[DIGEST_S
     }
 }
 
-/* A link stands for two lines: the userIdentity for the login's audit record, and the answer. */
+/* Writes the data that is stored with a console link, as two lines of JSON: the `userIdentity` for
+ * the login's audit record, and the response to the login. */
 static void write_grant(struct buf *out, const Redoubt__Session *session, const char *region,
                         const struct sts_credentials *credentials) {
     const char *user = session->entry != NULL ? strrchr(session->entry, '/') + 1 : NULL;
@@ -88,7 +91,7 @@ static void write_grant(struct buf *out, const Redoubt__Session *session, const 
     buf_printf(out, ",\"Region\":\"%s\"}", region);
 }
 
-/* At the socket, the link is for the root of the first account that administers the region. */
+/* Over the socket, the link signs in as root of the first account in [api] administrators. */
 static enum errc create_link(struct task *task) {
     const struct service *service = task->service;
     char *link = arena_alloc(task->arena, CONSOLE_LINK_TEXT + 1);
@@ -206,7 +209,7 @@ static enum errc create_emergency_key(struct task *task) {
     return OK;
 }
 
-/* No node may pass this on, so that a sealed node cannot get a key from an unsealed one. */
+/* This is never forwarded, so that a sealed node cannot get a key from an unsealed node. */
 const struct op op_admin_create_emergency_key = {
     ADMIN_OP(WRITE, "CreateEmergencyKey", "POST /v1/emergency-key", VIA_SOCKET),
     .summary = "Issue credentials of an account's root that last an hour",

@@ -12,14 +12,15 @@
 enum {
     BODY = 1024,
     WORD = 16,
-    /* A witness of a promotion probes again if a node hangs. A witness of the status probes once
-     * and briefly, because somebody waits for the page. The asker waits longer than the witness. */
+    /* Before a promotion, a witness probes up to PROBES times. For a status report it sends one
+     * short probe (QUICK_*), because a user is waiting. The *QUESTION_MS timeouts of the asking
+     * region cover the witness's probes. */
     PROBE_MS = 3000,
     PROBES = 2,
     QUESTION_MS = PROBES * PROBE_MS + LIMIT_PEER_CONNECT_MS,
     QUICK_PROBE_MS = 1200,
     QUICK_QUESTION_MS = 2000,
-    /* Every silent region of an overview gets one witness before any gets a second one. */
+    /* The limit on calls to witnesses. Each unreachable region gets one before any gets two. */
     QUESTIONS_MAX = 4 * LIMIT_PEERS,
 };
 

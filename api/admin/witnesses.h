@@ -1,5 +1,5 @@
-/* Finds out whether another region is alive. A region that is silent towards this one may only be
- * behind a broken link, so the other peers are asked as witnesses before it is treated as lost. */
+/* Finds out whether another region is alive. A failed probe may only mean a broken link, so the
+ * other peers, called witnesses, are asked to probe the region too before it is treated as lost. */
 #ifndef API_ADMIN_WITNESSES_H
 #define API_ADMIN_WITNESSES_H
 
@@ -7,21 +7,21 @@
 
 /* --- Probing a region --- */
 
-/* A lost region is silent for at least this long. */
+/* The minimum time without a message from a region before it can be considered lost. */
 enum { PROBE_SILENT_MS = 2 * LIMIT_WATERMARKS_IDLE_MS };
 
-/* Sends the region a command that does nothing. `then` finds the outcome in task->call. */
+/* Sends the region an empty replication batch. `then` finds the outcome in task->call. */
 MUSTCHECK enum errc probe_region(struct task *task, const char *region, unsigned timeout_ms,
                                  task_fn *then);
-/* Returns true if the region took the command, or refused it as a leader does. A node without a
- * quorum or without its root key answers too, but that does not make its region alive. */
+/* Returns true if the probe got an HTTP status below 500. A node that lacks a quorum or its root
+ * key answers with 5xx, which does not show that its region is alive. */
 bool probe_says_alive(const struct peer_call *call);
-/* Returns true if a node took the probe and hangs. That says nothing about the other nodes. */
+/* Returns true if the probe was sent but got no response. The region's other nodes may work. */
 bool probe_has_hung(const struct peer_call *call);
 /* Returns true if this node was too busy to send the probe. */
 bool probe_was_not_made(const struct peer_call *call);
-/* Returns true if a node that takes no commands has answered, and its region was heard recently,
- * at `heard_ms`. That node may be cut off from the rest of its region, which still works. */
+/* For a probe that failed, returns true if a node did respond and the region's last message
+ * (`heard_ms`) is recent. That node may only be cut off from the rest of a working region. */
 bool probe_is_unsure(const struct task *task, int64_t heard_ms);
 
 /* --- Asking the witnesses --- */
@@ -29,8 +29,8 @@ bool probe_is_unsure(const struct task *task, int64_t heard_ms);
 struct witnesses;
 struct overview;
 
-/* The witnesses' answers about one region. Each text names one witness, and is empty if there is no
- * such witness. */
+/* The witnesses' answers about one region. Each string names the first witness that gave that
+ * answer, or is empty. */
 struct testimony {
     char reached_by[LIMIT_REGION_NAME + 1]; /* this witness finds the region alive */
     char unsure[LIMIT_REGION_NAME + 1];     /* see probe_is_unsure */
@@ -41,7 +41,7 @@ struct testimony {
 /* Asks all other peers about `region`. *ret lives as long as the request. */
 MUSTCHECK enum errc witnesses_ask(struct task *task, const char *region, struct witnesses **ret,
                                   task_fn *then);
-/* Asks the regions of the overview that have answered about each region that has not. This takes
+/* Asks each region that answered in `overview` to probe each region that did not answer. This takes
  * two seconds at most. */
 MUSTCHECK enum errc witnesses_ask_about_silent(struct task *task, const struct overview *overview,
                                                struct witnesses **ret, task_fn *then);

@@ -37,7 +37,6 @@ struct copier {
     size_t n_rows;
 };
 
-/* The state for updating one stale copy. */
 struct work {
     struct copier *copier;
     struct view *view;
@@ -114,8 +113,8 @@ static enum errc add_value(struct work *work, const Redoubt__Version *version,
     return seal_again(work, version, key_name, value);
 }
 
-/* Adds the missing labelled or unlabelled versions. Values beyond LIMIT_BATCH_BYTES wait for the
- * next command. */
+/* Adds the versions that the copy lacks: the labelled ones if `with_labels`, else the others.
+ * Values that do not fit in LIMIT_BATCH_BYTES are left for the next command. */
 static enum errc add_values(struct work *work, const char *key_name, bool with_labels) {
     enum errc code = OK;
 

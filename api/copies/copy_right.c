@@ -92,7 +92,7 @@ static enum errc become_role(struct op_context *context, const Redoubt__Secret *
     return op_done(context);
 }
 
-/* The key aws/secretsmanager serves only callers of Secrets Manager, which the role is not. */
+/* Refuses a primary under the default key: a role cannot use aws/secretsmanager directly. */
 static enum errc check_own_key(struct op_context *context, const Redoubt__Secret *primary) {
     if (primary->kms_key_id != NULL) {
         return OK;

@@ -1,5 +1,5 @@
-/* Checks the permissions for a copy that no caller's change has authorized, such as a copy after a
- * rotation. Runs on the copier's thread. */
+/* Checks the permissions for updating a cross-account copy when no API caller's permissions apply,
+ * for example after a rotation. Runs on the copier's thread. */
 #ifndef API_COPIES_COPY_RIGHT_H
 #define API_COPIES_COPY_RIGHT_H
 

@@ -29,7 +29,7 @@ static bool has_route(const struct op *op, const struct http_request *http) {
            memcmp(path, http->target, http->target_len) == 0;
 }
 
-/* Takes `forwarded`, which is NULL at the socket. */
+/* Takes ownership of `forwarded`, which is NULL for a request at the socket. */
 static void start(struct exchange *exchange, const struct service *service,
                   struct http_request *forwarded) {
     const struct http_request *http = forwarded != NULL ? forwarded : exchange_request(exchange);

@@ -1,6 +1,5 @@
-/* Serves the console's files, which the build embeds, at /console/ of the API listener. The files
- * contain no data of the region: the page fetches data with signed API requests. Worker's
- * thread. */
+/* Serves the console's embedded files at /console/ of the API listener. The files are static: the
+ * page fetches all data with signed API requests. Runs on worker threads. */
 #ifndef API_LISTENERS_CONSOLE_PAGE_H
 #define API_LISTENERS_CONSOLE_PAGE_H
 

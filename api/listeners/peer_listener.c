@@ -49,14 +49,14 @@ static void clock_handle(struct exchange *exchange, const struct service *servic
 
 /* --- GET /v1/region --- */
 
-/* The listener admits only peers to this path, so the status alone is the answer. */
+/* Only peer regions are admitted to this path, so status 200 tells the caller that it is a peer. */
 static void region_handle(struct exchange *exchange, const struct service *service) {
     response_send_text(exchange, 200, service->region);
 }
 
 /* --- POST /v1/root --- */
 
-/* One byte says whether this node has the region's root key. */
+/* Responds with one byte: 1 if this node has the region's root key, and 0 if it is sealed. */
 static void root_handle(struct exchange *exchange, const struct service *service) {
     const uint8_t answer = keyring_is_sealed(service->keyring) ? 0 : 1;
 
@@ -121,9 +121,9 @@ static const struct peer_path *find_path(const struct http_request *request) {
     return NULL;
 }
 
-/* The certificate names the caller's region and node. The list of peers and the Raft configuration
- * decide whether that name still counts, so a removed region or node is refused whatever
- * certificate it holds. A removed node may at most ask to join again. */
+/* Returns the caller's PEER_* bits. The certificate names a region and a node, which are looked up
+ * in the current list of peers and the Raft configuration. A removed region or node is therefore
+ * refused despite a valid certificate. A removed node may at most ask to join again. */
 static unsigned who_asks(const struct exchange *exchange, const struct service *service) {
     const char *region = exchange_peer_region(exchange);
 
@@ -134,7 +134,7 @@ static unsigned who_asks(const struct exchange *exchange, const struct service *
         }
         return service->joins_by_certificate && node != 0 ? PEER_NEW | PEER_ANYBODY : PEER_ANYBODY;
     }
-    /* A peer that is AWS has no nodes, so no certificate may carry its name. */
+    /* An AWS peer has no Redoubt nodes, so a certificate with its name is refused. */
     if (!peer_regions_know(service->regions, region) ||
         peer_regions_have_cloud(service->regions, region)) {
         return PEER_ANYBODY;

@@ -16,8 +16,8 @@ enum {
     PEER_TRUSTED = 16, /* nodes of the peer regions that are not isolated */
 };
 
-/* Another region may be hostile. tests/unit/api/peer/peer_rows.c explains for each path why that
- * does no harm. */
+/* One path of the listener. A peer region may be hostile: tests/unit/api/peer/peer_rows.c explains
+ * for each path why such a caller can do no harm. */
 struct peer_path {
     const char *method;
     const char *path;

@@ -59,7 +59,7 @@ struct op_key_use {
 };
 
 struct op_administration {
-    const char *accounts;        /* [api] administrators; NULL: no account administers */
+    const char *accounts;        /* [api] administrators; NULL if there are none */
     const struct op *const *ops; /* ends with NULL; NULL while signed administration is off */
 };
 
@@ -84,13 +84,13 @@ struct op_context {
     const char *region;             /* the name of this region */
     struct peer_regions *regions;
     const struct view *view;         /* NULL while a WRITE builds its reply */
-    struct pending_changes *pending; /* uncommitted changes to the directory, or NULL */
+    struct pending_changes *pending; /* IAM changes batched but not yet proposed, or NULL */
     struct keyring *keyring;
     const struct quotas *quotas;
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct op_administration administration;
     int64_t now_ms;
-    bool is_early;   /* `now_ms` is ahead of the region's clock, so it must not expire anything */
+    bool is_early;   /* `now_ms` is ahead of the region's clock: do not expire versions */
     struct err *err; /* fill on failure */
     /* The secret that the request names, as authorization loaded it. NULL if the request names no
      * secret, or the secret does not exist. */
@@ -103,8 +103,8 @@ struct op_context {
     const struct op_key_use *key_uses;  /* the most recent use, or NULL */
     const char *accepted; /* the ARN of the cross-account copy being associated, or NULL */
     bool lacks_principal; /* the request names a principal that this region does not know */
-    /* A READ lists the versions that it is the first to read today, or leaves NULL. The pipeline
-     * updates their LastAccessedDate before it replies. */
+    /* A READ sets this to the versions that had not been read yet today, or leaves it NULL. The
+     * pipeline updates their LastAccessedDate before it replies. */
     Redoubt__SecretsTouch *first_reads;
     /* A READ sets `next_turn` if it returns OK before its reply is complete. It must not do so in
      * the last turn, which comes when the time is up or the client has disconnected. */
@@ -132,7 +132,7 @@ struct op_command {
 
 /* The resource of a request, as policies see it. The members point into the arena. */
 struct op_target {
-    const char *arn;     /* the caller's text if the resource is missing; NULL if none is named */
+    const char *arn;     /* NULL if none is named; the caller's text if it does not exist */
     const char *shown;   /* the name to use in a refusal; NULL means `arn` */
     const char *account; /* the owner; NULL means the caller's account */
     const char *policy;  /* the resource policy, or NULL */
@@ -157,14 +157,14 @@ struct op_effect {
     /* The member that names the secrets, "secret" or "secrets". NULL: the operation can change any
      * secret of the region. */
     const char *member;
-    const char *word; /* the effect needs this word in the member `how`; NULL: it needs none */
+    const char *word; /* if not NULL, applies only if the request's `how` has this word */
 };
 
 /* Finds the resource of a request. A resource that does not exist is not an error. */
 typedef enum errc op_target_fn(struct op_context *context, const void *in, struct op_target *ret);
 typedef enum errc op_read_fn(struct op_context *context, const void *in, void *out);
-/* A command that replaces a record names the revision that it was prepared from. If the record has
- * changed since, the command fails with ERR_OUTDATED, and this function is called again. */
+/* Builds the command of a WRITE. A command that replaces a record carries the record's revision. If
+ * the record has changed since, the command fails with ERR_OUTDATED and is prepared again. */
 typedef enum errc op_prepare_fn(struct op_context *context, const void *in, struct op_command *ret);
 /* Builds the reply. It is called only if the command succeeded. */
 typedef enum errc op_reply_fn(struct op_context *context, const void *in,
@@ -178,44 +178,44 @@ typedef enum errc task_fn(struct task *task);
 
 /* The ways in which a request for an administrative operation can arrive. */
 enum op_via {
-    VIA_SIGNATURE = 1, /* at the API, where policies decide */
+    VIA_SIGNATURE = 1, /* as a signed API request, authorized by policies */
     VIA_SOCKET = 2,    /* at the node's socket, whose users may do everything */
     VIA_NODE = 4,      /* from another node of the region, which has admitted the caller */
-    VIA_PEER = 8,      /* at a path that a listener serves to other regions or to anybody */
+    VIA_PEER = 8,      /* unsigned, at a path that is open to other regions or to anybody */
 };
 
 /* The node that runs an administrative operation. */
 enum op_site {
     RUNS_AT_LEADER,
     RUNS_HERE,
-    RUNS_AT_LEADER_IF_ANY, /* on the node that was asked, if no leader answers */
-    RUNS_AT_NAMED_NODE,    /* on the node in the member `id`, or else on the node that was asked */
+    RUNS_AT_LEADER_IF_ANY, /* on the leader, or locally if no leader answers */
+    RUNS_AT_NAMED_NODE,    /* on the node in the request's `id`, or else locally */
     RUNS_AT_HOME,          /* on the leader of the identities' home region */
 };
 
-/* The parts of a row that only administrative operations have. */
+/* The members of struct op that only administrative operations use. */
 struct op_admin {
     const char *route; /* the method and the path at the socket and between nodes */
     unsigned via;      /* bits of enum op_via */
     enum op_site site;
     task_fn *run;
-    /* Runs on every node that the request passes, before the site is chosen. It has no view of the
-     * state, and must not wait. May be NULL. */
+    /* Validates the request on each node that handles it, before the node to run it is chosen. It
+     * has no view of the state, and must not wait. May be NULL. */
     task_fn *check;
-    /* Describes the answer in place of `out`, if other C code reads the same struct. With neither,
-     * the answer is {"done": true}. */
+    /* Describes the reply instead of op.out, for replies that other C code also parses. If both are
+     * NULL, the reply is {"done": true}. */
     const struct json_struct *report;
     /* The name in the audit records of unsigned requests, if it differs from the operation's. */
     const char *event;
-    /* Policies see the node in the member `id` as the resource, in place of a region. */
+    /* The resource for policies is the node in the request's `id`, instead of a region. */
     bool is_about_node;
     /* The task starts without a read barrier, so it does not wait for a quorum. A signed read is
-     * then also authorized by the node's own state. */
+     * then authorized against local policies, which may be stale. */
     bool skips_barrier;
-    /* The operation is refused while no audit sink works. All signed requests are, but most
-     * requests at the socket are not, because they may be needed to repair the node. */
+    /* Refuse even unsigned requests while no audit sink works. Signed requests are always refused
+     * then. Most socket operations leave this unset, because they may be needed for the repair. */
     bool needs_audit_sink;
-    /* A node without the root key may pass this change on. */
+    /* Accept this change even if the node that forwards it is sealed. */
     bool allows_sealed_sender;
 };
 
@@ -229,7 +229,7 @@ struct op {
     const char *summary;
     enum op_class class;
     bool stateless;   /* a READ that uses no stored state, and so skips the read barrier */
-    bool is_unsigned; /* the request carries its own proof, and its caller is CALLER_NOBODY */
+    bool is_unsigned; /* the body has the credentials; the caller is CALLER_NOBODY */
     enum op_resource resource;
     op_target_fn *target; /* NULL: `resource` decides how the target is found */
     /* Returns true if the request needs only the versions that have a staging label. If the pointer
@@ -266,8 +266,8 @@ extern const size_t op_table_len;
 /* Returns NULL for an unknown name. */
 const struct op *op_find(enum aws_service_id service, const char *name);
 
-/* Returns the operation of `ops` that signed requests can call by this name, or NULL. Policies
- * spell names in any case. `ops` may be NULL. */
+/* Returns the operation in `ops` that signed requests can call by this name, or NULL. Set
+ * `ignores_case` for a name from a policy. `ops` may be NULL. */
 const struct op *op_find_signed(const struct op *const *ops, const char *name, bool ignores_case);
 
 const char *op_admin_path(const struct op *op);
@@ -379,8 +379,8 @@ MUSTCHECK bool op_keep(struct arena *arena, void *record);
 /* Returns an allocator that unpacks messages into the arena. Their parts can then be changed and
  * shared, because they are never freed individually. */
 ProtobufCAllocator op_allocator(struct arena *arena);
-/* Returns a secret that is wiped with the arena, or NULL without memory. If `len` is 0, the caller
- * initializes the secret. */
+/* Returns a `struct secret` of `len` bytes that is wiped with the arena, or NULL without memory. If
+ * `len` is 0, the caller initializes it. */
 struct secret *op_new_secret(struct arena *arena, size_t len);
 /* Returns an IAM id: a prefix such as "AIDA", and `len` random letters and digits. Returns NULL
  * without memory. */

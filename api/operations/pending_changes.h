@@ -1,8 +1,9 @@
-/* Combines the directory changes of several IAM operations into one atomic command.
+/* Combines the changes of several IAM operations into one atomic command.
  *
- * An operation with pending changes in its context sees the effects of the earlier operations, and
- * its command is collected instead of proposed. The combined command names the revision of every
- * entry that was read, so it fails as a whole if any of them has changed. Not thread-safe. */
+ * An operation whose op_context.pending is set sees the effects of the earlier operations, and its
+ * command is collected instead of proposed. The combined command carries the revision of every
+ * directory entry that was read, so it fails as a whole if any entry has changed. Not
+ * thread-safe. */
 #ifndef API_OPERATIONS_PENDING_CHANGES_H
 #define API_OPERATIONS_PENDING_CHANGES_H
 

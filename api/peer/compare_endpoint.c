@@ -44,7 +44,7 @@ static enum errc look(struct waiter *waiter, bool *ret_is_done) {
     return code;
 }
 
-/* Runs after the read barrier and after each turn. The ticket keeps the barrier's result. */
+/* Runs after the read barrier and after each pause. waiter->ticket has the barrier's result. */
 static void inquiry_go_on(struct waiter *waiter) {
     enum errc code = waiter->ticket.code;
     bool is_done = false;

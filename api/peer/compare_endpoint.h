@@ -1,5 +1,5 @@
-/* Serves COMPARE_PATH of the peer listener (replication/compare.h). Any node lists the replicas
- * that it has of the asking region's secrets. */
+/* Serves COMPARE_PATH of the peer listener (replication/compare.h). The response lists this
+ * region's replicas of the calling region's secrets. Any node can answer. */
 #ifndef API_PEER_COMPARE_ENDPOINT_H
 #define API_PEER_COMPARE_ENDPOINT_H
 

@@ -40,9 +40,9 @@ struct lookup {
     enum errc code;
 };
 
-/* Returns whether an administrator has decided to keep both primaries. That is not so if this
- * primary still has a link to the asking region (it has not heard of the promotion), has a
- * successor (it awaits a decision), or was promoted from a third region. */
+/* Returns true if an administrator has decided to keep both this primary and the promoted replica.
+ * No such decision exists if the secret still has a link to the asking region (the promotion is not
+ * known yet), has a `successor` (the decision is pending), or was promoted from a third region. */
 static bool is_kept(struct lookup *lookup, const char *account, const Redoubt__Secret *secret) {
     const char *asker = exchange_peer_region(lookup->waiter.exchange);
     Redoubt__Link *link = NULL;
@@ -100,7 +100,7 @@ static enum errc read_turn(struct lookup *lookup) {
     return code == OK ? lookup->code : code;
 }
 
-/* Runs after the read barrier and after each turn. The ticket keeps the barrier's result. */
+/* Runs after the read barrier and after each pause. waiter->ticket has the barrier's result. */
 static void lookup_resume(struct waiter *waiter) {
     struct lookup *lookup = CONTAINER_OF(waiter, struct lookup, waiter);
     const enum errc code = waiter->ticket.code == OK ? read_turn(lookup) : waiter->ticket.code;

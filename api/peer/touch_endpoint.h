@@ -1,5 +1,5 @@
-/* POST /v1/touch exists for rolling upgrades: a node of region level 6 collects the day's first
- * reads and sends them to the leader. Newer nodes forward the read itself (step_note_read). */
+/* POST /v1/touch exists for rolling upgrades. At region level 6, followers send their updates of
+ * LastAccessedDate to the leader at this path. Newer nodes forward the read (step_note_read). */
 #ifndef API_PEER_TOUCH_ENDPOINT_H
 #define API_PEER_TOUCH_ENDPOINT_H
 

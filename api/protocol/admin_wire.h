@@ -1,5 +1,6 @@
-/* The plain protocol of administration, which the socket and the peer listener speak. A request is
- * a JSON object at the operation's path. An error is {"error": WORD, "reason": SENTENCE}. Pure. */
+/* The "plain" protocol: unsigned administrative requests at the socket and the peer listener. A
+ * request is a JSON object at the operation's path. An error is {"error": NAME, "reason": MESSAGE}.
+ * These functions are pure. */
 #ifndef API_PROTOCOL_ADMIN_WIRE_H
 #define API_PROTOCOL_ADMIN_WIRE_H
 
@@ -20,20 +21,20 @@ enum {
     ADMIN_ERROR_WORD = 32,
 };
 
-/* Returns the closest code that has a word in this protocol, or ERR_INTERNAL_SERVICE. */
+/* Maps `code` to the closest error that this protocol can name, or to ERR_INTERNAL_SERVICE. */
 enum errc admin_error_of(enum errc code);
 int admin_status_of(enum errc code);
 const char *admin_error_name(enum errc code);
-/* Returns the HTTP status of a word, or `usual` if the word is unknown or has several. */
+/* Returns the HTTP status for an error name, or `usual` if the name is unknown or ambiguous. */
 int admin_error_status(const char *name, int usual);
 
 void admin_error_write(struct buf *out, enum errc code, const char *reason);
 /* Returns the error that another node has sent, and puts its reason into *err. */
 enum errc admin_error_read(int status, const struct buf *body, struct err *err);
 
-/* Appends the members of a request without braces, and leaves out empty texts and false switches.
- * It also leaves out the members that have one of the `hidden` flags. Returns their separator from
- * a further member, which is "" or ",". */
+/* Appends the members of a request as JSON, without braces. Omits empty strings, false booleans and
+ * members with one of the `hidden` flags. Returns the separator that a further member needs: "," if
+ * anything was written, and otherwise "". */
 const char *admin_members_write(struct buf *out, const struct shape *shape, const void *in,
                                 unsigned hidden);
 
