@@ -124,8 +124,8 @@ static enum errc check_caller(struct op_context *context) {
     if (context->op->equals_root && caller->is_restricted) {
         return err_set(context->err, ERR_ACCESS_DENIED,
                        "User: %s is not authorized to perform: %s with credentials from "
-                       "GetSessionToken or GetFederationToken, because the operation equals root. "
-                       "Use an access key or the session of a role.",
+                       "GetSessionToken or GetFederationToken, because the operation gives the "
+                       "same power as root. Use an access key or the session of a role.",
                        caller->arn, context->op->iam_action);
     }
     return OK;

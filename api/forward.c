@@ -129,10 +129,9 @@ static enum step_result region_failed(struct request *request, bool is_unsent) {
                                          : ERR_OUTCOME_UNKNOWN);
     }
     (void)err_set(&request->err, ERR_REGION_UNREACHABLE,
-                  "Identities change in the region %s, which %s", request->region,
-                  is_unsent ? "cannot be reached from here. Try again."
-                            : "has not answered. The change may have been made: look before you "
-                              "try again.");
+                  "Identities are managed in the home region %s, which %s", request->region,
+                  is_unsent ? "this node cannot reach. Try again."
+                            : "has not answered. The change may have been made. " TASK_CHECK_FIRST);
     return request_fail(request, ERR_REGION_UNREACHABLE);
 }
 
@@ -197,14 +196,14 @@ static enum step_result forward_plain(struct request *request) {
 static enum errc home_failed(struct request *request, const struct peer_call *call) {
     if (call->code == OK) {
         return err_set(&request->err, ERR_INVALID_REQUEST,
-                       "Identities change in the region %s, which does not take this request from "
-                       "%s (HTTP status %d). Run the command on a node of %s.",
+                       "Identities are managed in the home region %s, which refused this request "
+                       "from %s (HTTP status %d). Run the command on a node of %s.",
                        request->region, request->service->region, call->status, request->region);
     }
     return err_set(&request->err, call->is_unsent ? ERR_UNAVAILABLE : ERR_OUTCOME_UNKNOWN,
-                   "Identities change in the region %s, which %s", request->region,
+                   "Identities are managed in the home region %s, which %s", request->region,
                    call->is_unsent
-                       ? "cannot be reached from here. Try again."
+                       ? "this node cannot reach. Try again."
                        : "has not answered. The change may have been made. " TASK_CHECK_FIRST);
 }
 
@@ -319,9 +318,9 @@ static enum step_result home_answered(struct request *request) {
         memmem(response->data, response->len, wrong_scope, strlen(wrong_scope)) != NULL) {
         return request_fail(
             request, err_set(&request->err, ERR_INVALID_REQUEST,
-                             "Identities change in the region %s, which takes no request that is "
-                             "signed for %s: it runs a former release, or does not share its "
-                             "identities with that region. Sign the request for %s.",
+                             "Identities are managed in the home region %s, which refuses requests "
+                             "signed for %s. The home region runs an earlier release, or the two "
+                             "regions do not share identities. Sign the request for %s.",
                              request->region, request->service->region, request->region));
     }
     return request_next(request, AT_RECORD);

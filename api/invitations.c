@@ -290,10 +290,10 @@ enum errc invitations_revoke(const struct service *service, uint64_t id, struct 
     const enum errc code = walk_folder(service, &walk, err);
 
     if (walk.found_path[0] == '\0') {
-        return code != OK
-                   ? code
-                   : err_set(err, ERR_RESOURCE_NOT_FOUND,
-                             "No such invitation waits: it was used, has expired or was revoked.");
+        return code != OK ? code
+                          : err_set(err, ERR_RESOURCE_NOT_FOUND,
+                                    "There is no such pending invitation. It was used, has expired "
+                                    "or was revoked.");
     }
     *ret = walk.found;
     return delete_file(walk.found_path, err);

@@ -176,8 +176,8 @@ static const char *idempotency(const struct op *op) {
     if (op->class == OP_READ) {
         return "a read";
     }
-    return has_token(op) ? "by `ClientRequestToken`: the same again changes nothing"
-                         : "no token: a repeated call is judged by the state that it finds";
+    return has_token(op) ? "by `ClientRequestToken`: repeating a request changes nothing"
+                         : "no token: a repeated call is handled as a new call";
 }
 
 static const char *resource(const struct op *op) {
@@ -239,9 +239,8 @@ bool op_markdown_print(FILE *out) {
     buf_append_str(
         &page,
         "# Operations\n\n"
-        "The API, operation by operation: made from the table that the server decodes, validates "
-        "and answers by,\nwith `redoubt operations --markdown`. A test fails when this page is not "
-        "what that prints.\n\n"
+        "`redoubt operations --markdown` generates this page from the server's own table of "
+        "operations.\nA test fails if the page is out of date.\n\n"
         "Every operation may also answer with the errors of the front end: ValidationException, "
         "AccessDeniedException,\nSerializationException, those of authentication, and "
         "ServiceUnavailable (503) when it is worth trying again.\n");

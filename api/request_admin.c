@@ -110,10 +110,11 @@ static enum errc identify_passed_on(struct task *task) {
     }
     task->from_region = task->peer_region;
     if (code == OK && envelope.signer != NULL) {
-        return err_set(task->err, ERR_ACCESS_DENIED,
-                       "Identities change in the region %s. The region %s runs a former release, "
-                       "which does not pass on the request's signature. Sign the request for %s.",
-                       region, task->peer_region, region);
+        return err_set(
+            task->err, ERR_ACCESS_DENIED,
+            "Identities are managed in the home region %s. The region %s runs an earlier release, "
+            "which does not forward the request's signature. Sign the request for %s.",
+            region, task->peer_region, region);
     }
     return code;
 }
@@ -168,12 +169,12 @@ enum errc task_require_unsealed_sender(struct task *task) {
                        "node.");
     }
     /* A rejoining node gets ERR_UNAVAILABLE, which makes it try another member. */
-    return err_set(task->err,
-                   (op->admin.via & VIA_SOCKET) != 0 ? ERR_ACCESS_DENIED : ERR_UNAVAILABLE,
-                   "Node %016" PRIx64 " is sealed, so the leader takes no change from it. Unseal "
-                   "that node (redoubt key unseal), or run the command on the leader or an "
-                   "unsealed node.",
-                   task->peer_node);
+    return err_set(
+        task->err, (op->admin.via & VIA_SOCKET) != 0 ? ERR_ACCESS_DENIED : ERR_UNAVAILABLE,
+        "Node %016" PRIx64 " is sealed, so the leader refuses the changes that it forwards. Unseal "
+        "that node (redoubt key unseal), or run the command on the leader or an "
+        "unsealed node.",
+        task->peer_node);
 }
 
 /* --- ADMIT --- */

@@ -502,8 +502,8 @@ static enum step_result not_recorded(struct request *request) {
     (void)err_default(&request->err, request->code);
     if (is_done && request->task != NULL) {
         (void)err_set(&request->err, request->code,
-                      "The audit trail took no record of the change in time, so its result is "
-                      "withheld. " TASK_CHECK_FIRST);
+                      "The change could not be written to the audit trail in time, so its result "
+                      "is withheld. " TASK_CHECK_FIRST);
     }
     buf_reset(&request->body);
     metric_add(METRIC_AUDIT_UNRECORDED, 1);

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Must be zeroed when the server starts. */
 struct confirmation {
     atomic_bool is_over;
     atomic_uint_fast64_t begun_ms; /* monotonic; the time of the first check, or 0 */

@@ -53,8 +53,8 @@ static enum errc unknown_operation(const struct wire *wire, struct err *err) {
     /* Unlike Secrets Manager, KMS is served only in part, so the name is probably no mistake. */
     if (wire->service == AWS_KMS && op_is_made_of(wire->op_name, LETTERS_AND_DIGITS)) {
         return err_set(err, code,
-                       "This server does not have the KMS operation %s. It serves only a part of "
-                       "KMS, for symmetric keys: `redoubt operations --markdown` lists it.",
+                       "This server does not have the KMS operation %s. It supports only some "
+                       "operations on symmetric keys. To list them: redoubt operations --markdown",
                        wire->op_name);
     }
     return code;
@@ -313,13 +313,13 @@ enum step_result step_decode(struct request *request) {
 enum step_result request_unavailable(struct request *request) {
     if (request->task != NULL) {
         (void)err_set(&request->err, ERR_UNAVAILABLE,
-                      "This node reaches no leader of %s now. Try again.",
+                      "This node cannot reach the leader of %s. Try again.",
                       request->service->region);
     } else if (request->op != NULL && request->op->class == OP_READ &&
                !request->op->gives_credentials) {
         (void)err_set(&request->err, ERR_UNAVAILABLE,
-                      "Whether this node's state is current cannot be told now. Try again, or "
-                      "accept an older state with the header x-redoubt-consistency: stale.");
+                      "This node cannot confirm that its data is up to date. Try again, or allow a "
+                      "stale read with the header x-redoubt-consistency: stale.");
     } else {
         (void)err_default(&request->err, ERR_UNAVAILABLE);
     }
@@ -570,8 +570,8 @@ static enum errc check_level(struct request *request, const struct view *view,
         return code;
     }
     return err_set(&request->err, ERR_UNAVAILABLE,
-                   "The region is at level %u, and this needs %u. When all of its nodes run this "
-                   "release, an administrator raises it: redoubt node raise-level",
+                   "The region is at level %u, but this operation needs level %u. Upgrade all "
+                   "nodes of the region, then run: redoubt node raise-level",
                    level, needed);
 }
 

@@ -20,8 +20,8 @@ static enum errc read_backup_status(struct task *task) {
 
 const struct op op_admin_read_backup_status = {
     ADMIN_OP(READ, "ReadBackupStatus", "GET /v1/backup/status", FOR_ADMINISTRATORS),
-    .summary = "Show the last backup, the last verification, and how far the log in the target is "
-               "behind",
+    .summary =
+        "Show the last backup, the last verification, and how far the archived log lags behind",
     .in = &op_nothing_shape,
     .admin.report = &backup_status_json,
     .admin.site = RUNS_AT_LEADER_IF_ANY,

@@ -174,7 +174,7 @@ static enum errc check_request(struct task *task) {
 const struct op op_admin_compare_replicas = {
     ADMIN_OP(WRITE, "CompareReplicas", "POST /v1/regions/compare", FOR_ADMINISTRATORS | VIA_PEER),
     .summary = "Compare the replicas in another region with their primaries in this region, a page "
-               "at a time. `how` `heal` sends different replicas again",
+               "at a time. If `how` is `heal`, secrets whose replicas differ are sent again",
     .in = &in_shape,
     .effects = EFFECTS(ON_ANY("ReplicateSecretToRegions", COMPARE_HEAL),
                        ON_ANY("RemoveRegionsFromReplication", COMPARE_ORPHANS)),

@@ -177,8 +177,8 @@ static enum errc lookup_events(struct task *task) {
 
 const struct op op_admin_lookup_events = {
     ADMIN_OP(READ, "LookupEvents", "POST /v1/audit/events", FOR_ADMINISTRATORS),
-    .summary = "Search the region's audit trail, the newest record first. `error` `any` finds "
-               "every refused request. `missing` names each node whose records are left out",
+    .summary = "Search the region's audit trail, newest records first. Set `error` to `any` to "
+               "find every refused request. `missing` names each node whose records are left out",
     .in = &in_shape,
     .admin.report = &events_page_json,
     .admin.site = RUNS_HERE,

@@ -188,8 +188,9 @@ static enum errc check_lost(struct task *task) {
     }
     if (page->n > 0 && (probe_is_unsure(task, page->heard_ms) || testimony->unsure[0] != '\0')) {
         return err_set(task->err, ERR_UNAVAILABLE,
-                       "Region %s was heard less than %d s ago, and one of its nodes answers but "
-                       "takes no writes. Its other nodes may still work. Try again in a moment.",
+                       "Region %s may not be lost: its last message arrived less than %d s ago. "
+                       "The node that answered cannot accept writes, but the other nodes may still "
+                       "work. Try again in a moment.",
                        in->region, PROBE_SILENT_MS / 1000);
     }
     return OK;
@@ -341,7 +342,8 @@ static enum errc keep_stale_secrets(struct task *task) {
 
 const struct op op_admin_keep_stale_secrets = {
     FAILOVER_OP(WRITE, "KeepStaleSecrets", "POST /v1/stale/keep", named),
-    .summary = "Keep the named secrets in this region beside the promoted secrets",
+    .summary =
+        "Keep the named secrets as independent secrets, although their replicas were promoted",
     .admin.run = keep_stale_secrets,
 };
 
@@ -441,7 +443,8 @@ static enum errc overwrite_lost_changes(struct task *task) {
 
 const struct op op_admin_overwrite_lost_changes = {
     FAILOVER_OP(WRITE, "OverwriteLostChanges", "POST /v1/stale/send", send),
-    .summary = "Replace such replicas by the state of their primaries in this region",
+    .summary =
+        "Overwrite replicas that ListLostChanges reports with their primaries in this region",
     .effects = EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")),
     .admin.check = check_region,
     .admin.run = overwrite_lost_changes,
@@ -465,8 +468,9 @@ static enum errc return_secrets(struct task *task) {
 
 const struct op op_admin_return_secrets = {
     FAILOVER_OP(WRITE, "ReturnSecrets", "POST /v1/return/send", send),
-    .summary = "Replicate promoted secrets to their former region, and replace what is there. "
-               "`force` does so even if that region cannot keep what is replaced",
+    .summary =
+        "Replicate promoted secrets to their former region, overwriting its secrets. With `force`, "
+        "this happens even if that region cannot keep a copy of the overwritten secrets",
     .effects = EFFECTS(ON_NAMED("ReplicateSecretToRegions", "secrets")),
     .admin.check = check_region,
     .admin.run = return_secrets,

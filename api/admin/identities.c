@@ -60,16 +60,17 @@ static struct identity_ground ground_of(const struct task *task) {
                                     .now_ms = context->now_ms};
 }
 
-/* Checks that this region is still the home region, which can change while a request is queued. */
+/* Checks that this region is still the home region, which can change while a request is in flight.
+ */
 static enum errc check_home(struct task *task) {
     char home[LIMIT_REGION_NAME + 1];
     const enum errc code = identity_home_elsewhere(task->service, home, sizeof(home));
 
-    return code != OK || home[0] == '\0'
-               ? code
-               : err_set(task->err, ERR_INVALID_PARAMETER,
-                         "Identities change in the region %s. Run the command on one of its nodes.",
-                         home);
+    return code != OK || home[0] == '\0' ? code
+                                         : err_set(task->err, ERR_INVALID_PARAMETER,
+                                                   "Identities are managed in the home region %s. "
+                                                   "Run the command on one of its nodes.",
+                                                   home);
 }
 
 /* IAM reports a change to an AWS managed policy as "access denied". An administrator has every
@@ -140,8 +141,8 @@ static enum errc region_answered(struct task *task) {
     if (call->code != OK || call->status != 200 ||
         !admin_text_read(&call->response, "account", account, sizeof(account))) {
         return err_set(task->err, ERR_UNAVAILABLE,
-                       "The region %s does not say whether an account that is to be deleted has "
-                       "secrets there. Try again when it answers.",
+                       "Cannot delete an account, because the region %s did not report whether the "
+                       "account has secrets. Try again when that region answers.",
                        call->region);
     }
     return account[0] == '\0' ? continue_plan(task)
@@ -255,7 +256,8 @@ static enum errc export_identities(struct task *task) {
 
 const struct op op_admin_export_identities = {
     ADMIN_OP(READ, "ExportIdentities", "POST /v1/identities/export", FOR_ADMINISTRATORS),
-    .summary = "Print accounts, users, roles and policies as such a document, a page at a time",
+    .summary = "Print accounts, users, roles and policies as a document for ApplyIdentities, a "
+               "page at a time",
     .in = &export_shape,
     .out = &document_shape,
     .admin.run = export_identities,
@@ -417,8 +419,8 @@ static enum errc choose_region(struct task *task) {
 
 const struct op op_admin_change_identities = {
     ADMIN_OP(WRITE, "ChangeIdentities", "POST /v1/identities/call", FOR_ADMINISTRATORS | VIA_PEER),
-    .summary = "Call an operation of IAM as the root of any account. `how` is its name, `document` "
-               "is its request, and the reply is its reply",
+    .summary = "Call the IAM operation named in `how` as the root of any account. `document` holds "
+               "the IAM request, and the IAM reply is returned",
     .in = &call_shape,
     .out = &op_nothing_shape,
     .equals_root = true,

@@ -84,8 +84,8 @@ static enum errc create_invitation(struct task *task) {
     }
     if (code == OK && invitations_sweep(service) >= LIMIT_INVITATIONS) {
         return err_set(task->err, ERR_LIMIT_EXCEEDED,
-                       "%d invitations wait already: let them expire, or run `redoubt invitation "
-                       "revoke`.",
+                       "There are already %d pending invitations. Let them expire, or run `redoubt "
+                       "invitation revoke`.",
                        LIMIT_INVITATIONS);
     }
     return code == OK ? record_row(task, row) : code;
@@ -107,7 +107,7 @@ static enum errc list_invitations(struct task *task) {
 
 const struct op op_admin_list_invitations = {
     ADMIN_OP(READ, "ListInvitations", "POST /v1/invitations/list", FOR_SOCKET),
-    .summary = "List the invitations that wait at a node",
+    .summary = "List a node's pending invitations",
     .in = &list_shape,
     .admin.report = &invitation_rows_json,
     .admin.site = RUNS_AT_NAMED_NODE,
@@ -126,7 +126,7 @@ static enum errc revoke_invitation(struct task *task) {
 
 const struct op op_admin_revoke_invitation = {
     ADMIN_OP(WRITE, "RevokeInvitation", "POST /v1/invitations/revoke", FOR_SOCKET),
-    .summary = "Delete an invitation that waits at a node",
+    .summary = "Delete a pending invitation of a node",
     .in = &revoke_shape,
     .admin.report = &invitation_row_json,
     .admin.site = RUNS_AT_NAMED_NODE,
@@ -163,7 +163,7 @@ static enum errc fetch_invitation(struct task *task) {
 
 const struct op op_admin_fetch_invitation = {
     ADMIN_OP(WRITE, "FetchInvitation", "POST " INVITATION_PATH, VIA_PEER),
-    .summary = "Hand out the sealed setup that waits for a ticket, once",
+    .summary = "Return the encrypted invitation for a ticket, and delete it",
     .admin.site = RUNS_HERE,
     .admin.needs_audit_sink = true,
     .admin.check = check_ticket,

@@ -147,8 +147,8 @@ static const char *find_next_key(const struct root_key_status *status, struct ro
             return NULL;
         }
     }
-    return "There is no new root key. Give a second one to every node of the region (redoubt key "
-           "next), and try again.";
+    return "There is no new root key. Install one on every node of the region (redoubt key next), "
+           "and try again.";
 }
 
 static enum errc ask_members(struct task *task) {

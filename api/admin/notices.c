@@ -69,7 +69,7 @@ static enum errc peer_answered(struct task *task) {
         return reply_state(task, "unknown", "it cannot be reached");
     }
     if (call->status == 404) {
-        return reply_state(task, "unknown", "its release cannot say");
+        return reply_state(task, "unknown", "its release cannot report promotions");
     }
     if (call->status != 200 || !admin_text_read(&call->response, "notices", word, sizeof(word))) {
         return reply_state(
@@ -97,8 +97,9 @@ static enum errc read_notices(struct task *task) {
 
 const struct op op_admin_read_promotion_notices = {
     ADMIN_OP(READ, "ReadPromotionNotices", "POST /v1/stale/heard", FOR_ADMINISTRATORS),
-    .summary = "Show whether the first peer after `region` has reported the secrets that it "
-               "promoted. The state `told` means yes. After `tells` or `checked`, ask again",
+    .summary = "Show whether a peer has reported all secrets that it promoted. The peer is the "
+               "next one after `region` by name. The `state` value `told` means yes. After "
+               "`tells` or `checked`, ask again later",
     .in = &in_shape,
     .out = &heard_shape,
     .admin.site = RUNS_HERE,

@@ -364,7 +364,7 @@ static enum errc read_status(struct task *task) {
 const struct op op_admin_read_status = {
     ADMIN_OP(READ, "ReadStatus", "GET /v1/overview", FOR_ADMINISTRATORS),
     .summary = "Show the state of all regions and nodes, and the problems with a fix for each. "
-               "`how` `here` answers at once, for this region alone",
+               "If `how` is `here`, only this region is shown, without waiting for the others",
     .in = &in_shape,
     .admin.report = &overview_json,
     .admin.site = RUNS_HERE,

@@ -183,13 +183,14 @@ static enum errc target_answered(struct task *task) {
     if (guard->overwrite.is_forced) {
         return guard->then(task);
     }
-    return err_set(task->err, ERR_INVALID_REQUEST,
-                   "Region %s %s. Below level %d it destroys the secrets that are overwritten, and "
-                   "replaces their KMS keys by the default key. %s, or accept that with --force.",
-                   guard->overwrite.region,
-                   is_former_release ? "runs an earlier release" : "did not report its level",
-                   LEVEL_OF_OVERWRITTEN,
-                   is_former_release ? "Upgrade it" : "Try again when it answers");
+    return err_set(
+        task->err, ERR_INVALID_REQUEST,
+        "Region %s %s. A region below level %d keeps no copy of overwritten secrets, and switches "
+        "them to its default KMS key. %s, or use --force to overwrite anyway.",
+        guard->overwrite.region,
+        is_former_release ? "runs an earlier release" : "did not report its level",
+        LEVEL_OF_OVERWRITTEN,
+        is_former_release ? "Upgrade that region" : "Try again when that region answers");
 }
 
 enum errc overwrite_guard(struct task *task, const struct overwrite *overwrite, task_fn *then) {

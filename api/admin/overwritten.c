@@ -180,7 +180,7 @@ static enum errc restore_overwritten(struct task *task) {
 
 const struct op op_admin_restore_overwritten_secret = {
     ADMIN_OP(WRITE, "RestoreOverwrittenSecret", "POST /v1/overwritten/restore", FOR_SOCKET),
-    .summary = "Restore an overwritten secret, and keep the secret that has its name now",
+    .summary = "Restore an overwritten secret, and keep a copy of the secret that it replaces",
     .in = &one_shape,
     .out = &part_shape,
     .admin.run = restore_overwritten,

@@ -179,8 +179,8 @@ static enum errc check_cloud_name(struct task *task) {
     }
     if (peer_regions_know(task->service->regions, region)) {
         return err_set(task->err, ERR_INVALID_REQUEST,
-                       "%s is a Redoubt region and cannot become an aws: peer. Add AWS's region "
-                       "under another name, with region=%s in its address.",
+                       "%s is a Redoubt region, so the name cannot be used for an AWS peer. Choose "
+                       "another name, and add region=%s to the aws: address.",
                        region, region);
     }
     const bool was_redoubt = record != NULL && (record->has_was_cloud || record->learned != NULL);
@@ -190,11 +190,11 @@ static enum errc check_cloud_name(struct task *task) {
     }
     if (page->links > 0 || (was_redoubt && page->replicas > 0)) {
         return err_set(task->err, ERR_INVALID_REQUEST,
-                       "%s cannot become an aws: peer, because secrets are still %s a former peer "
-                       "of that name. %s, or add AWS's region under another name, with region=%s "
-                       "in its address.",
+                       "The name %s cannot be reused for an AWS peer, because some secrets are "
+                       "still %s a former peer of that name. %s first, or choose another name and "
+                       "add region=%s to the aws: address.",
                        region, page->links > 0 ? "replicated to" : "replicas from",
-                       page->links > 0 ? "End their replication (RemoveRegionsFromReplication)"
+                       page->links > 0 ? "Stop replicating them (RemoveRegionsFromReplication)"
                                        : "Promote them (redoubt region promote)",
                        region);
     }
@@ -218,8 +218,8 @@ static enum errc check_addition(struct task *task) {
     }
     if (code == OK && !peer_regions_know(regions, in->region) &&
         peer_regions_count(regions) >= LIMIT_PEERS) {
-        return err_set(task->err, ERR_LIMIT_EXCEEDED, "There are %d other regions already.",
-                       LIMIT_PEERS);
+        return err_set(task->err, ERR_LIMIT_EXCEEDED,
+                       "This region already has %d peers, which is the limit.", LIMIT_PEERS);
     }
     return code;
 }

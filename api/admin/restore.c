@@ -299,7 +299,8 @@ const struct op op_admin_restore_backup_secrets = {
 
 const struct op op_admin_import_secrets = {
     ADMIN_OP(WRITE, "ImportSecrets", "POST /v1/secrets/import", FOR_SOCKET),
-    .summary = "Import secrets from another system. `how` `namesakes` replaces existing secrets",
+    .summary = "Import secrets from another system. If `how` is `namesakes`, existing secrets of "
+               "the same name are replaced",
     .in = &in_shape,
     .admin.report = &restore_page_json,
     .admin.check = check_how,

@@ -44,8 +44,8 @@ static enum errc list_rotations(struct task *task) {
 
 const struct op op_admin_list_rotations = {
     ADMIN_OP(READ, "ListRotations", "POST /v1/rotation/status", FOR_ADMINISTRATORS),
-    .summary = "List the secrets with rotation by their next date. `how` `failing` lists only "
-               "failed, late and paused rotations",
+    .summary = "List the secrets that have rotation, ordered by their next rotation. If `how` is "
+               "`failing`, only failed, late and paused rotations are listed",
     .in = &in_shape,
     .admin.report = &rotation_page_json,
     .admin.site = RUNS_HERE,
@@ -118,7 +118,7 @@ static enum errc run_rotation(struct task *task) {
     const char *abandoned = rotation_abandoned_version(secret);
     if (secret->type != NULL) {
         return err_set(task->err, ERR_INVALID_REQUEST,
-                       "%s is a managed external secret, which a partner of AWS would rotate.",
+                       "%s is a managed external secret, which only an AWS partner can rotate.",
                        secret->name);
     }
     if (rotation_check_paused(secret, task->err) != OK) {

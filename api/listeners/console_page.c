@@ -99,8 +99,8 @@ static void send_page(struct exchange *exchange, const char *path, size_t len) {
     }
     send_text(exchange, 404, GUARD,
               console_files_len > 0 ? "There is no such page.\n"
-                                    : "This program was built without npm, and so without its "
-                                      "console. The command line does the same: redoubt status\n");
+                                    : "This build has no console, because it was built without "
+                                      "npm. Use the command line instead: redoubt status\n");
 }
 
 static bool console_handle(struct exchange *exchange, const struct service *service) {

@@ -91,7 +91,7 @@ def test_the_home_is_lost_and_comes_back():
         cluster.kill(EAST)
         # Reads and signatures go on; changes are refused.
         assert users(cluster, WEST) == {"alice"} and knows(cluster, WEST, key)
-        with pytest.raises(botocore.exceptions.ClientError, match="Identities change in the region us-east-1") as refused:
+        with pytest.raises(botocore.exceptions.ClientError, match="Identities are managed in the home region us-east-1") as refused:
             iam(cluster, WEST).create_user(UserName="bob")
         assert refused.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
 
@@ -236,7 +236,7 @@ def test_the_home_is_cut_off():
         dev.fault("partition", EAST, WEST)
         assert users(dev, WEST) == {"alice"} and knows(dev, WEST, key)
         with within(30, "the refusal"):
-            with pytest.raises(botocore.exceptions.ClientError, match="Identities change in the region us-east-1, which ") as refused:
+            with pytest.raises(botocore.exceptions.ClientError, match="Identities are managed in the home region us-east-1, which ") as refused:
                 iam(dev, WEST).create_user(UserName="bob")
             assert refused.value.response["ResponseMetadata"]["HTTPStatusCode"] == 503
         assert users(dev, WEST) == {"alice"} and not dev.is_home(WEST)

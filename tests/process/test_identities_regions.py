@@ -94,7 +94,7 @@ def test_an_account_with_secrets_in_another_region_stays(running, east, west):
             f"redoubt: accounts.{TENANT}: Cannot delete an account that has secrets. There are some in the region {WEST}.\n")
         assert "There are some in" in shell.apply({"accounts": {TENANT: None}}, "--dry-run", status=1)
     running.kill(WEST)
-    assert f"The region {WEST} does not say whether" in east("account", "delete", TENANT, status=1)
+    assert f"the region {WEST} did not report whether" in east("account", "delete", TENANT, status=1)
     running.start(WEST)
     tenant.delete_secret(SecretId="mine", ForceDeleteWithoutRecovery=True)
     assert west("account", "delete", TENANT) == f"{TENANT}\n  - account {TENANT}\n"
@@ -147,9 +147,9 @@ def test_the_home_is_away(running, east, west):
     eventually(lambda: has_caught_up(east, west), 10, what="the copy is the same")
     before = west("export")
     running.kill(EAST)
-    assert f"Identities change in the region {EAST}, which cannot be reached from here." in west(
+    assert f"Identities are managed in the home region {EAST}, which this node cannot reach." in west(
         "user", "create", "frank", "--account", ACCOUNT, status=1)
-    assert f"Identities change in the region {EAST}, which " in west.apply(account(users={"frank": {}}), status=1)
+    assert f"Identities are managed in the home region {EAST}, which " in west.apply(account(users={"frank": {}}), status=1)
     assert west("export") == before
     running.start(EAST)
     west("user", "create", "frank", "--account", ACCOUNT)
@@ -164,7 +164,7 @@ def test_a_region_that_shares_nothing_is_changed_by_nobody_else(running, east, w
     assert config.read_text() != shared
     running.start(EAST)
     before = east("export")
-    refusal = f"Identities change in the region {EAST}, which does not take this from here (HTTP status 403). Ask a node there."
+    refusal = f"Identities are managed in the home region {EAST}, which refused this request from {WEST} (HTTP status 403)."
     assert refusal in west.apply(account(users={"mallory": {}}), status=1)
     assert refusal in west("access-key", "create", "--account", ACCOUNT, status=1)
     assert east("export") == before

@@ -107,7 +107,7 @@ def test_nodes_change_back_and_forth_until_the_level_is_raised():
                     assert any(three.node_id(n) in reason for n in (followers + [last])[i + 1:]), reason
             assert levels(three, nodes[0]) == (LEVEL, [LEVEL + 1] * 3)
             # What the next release brings is off until then, so that each can go back.
-            assert f"level {LEVEL}, this needs {LEVEL + 1}" in refused(three, nodes[0], "token")
+            assert f"needs level {LEVEL + 1}, and {REGION} is at level {LEVEL}" in refused(three, nodes[0], "token")
             node = followers[0]
             change(three, node, BINARY)
             load.go_on(20)
