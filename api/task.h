@@ -116,7 +116,7 @@ struct task_call {
     const char *region;  /* copied; NULL for a call to `node` */
     uint64_t node;       /* only with `op` */
     const struct op *op; /* if set, the path and the body are built from `op` and `in` */
-    const void *in;
+    const void *in;      /* may be NULL */
     const char *path;    /* needed without `op`, and otherwise replaces the operation's path */
     struct buf *body;    /* ownership is taken; required if `op` is NULL */
     unsigned timeout_ms; /* 0 for LIMIT_PEER_CALL_MS */

@@ -132,7 +132,7 @@ struct op_command {
 
 /* The resource of a request, as policies see it. The members point into the arena. */
 struct op_target {
-    const char *arn;     /* NULL if none is named; the caller's text if it does not exist */
+    const char *arn;     /* NULL if none is named; the caller's text for a missing resource */
     const char *shown;   /* the name to use in a refusal; NULL means `arn` */
     const char *account; /* the owner; NULL means the caller's account */
     const char *policy;  /* the resource policy, or NULL */
@@ -178,7 +178,7 @@ typedef enum errc task_fn(struct task *task);
 
 /* The ways in which a request for an administrative operation can arrive. */
 enum op_via {
-    VIA_SIGNATURE = 1, /* as a signed API request, authorized by policies */
+    VIA_SIGNATURE = 1, /* a signed API request, authorized by policies */
     VIA_SOCKET = 2,    /* at the node's socket, whose users may do everything */
     VIA_NODE = 4,      /* from another node of the region, which has admitted the caller */
     VIA_PEER = 8,      /* unsigned, at a path that is open to other regions or to anybody */
