@@ -6,7 +6,7 @@
 #include "api/access/authorize.h"
 #include "model/access.h"
 
-/* Returns true if `account` administers the region. */
+/* Returns true if `account` is one of the region's administrator accounts. */
 bool admin_access_admits(const struct op_context *context, const char *account);
 
 /* Applies two rules to a request for question->op that `decision` has allowed so far:

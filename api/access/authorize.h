@@ -11,8 +11,8 @@
 #include "base/errc.h"
 #include "model/policy_request.h"
 
-/* KMS's refusal for a key in another account, whether or not the key exists. The arguments are the
- * caller and the action. */
+/* The message with which KMS denies access to a key in another account, whether or not the key
+ * exists. The format arguments are the caller's ARN and the action. */
 #define KMS_NOT_ALLOWED_THERE                                                                      \
     "User: %s is not authorized to perform: %s on this resource because the resource does not "    \
     "exist in this Region, no resource-based policies allow access, or a resource-based policy "   \
@@ -46,7 +46,7 @@ MUSTCHECK enum errc authorize_operation(struct op_context *context, const struct
 MUSTCHECK enum errc authorize_secret(struct op_context *context, const char *action,
                                      const char *secret_id);
 
-/* Sets *ret to the decision, without treating a refusal as an error. */
+/* Sets *ret to whether the request would be allowed. A refusal is not an error. */
 MUSTCHECK enum errc authorize_would_allow(struct op_context *context,
                                           const struct access_question *question, bool *ret);
 

@@ -60,7 +60,6 @@ enum errc copy_access_ask_both(struct op_context *context, const Redoubt__Secret
     return code == OK ? copy_access_ask(context, "kms:Encrypt", copy_account, copy) : code;
 }
 
-/* Returns the address of the command's `copy_leave` field, or NULL if it has no such field. */
 static void *place_of_leave(const struct op_command *command) {
     ProtobufCMessage *message = (ProtobufCMessage *)(uintptr_t)command->message;
     const ProtobufCFieldDescriptor *field =
@@ -78,7 +77,7 @@ static enum errc ask_both(struct op_context *context, const Redoubt__Secret *sec
         return err_default(context->err, code);
     }
     if (copy == NULL) {
-        return OK; /* the copier handles a missing copy */
+        return OK; /* the replication thread handles a missing copy */
     }
     if (!op_keep(context->arena, copy)) {
         return op_no_memory(context);
@@ -94,7 +93,7 @@ enum errc copy_access_note(struct op_context *context, struct op_command *comman
     enum errc code;
 
     if (place == NULL || link->detached || link->role_arn != NULL) {
-        return OK; /* with a role, the copier checks the role's permissions instead */
+        return OK; /* a link with a role replicates with the role's permissions */
     }
     leave = arena_alloc(context->arena, sizeof(*leave));
     if (leave == NULL) {

@@ -16,12 +16,14 @@ enum { COPY_REASON_MAX = 1000 }; /* AWS limits the whole message to 1,024 charac
 MUSTCHECK enum errc copy_access_ask(struct op_context *context, const char *action,
                                     const char *account, const Redoubt__Secret *secret);
 
-/* Checks kms:Decrypt for `primary`, of context->account, and kms:Encrypt for its copy. */
+/* Checks that the caller has kms:Decrypt on the key of `primary`, which belongs to
+ * context->account, and kms:Encrypt on the key of `copy`. */
 MUSTCHECK enum errc copy_access_ask_both(struct op_context *context, const Redoubt__Secret *primary,
                                          const char *copy_account, const Redoubt__Secret *copy);
 
-/* Records in `command` whether the caller may have this change of context->secret copied. Does
- * nothing if the command cannot affect the copy. A denial fails the copy, but not the change. */
+/* Checks the caller's KMS permissions for replicating a change of context->secret to its copy, and
+ * records the result in `command`. Does nothing if the command cannot affect the copy. After a
+ * denial the secret is still changed, but its replication fails. */
 MUSTCHECK enum errc copy_access_note(struct op_context *context, struct op_command *command);
 
 #endif

@@ -1,10 +1,11 @@
-/* Reads a CreateGrant request, for policy conditions and for delegation by grants. Pure. */
+/* Extracts the members of a CreateGrant request that authorization needs. Pure functions. */
 #ifndef API_ACCESS_GRANT_REQUEST_H
 #define API_ACCESS_GRANT_REQUEST_H
 
 #include "api/access/authorize.h"
 
-/* Returns the constraint's pairs, or NULL. The optional *ret_type receives its name. */
+/* Returns the encryption context pairs in the request's Constraints, or NULL. Unless `ret_type` is
+ * NULL, it receives "EncryptionContextEquals" or "EncryptionContextSubset". */
 const struct text_map *grant_request_constraint(const struct access_question *question,
                                                 const char **ret_type);
 /* Returns NULL if the request lists no operations. */

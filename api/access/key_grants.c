@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* Names are compared without case, and values with case. If two names differ only in case, both
- * must have the expected value, because it is ambiguous which name is meant. */
+/* Returns whether the encryption context contains `pair`. Only the value is case-sensitive. If
+ * several names in the context differ only in case, all of them must have the pair's value. */
 static bool has_pair(const struct text_map *encryption, const Redoubt__Tag *pair) {
     bool has = false;
 

@@ -15,8 +15,8 @@ MUSTCHECK enum errc key_grants_add(struct op_context *there, const Redoubt__Key 
                                    const struct access_question *question,
                                    const struct text_map *encryption, struct op_target *target);
 
-/* Returns whether a grant's principal covers the caller: directly, or as its role, its issuing user
- * or its account. `id` is the unique id stored with the grant, or NULL. */
+/* Returns whether a grant's principal is the caller, the caller's role or account, or the user who
+ * created the caller's session. `id` is the principal's unique id in the grant, or NULL. */
 bool key_grant_means(const char *principal, const char *id, const struct caller *caller);
 /* Returns a policy that allows `action` to `principal`, in the arena, or NULL without memory.
  * Principal names contain no characters that need JSON escaping. */

@@ -17,8 +17,8 @@ MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text,
 /* Reads a key of context->account by its id. *ret is NULL if the key does not exist. */
 MUSTCHECK enum errc kms_read_key(struct op_context *context, const char *key_id,
                                  Redoubt__Key **ret);
-/* Returns a copy of `context` for the key's account: the account in `text` if that is an ARN, and
- * otherwise the caller's. `text` may be NULL. The copy's account is NULL without memory. */
+/* Returns a copy of `context` whose account is the one in the key ARN `text`, or the caller's if
+ * `text` is NULL or not an ARN. The account is NULL if memory runs out. */
 struct op_context kms_context_of(const struct op_context *context, const char *text);
 /* Returns whether `text` names the same key as the request `in`. */
 bool kms_is_same_key(struct op_context *context, const void *in, const char *text);

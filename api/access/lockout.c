@@ -32,7 +32,8 @@ static const char *behind(const char *text, const char *head) {
     return strncasecmp(text, head, strlen(head)) == 0 ? text + strlen(head) : NULL;
 }
 
-/* Keeps the first cause. Compiled keys are lowercase, so the document's spelling is used. */
+/* Sets check->cause unless it is already set. `key` may have been lowercased by the parser, so its
+ * original spelling is looked up in the policy text. */
 static void blame(struct check *check, const char *key, const char *reason) {
     const char *spelled = strcasestr(check->checker->text, key);
 
@@ -47,7 +48,8 @@ static bool has_account(struct check *check, const char *account) {
            principal_index_has_account(&check->checker->principals, check->view, account);
 }
 
-/* The root users of the secret's account and of the credentials file have no directory entry. */
+/* Matches `pattern` against an account's root user. This needs its own check, because the secret's
+ * account and the accounts in the credentials file may have no directory entry. */
 static bool matches_root(struct check *check, const char *pattern) {
     const char *named = pattern + strlen("iam::");
     const bool is_named = strspn(named, "0123456789") == LIMIT_ACCOUNT;
@@ -71,7 +73,7 @@ static bool account_can_match(struct check *check, const char *text) {
     return !account_is_valid(text) || has_account(check, text);
 }
 
-/* aws:userid is an account, the id of a user, or the id of a role with a session's name. */
+/* The value of aws:userid is an account id, a user id, or "ROLE_ID:SESSION_NAME". */
 static bool id_can_match(struct check *check, const char *text) {
     char id[CAUSE];
 
@@ -160,7 +162,8 @@ static bool has_variables(const struct policy_condition *condition) {
     return false;
 }
 
-/* Tag keys may differ only in case. A Deny applies if its condition holds for any such tag. */
+/* A secret can have several tags whose keys equal `name` except for case. The condition of a Deny
+ * holds if it holds for any of these tags. */
 static bool holds_for_tag(const struct check *check, const struct policy_condition *condition,
                           const char *name) {
     bool is_there = false;
@@ -197,7 +200,8 @@ static const char *fixed_value(const struct check *check, const char *key) {
     return NULL;
 }
 
-/* A negated condition on the caller holds for everybody if it names no existing principal. */
+/* Returns true for a negated condition on the caller's identity, such as ArnNotEquals on
+ * aws:PrincipalArn, that lists no existing principal. Such a condition holds for every caller. */
 static bool spares_nobody(struct check *check, const struct policy_condition *condition) {
     const struct policy_operator_kind *kind = &policy_operator_kinds[condition->op];
     bool (*can_match)(struct check *, const char *) =
@@ -255,8 +259,8 @@ static bool denies_everybody(struct check *check, const struct policy_statement 
     return names_everybody(check, statement);
 }
 
-/* A Deny of other actions is not reported if it means the same in AWS. For example, a policy may
- * forbid deletion on purpose. */
+/* A Deny that blocks neither reads nor policy changes is reported only if it would behave
+ * differently in AWS. Otherwise it is probably deliberate, such as a ban on deletion. */
 static void check_statement(struct check *check, const struct policy_statement *statement,
                             struct lockout *ret) {
     if (!denies_everybody(check, statement)) {
@@ -293,8 +297,9 @@ static enum errc compile(struct lockout_checker *checker, const char *text) {
     return checker->text != NULL ? OK : ERR_NO_MEMORY;
 }
 
-/* Avoids compiling the policy, which costs far more than reading the secret. Most policies have no
- * Deny, and only a policy from another region can fail to compile. */
+/* A cheap test that avoids compiling most policies. A policy can lock callers out only if it
+ * contains a Deny or fails to compile, and only a policy from another region can fail to
+ * compile. */
 static bool is_harmless(const Redoubt__Secret *secret) {
     return secret->policy == NULL || secret->has_deletion_ms ||
            (secret->replica_of == NULL && secret->promoted_from == NULL &&
@@ -328,7 +333,7 @@ enum errc lockout_check(struct lockout_checker *checker, const struct view *view
     }
     for (char *at = ret->why; *at != '\0'; at++) {
         if (*at < ' ' || *at > '~') {
-            *at = '?'; /* the message quotes the policy and is printed on terminals */
+            *at = '?'; /* `why` quotes untrusted policy text and is printed on terminals */
         }
     }
     return checker->principals.code;

@@ -1,4 +1,4 @@
-/* Looks up OpenID Connect providers that were created through IAM in the directory. Any thread. */
+/* Reads the directory entries of OpenID Connect providers created through IAM. Any thread. */
 #ifndef API_ACCESS_OPEN_ID_PROVIDER_H
 #define API_ACCESS_OPEN_ID_PROVIDER_H
 

@@ -4,9 +4,8 @@
 
 #include "base/arena.h"
 
-/* Returns `policy` with the statements of `more` appended, in the arena. Returns NULL without
- * memory, never a partial policy. An unparsable `policy` is returned unchanged and denies
- * everything. */
+/* Returns `policy` with the statements of `more` appended, in the arena, or NULL if memory runs
+ * out. An unparsable `policy` is returned unchanged, so that it still denies everything. */
 const char *policy_join(struct arena *arena, const char *policy, const char *more);
 
 #endif

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <strings.h>
 
-/* These limits bound the time that a worker or the census spends on one lookup. */
+/* These limits bound the time that one lookup can take. */
 enum {
-    NAMES_MAX = 40000, /* each user or role has two: its ARN and its id */
+    NAMES_MAX = 40000, /* each user or role takes two names: its ARN and its id */
     BYTES_MAX = 32 * 1024 * 1024,
     CANDIDATES_MAX = 1000, /* a wildcard pattern is compared with at most this many names */
 };
@@ -76,7 +76,6 @@ void principal_index_fini(struct principal_index *index) {
     }
 }
 
-/* Returns the position of the first name that is not less than the first `len` bytes of `text`. */
 static size_t lower_bound(const struct principal_index *index, const char *text, size_t len) {
     size_t low = 0;
     size_t high = index->n;

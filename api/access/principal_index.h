@@ -12,7 +12,7 @@
 struct principal_index {
     const struct credentials *credentials; /* borrowed, optional; its accounts count as existing */
     struct arena arena;
-    const char **names; /* sorted unique ids, and ARNs without "arn:PARTITION:" */
+    const char **names; /* unique ids and ARNs (without "arn:PARTITION:"), sorted */
     size_t n;
     bool is_loaded;
     bool is_partial; /* the directory has more names than the index can hold */

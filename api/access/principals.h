@@ -12,9 +12,9 @@
 MUSTCHECK enum errc principals_find_unknown(struct op_context *context, const struct policy *policy,
                                             const char **ret);
 
-/* Looks up a principal's user or role in any account. The result for another account must not reach
- * the client. *ret_id is the unique id. It is NULL for accounts and federated users, which always
- * count as existing. */
+/* Checks whether a principal's user or role exists, in any account. The client must not learn the
+ * result for another account. *ret_id receives the unique id. Accounts and federated users are
+ * always reported as existing, with a NULL id. */
 MUSTCHECK enum errc principals_find(struct op_context *context,
                                     const struct policy_principal *principal, bool *ret_is_there,
                                     const char **ret_id);

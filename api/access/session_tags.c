@@ -44,7 +44,6 @@ static bool add_tag(struct op_context *context, Redoubt__Session *session, const
     return tag != NULL;
 }
 
-/* Adds either the transitive or the non-transitive tags, as `transitive` selects. */
 static enum errc add_tags(struct op_context *context, const struct sts_tags *tags, bool transitive,
                           Redoubt__Session *session) {
     for (size_t i = 0; i < tags->n; i++) {

@@ -1,5 +1,6 @@
-/* Builds a session's tags from the calling session's transitive tags and the tags in the request or
- * identity token. They override the user's or role's tags with the same key (api/access/signer.c).
+/* Builds a new session's tags from the calling session's transitive tags and the tags in the
+ * request or identity token. A session tag overrides a user or role tag with the same key
+ * (api/access/signer.c).
  *
  * Tag keys are case-insensitive. All results live in the request's arena. Worker threads. */
 #ifndef API_ACCESS_SESSION_TAGS_H

@@ -57,7 +57,7 @@ static enum errc fill_user(struct op_context *context, const Redoubt__User *user
     return fill_tags(context, user->tags, user->n_tags, caller);
 }
 
-/* Policies see the caller as a session of the role. */
+/* Makes `caller` a session of `role`, because a role can send requests only through a session. */
 static enum errc fill_role(struct op_context *context, const Redoubt__Role *role,
                            struct caller *caller) {
     caller->kind = CALLER_ROLE;
@@ -224,7 +224,7 @@ static enum errc sum_up(struct simulation *simulation) {
     return OK;
 }
 
-/* Applies the rules that real requests for administrative operations have to pass too. */
+/* Applies the additional rules for administrative operations (admin_access.h). */
 static void narrow_administration(const struct simulation *simulation,
                                   const struct access_question *question, struct simulated *made) {
     static const char prefix[] = "redoubt:";

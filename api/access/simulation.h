@@ -43,10 +43,10 @@ MUSTCHECK enum errc simulation_add_entry(struct simulation *simulation,
 struct simulated {
     struct access_decision decision;
     struct policy_principal caller;
-    /* If an administrative operation is refused for another action than its own, this is the
-     * request for that action (api/access/admin_access.h). */
+    /* The evaluated request. If an administrative operation was refused because it needs an
+     * additional action (admin_access.h), this is the request for the additional action. */
     struct policy_request request;
-    const char *rule; /* a sentence that explains such a refusal; NULL: there is none */
+    const char *rule; /* explains a refusal of an additional action; otherwise NULL */
     bool is_guest;    /* the action is refused because the account does not administer the region */
 };
 

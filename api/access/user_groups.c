@@ -19,7 +19,7 @@ enum errc group_find_by_id(struct pending_changes *pending, const struct view *v
         code = pending_changes_read(pending, view, name.text, ret);
     }
     redoubt__directory_entry__free_unpacked(place, NULL);
-    /* In a region that copies the directory, the name may still belong to a deleted group. */
+    /* The name can still refer to an older, deleted group if replication to this region lags. */
     if (*ret != NULL && strcmp((*ret)->group->id, id) != 0) {
         redoubt__directory_entry__free_unpacked(*ret, NULL);
         *ret = NULL;

@@ -13,7 +13,8 @@ struct user_groups {
     size_t n_missing; /* groups that have not replicated to this region yet */
 };
 
-/* Sees the changes in `pending`, which may be NULL. *ret is owned, or NULL if no group is found. */
+/* Finds a group, including uncommitted changes in `pending`, which may be NULL. The caller frees
+ * *ret, which is NULL if the group does not exist. */
 MUSTCHECK enum errc group_find_by_id(struct pending_changes *pending, const struct view *view,
                                      const char *id, Redoubt__DirectoryEntry **ret);
 /* The groups live as long as the request's arena. */

@@ -26,7 +26,6 @@ static enum errc bad(struct reader *reader, const char *claim, const char *what)
                    claim, what);
 }
 
-/* Reads a claim that is a string or an array of strings. */
 static enum errc read_texts(struct reader *reader, const char *claim, const json_t *json,
                             size_t max, struct str_list *ret) {
     size_t n = json_is_array(json) ? json_array_size(json) : 1;
@@ -49,7 +48,6 @@ static enum errc read_texts(struct reader *reader, const char *claim, const json
     return reader->arena->failed ? err_default(reader->err, ERR_NO_MEMORY) : OK;
 }
 
-/* Returns whether `text` has `min` to `max` characters and matches the rule. */
 static bool fits(const char *text, const struct str_rule *rule, int64_t min, int64_t max) {
     int64_t len = json_text_characters(text, strlen(text));
 

@@ -21,8 +21,8 @@ struct web_claims {
     struct str_list roles;       /* if present, the token is valid only for these role ARNs */
 };
 
-/* The result lives in the arena. A malformed claim rejects the whole token with
- * ERR_INVALID_IDENTITY_TOKEN, because a session without the claim could have more permissions. */
+/* The result lives in the arena. A malformed claim fails with ERR_INVALID_IDENTITY_TOKEN. Ignoring
+ * the claim instead could give the session more permissions than the provider intended. */
 MUSTCHECK enum errc web_claims_read(const json_t *claims, struct arena *arena,
                                     struct web_claims *ret, struct err *err);
 /* Returns true if the token has no roles claim, or if the claim lists `role_arn`. */

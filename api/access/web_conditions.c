@@ -22,8 +22,9 @@ static bool begins_with_port(const char *text) {
     return len > 0 && (text[len] == '\0' || text[len] == ':' || text[len] == '/');
 }
 
-/* With the issuer https://aws, the claim "SourceIp" would become aws:SourceIp. An issuer that is
- * named like a service therefore gets only "sub" and "aud", unless its URL has a port or a path. */
+/* Returns true if the condition key ISSUER:CLAIM could be mistaken for a service's key. For
+ * example, the claim "SourceIp" of the issuer https://aws would become aws:SourceIp. "sub" and
+ * "aud" are exempt, and so is an issuer with a port or a path. */
 static bool poses_as_service(const char *issuer, const char *claim) {
     static const char *const services[] = {"aws", "iam", "kms", "redoubt", "secretsmanager", "sts"};
     const size_t len = strcspn(issuer, ":");
@@ -35,14 +36,15 @@ static bool poses_as_service(const char *issuer, const char *claim) {
                               : strcmp(claim, "sub") != 0 && strcmp(claim, "aud") != 0;
 }
 
-/* With the issuer https://id.example.com, the claim "8443:groups" would become a key of the
- * provider at port 8443. */
+/* Returns true if the condition key could be mistaken for another provider's. For example, the
+ * claim "8443:groups" of https://example.com looks like "groups" of https://example.com:8443. */
 static bool poses_as_other_port(const char *issuer, const char *claim) {
     return strpbrk(issuer, ":/") == NULL && strchr(claim, ':') != NULL && begins_with_port(claim);
 }
 
-/* Policies ignore the case of a key's name, so "SUB" would become ISSUER:sub. An issuer's path may
- * hold a colon, so "x:sub" would become the subject of the provider ISSUER:x. */
+/* Returns true if the claim could forge a standard condition key such as ISSUER:sub. The claim
+ * "SUB" could, because key names are case-insensitive. The claim "x:sub" could forge the subject of
+ * a provider whose URL is ISSUER:x. */
 static bool poses_as_mapped(const char *claim) {
     static const char *const identifying[] = {"aud", "oaud", "sub"};
     static const char *const standard[] = {"amr", "azp", "email"};
@@ -83,8 +85,9 @@ static size_t count_elements(const json_t *value) {
     return json_is_array(value) ? json_array_size(value) : 1;
 }
 
-/* Merges `n` claims whose names differ only in case into one unnamed key. With several claims, it
- * is ambiguous which claim a policy means: a Deny needs one matching value, an Allow all. */
+/* Builds one condition key, without its name, from `n` claims whose names differ only in case. If n
+ * > 1, a policy could mean any of the claims. A Deny then applies if any value matches, and an
+ * Allow only if all values match. */
 static struct policy_key key_of(const struct claim *claims, size_t n, struct arena *arena) {
     struct policy_key key = {.is_doubtful = n > 1};
     const char **values;
@@ -103,7 +106,7 @@ static struct policy_key key_of(const struct claim *claims, size_t n, struct are
             key.n += values[key.n] != NULL ? 1 : 0;
         }
         if (key.is_doubtful && key.n == before) {
-            values[key.n++] = ""; /* an empty claim must also prevent an Allow */
+            values[key.n++] = ""; /* a claim without values must not drop out of an Allow's check */
         }
     }
     key.values = values;

@@ -1,10 +1,10 @@
-/* The condition keys that come from the claims of a web identity token. Each is named ISSUER:CLAIM,
- * with the issuer's URL without https://.
+/* Derives condition keys from the claims of a web identity token. Each key is named ISSUER:CLAIM,
+ * where ISSUER is the issuer's URL without "https://".
  *
- * The mapping is that of the IAM User Guide, "Available keys for AWS OIDC federation". Unlike AWS,
- * a trust policy also sees all other claims that are scalars or lists. A claim is left out if its
- * key could be mistaken for another one: a key of a service, of another provider, or of the
- * mapping. Pure, any thread. */
+ * The standard keys follow the IAM User Guide, "Available keys for AWS OIDC federation". Unlike in
+ * AWS, a trust policy can also test any other scalar or list claim. A claim is left out if its key
+ * could be mistaken for a standard key, a service's key or another provider's key. Pure, any
+ * thread. */
 #ifndef API_ACCESS_WEB_CONDITIONS_H
 #define API_ACCESS_WEB_CONDITIONS_H
 

@@ -12,7 +12,8 @@
 
 #include <stdbool.h>
 
-/* Returns false unless `url` is an allowed https URL. *ret_public: its address must be public. */
+/* Returns whether `url` is an https URL that the list `hosts` allows. *ret_public is set if only a
+ * wildcard matched, in which case the caller may connect only to a public IP address. */
 MUSTCHECK bool web_hosts_allow(const char *hosts, const char *url, bool *ret_public);
 
 #endif

@@ -183,9 +183,9 @@ static enum errc read_keys(const struct provider *provider, struct web_keys **re
     return code;
 }
 
-/* The file is read for each fetch, because Kubernetes replaces its tokens every hour. Any mode is
- * accepted, because Kubernetes mounts them readable for all. The caller releases *ret, also after
- * an error. It stays empty if the provider has no such file. */
+/* Reads the provider's bearer token into *ret, which stays empty if no token file is configured.
+ * The caller releases *ret, even after an error. Kubernetes replaces the file every hour and makes
+ * it world-readable, so it is read for each fetch and its permissions are not checked. */
 static enum errc read_bearer_token(const struct provider *provider, struct secret *ret,
                                    struct err *err) {
     size_t len = 0;
@@ -244,7 +244,8 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
     former = provider->keys;
     provider->keys = keys;
-    atomic_store(&provider->is_read, false); /* under the lock, so that it changes with the keys */
+    /* under the lock, so readers see the flag and the keys change together */
+    atomic_store(&provider->is_read, false);
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
     web_keys_free(former);
     return code;
@@ -280,8 +281,8 @@ void web_providers_on_wanted(struct web_providers *providers, void (*wake)(void 
     providers->wake_arg = arg;
 }
 
-/* Requests an early refresh. Returns false if the last request was too recent. The caller holds the
- * lock, so the keys cannot be replaced meanwhile. */
+/* Requests an early refresh of the keys, unless the rate limit forbids it. Returns whether a
+ * refresh is now pending or running. The caller must hold providers->lock. */
 static bool are_on_their_way(struct web_providers *providers, struct provider *provider,
                              int64_t now_ms) {
     int64_t since_ms = now_ms - atomic_load(&provider->asked_ms);
@@ -421,7 +422,7 @@ static struct provider *find_provider(struct web_providers *providers, const cha
     return NULL;
 }
 
-/* The trusted provider of a token's issuer. It can be in the file, in the directory, or in both. */
+/* The configuration of a token's issuer, from the providers file, from IAM, or from both. */
 struct believed {
     struct provider *of_file;           /* from [identity] web_providers; may be NULL */
     const Redoubt__OpenIdProvider *own; /* created through IAM; may be NULL */
@@ -435,8 +436,9 @@ struct proof {
     const json_t *head;
 };
 
-/* The header only selects among the provider's keys, and its "alg" must be the key's algorithm. A
- * token with "crit" is rejected, because no extension is supported (RFC 7515, 4.1.11). */
+/* The token's header cannot supply a key: it only selects one of `keys`, and its "alg" must match
+ * that key. A header with "crit" is rejected, because no extension is supported (RFC 7515,
+ * 4.1.11). */
 static bool is_signed_by(const struct web_keys *keys, const struct proof *proof) {
     const json_t *head = proof->head;
     const struct parts *parts = proof->parts;
@@ -490,8 +492,8 @@ static const char *find_audience(const struct believed *believed, const json_t *
     return NULL;
 }
 
-/* The authorized party ("azp") replaces the audience if the token has that claim, as it does in
- * AWS: the token was issued to that client, whatever else "aud" lists. */
+/* If the token has an "azp" (authorized party) claim, that claim is checked instead of "aud", as in
+ * AWS. It names the client that the token was issued to. */
 static enum errc check_audience(const struct believed *believed, const json_t *claims,
                                 const char **ret, struct err *err) {
     const json_t *audiences = json_object_get(claims, "aud");
@@ -579,7 +581,6 @@ static enum errc check_claims(const struct believed *believed, const json_t *cla
                          : web_claims_read(claims, arena, &ret->claims, err);
 }
 
-/* Returns whether the token names a key id that the provider's cached key set lacks. */
 static bool has_new_key(const struct provider *provider, const json_t *head) {
     const char *id = json_string_value(json_object_get(head, "kid"));
 

@@ -34,15 +34,15 @@ struct web_providers;
 MUSTCHECK enum errc web_providers_load(const char *path, struct web_providers **ret,
                                        struct err *err);
 void web_providers_free(struct web_providers *providers); /* accepts NULL */
-/* Also trusts providers created through IAM. Takes `issuers`. Call before verifying any token. */
 void web_providers_add_issuers(struct web_providers *providers, struct web_issuers *issuers);
 /* Appends the console's sign-in providers as comma-separated JSON objects. Accepts NULL. */
 void web_providers_write(const struct web_providers *providers, struct buf *out);
-/* Call before verifying any token. An unknown key id then calls `wake` to request an early refresh,
- * at most once per LIMIT_WEB_ASK_MS and provider. */
+/* Sets the callback that requests an early refresh when a token has an unknown key id. It is called
+ * at most once per LIMIT_WEB_ASK_MS for each provider. Set it before verifying any token. */
 void web_providers_on_wanted(struct web_providers *providers, void (*wake)(void *arg), void *arg);
-/* Fetches the keys of all providers, or only the requested ones. A failure is logged and keeps the
- * previous keys. Setting the optional `is_stopping` aborts the refresh, even if a server hangs. */
+/* Fetches the keys of all providers or, with `only_wanted`, of those that await an early refresh. A
+ * failure is logged and keeps the previous keys. Setting *is_stopping aborts the refresh, even if a
+ * server hangs. `is_stopping` may be NULL. */
 void web_providers_refresh(struct web_providers *providers, bool only_wanted,
                            const atomic_bool *is_stopping);
 

@@ -139,12 +139,13 @@ static enum errc fetch_keys(const char *hosts, const struct owner *owner,
     return code;
 }
 
-/* A clock that was set back must not make old keys look fresh, so both directions count. */
+/* Compares the absolute difference, so that old keys do not look fresh if the clock goes back. */
 static bool is_further_than(int64_t then_ms, int64_t now_ms, int64_t seconds) {
     return llabs(now_ms - then_ms) > seconds * 1000;
 }
 
-/* Drops keys that are no longer refreshed: the provider might withdraw a key unnoticed. */
+/* Drops the keys of a provider that no token has used for LIMIT_WEB_IDLE_S. Keeping them without
+ * refreshing them would be unsafe, because the provider might withdraw a key. */
 static void drop_if_idle(struct slot *slot, int64_t now_ms) {
     if (!slot->is_wanted && is_further_than(slot->used_ms, now_ms, LIMIT_WEB_IDLE_S)) {
         web_keys_free(slot->keys);
@@ -172,7 +173,7 @@ static bool take_next(struct web_issuers *issuers, bool all, size_t *at, struct 
     return found;
 }
 
-/* A failed fetch leaves the former keys in force. A key set without usable keys replaces them. */
+/* A failed fetch keeps the old keys, but a fetched key set replaces them even if it is empty. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping) {
     struct owner owner;
 
@@ -245,7 +246,8 @@ static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     return slot;
 }
 
-/* Returns the provider's slot, or reassigns the least recently used slot. NULL if it is busy. */
+/* Returns the provider's slot, reassigning the least recently used slot if it has none. Returns
+ * NULL if a running fetch prevents the reassignment. */
 static struct slot *slot_of(struct web_issuers *issuers, const struct owner *owner) {
     struct slot *oldest = NULL;
 
@@ -261,7 +263,7 @@ static struct slot *slot_of(struct web_issuers *issuers, const struct owner *own
     return reassign(oldest, owner);
 }
 
-/* Requests a fetch. Returns false if another token requested a fetch too recently. */
+/* Requests a fetch, subject to a rate limit. Returns whether a fetch is now pending or running. */
 static bool are_coming(struct web_issuers *issuers, struct slot *slot, int64_t now_ms) {
     const int64_t since_ms = now_ms - slot->asked_ms;
 

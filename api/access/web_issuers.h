@@ -27,8 +27,8 @@ void web_issuers_on_wanted(struct web_issuers *issuers, void (*wake)(void *arg),
  * Only one thread may call it. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping);
 
-/* web_issuers_ask verifies a token by calling `ask` with the provider's keys. An unknown `key_id`
- * triggers a fetch; it may be NULL. Errors: ERR_INVALID_IDENTITY_TOKEN if verification fails,
+/* web_issuers_ask verifies a token by calling `ask` with the provider's keys. `key_id` may be NULL;
+ * an unknown id triggers a fetch. Errors: ERR_INVALID_IDENTITY_TOKEN if verification fails,
  * ERR_IDP_COMMUNICATION while the keys are being fetched, and ERR_ACCESS_DENIED if the host is not
  * allowed or `issuers` is NULL. */
 typedef bool web_keys_fn(void *arg, const struct web_keys *keys);

@@ -10,8 +10,8 @@
 
 enum {
     ID_MAX = 256,
-    /* Different keys may share an id (RFC 7517, 4.5). Anybody can send a token, so only this many
-     * of them are tried. */
+    /* The maximum number of keys tried for one token. Several keys may share an id (RFC 7517, 4.5),
+     * and unauthenticated clients must not be able to cause unbounded work. */
     TRIES_MAX = 4,
 };
 
@@ -126,7 +126,8 @@ static enum errc read_keys(const json_t *list, struct web_keys *keys, struct err
     return OK;
 }
 
-/* Allocates room for one key above the limit: a key must be parsed to know whether it counts. */
+/* Allows for one key more than LIMIT_WEB_KEY_COUNT, because a key is parsed and stored before the
+ * limit is checked. Unusable keys do not count towards the limit. */
 static struct web_keys *keys_new(size_t listed) {
     const size_t n = listed <= LIMIT_WEB_KEY_COUNT ? listed : LIMIT_WEB_KEY_COUNT + 1;
 

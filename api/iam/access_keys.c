@@ -15,7 +15,8 @@ struct owner {
     size_t *n;
 };
 
-/* The account's entry lists the root user's keys. It is created here if it does not exist yet. */
+/* The root user's keys are listed in the account's directory entry. If that entry does not exist
+ * yet, a new one is built in memory. */
 static enum errc find_root(struct op_context *context, bool edits, struct owner *ret) {
     struct iam_change *change = edits ? iam_change_new(context) : NULL;
     Redoubt__Account account = REDOUBT__ACCOUNT__INIT;
@@ -43,7 +44,7 @@ static enum errc find_root(struct op_context *context, bool edits, struct owner 
     return code;
 }
 
-/* Finds the user that the request names, or else the caller. With `edits`, starts a change. */
+/* Finds the user that the request names, or else the caller. `edits` prepares for a write. */
 static enum errc find_owner(struct op_context *context, const struct iam_request *in, bool edits,
                             struct owner *ret) {
     struct iam_request named = {.user = in->user};
@@ -107,7 +108,6 @@ struct new_key {
 
 enum { SECRET_BYTES = 30, SECRET_TEXT = 40 }; /* 30 bytes are 40 characters of base64 */
 
-/* Returns NULL without memory. */
 static struct secret *new_secret(struct op_context *context) {
     struct secret *secret = op_new_secret(context->arena, SECRET_TEXT);
     uint8_t bytes[SECRET_BYTES];
@@ -180,7 +180,7 @@ static enum errc create(struct op_context *context, const void *in, struct op_co
     if (code == OK) {
         code = iam_read(context, owner.change, DIRECTORY_ACCESS_KEY, key->access_key->id, &taken);
     }
-    if (code == OK && taken != NULL) { /* an id collision: prepare again with a new id */
+    if (code == OK && taken != NULL) { /* id collision: the request is retried with a new id */
         return err_default(context->err, ERR_OUTDATED);
     }
     if (code != OK) {
@@ -337,7 +337,7 @@ static enum errc get_last_used(struct op_context *context, const void *in_any, v
     return OK;
 }
 
-/* For an unknown key, the target stays empty and the operation reports the error. */
+/* Authorizes against the key's user. If the key does not exist, *ret is left unchanged. */
 static enum errc target_owner(struct op_context *context, const void *in, struct op_target *ret) {
     Redoubt__AccessKey *key;
     enum errc code = look_up(context, ((const struct iam_request *)in)->key_id, &key);

@@ -1,5 +1,5 @@
-/* Attaches managed policies to users, groups and roles. The policy's entry changes in the same
- * command: it counts its attachments, so that a policy in use cannot be deleted. */
+/* Attaches managed policies to users, groups and roles. The same command updates the attachment
+ * count in the policy's entry, which prevents the deletion of a policy that is in use. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 #include "model/partition.h"
@@ -43,7 +43,7 @@ static enum errc attach(struct op_context *context, const void *in_any, struct o
                              in->arn);
     }
     permissions = to.permissions;
-    if (attached_index(permissions, in->arn) < permissions->n_attached) { /* not an error */
+    if (attached_index(permissions, in->arn) < permissions->n_attached) { /* already attached */
         return iam_propose(context, to.change, NULL, ret);
     }
     if (permissions->n_attached == LIMIT_ATTACHED_POLICIES) {

@@ -128,7 +128,9 @@ static bool is_member(const void *group_id, const Redoubt__DirectoryEntry *entry
     return iam_text_index(user->group_ids, user->n_group_ids, group_id) < user->n_group_ids;
 }
 
-/* Normally only the user is a precondition of the change. iam_count_member updates the group. */
+/* Finds the group and the user. The group is not made a precondition of the change, so that
+ * concurrent membership changes do not conflict. The exception is a batch (context->pending), in
+ * which iam_count_member rewrites the group's entry. */
 static enum errc find_both(struct op_context *context, const struct iam_request *in,
                            struct iam_resource *ret_group, struct iam_resource *ret_user) {
     struct iam_change *change = iam_change_new(context);
@@ -192,7 +194,8 @@ const struct op op_iam_remove_user_from_group =
     IAM_WRITE("RemoveUserFromGroup", "Remove a user from a group", leave,
               IAM_IN(IAM_GROUP, IAM_USER(F_REQ, 128)), ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED);
 
-/* Scans the account's users in name order for members. The first page stops at the last member. */
+/* Finds the members by scanning the account's users in name order. On the first page, the scan
+ * stops early once it has found as many members as the group has. */
 static enum errc get(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;

@@ -143,7 +143,7 @@ enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
     if (code != OK) {
         return code;
     }
-    /* The entry was found by name alone. The ARN must also match in path, account and case. */
+    /* The lookup ignored the ARN's path, account and letter case, so compare the whole ARN. */
     if (*ret != NULL) {
         policy = (*ret)->policy;
         own = iam_arn(context, policy->account, "policy", policy->path, policy->name);

@@ -6,8 +6,8 @@
 #include "model/policy.h"
 
 /* Fails with ERR_IAM_MALFORMED_POLICY, or with ERR_IAM_LIMIT_EXCEEDED if the document is larger
- * than `max`; `quota` names that limit in the message. With pending changes, principals are not
- * checked, because a later change may create them. */
+ * than `max`; `quota` names that limit in the message. Within a batch of changes
+ * (context->pending), principals need not exist yet, because a later change may create them. */
 MUSTCHECK enum errc iam_check_document(struct op_context *context, enum policy_use use,
                                        const char *document, size_t max, const char *quota);
 /* Checks a trust policy, including that its principals exist. Call it after all pending changes
@@ -21,7 +21,6 @@ size_t iam_document_size(const char *document);
 MUSTCHECK enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
                                     const char *arn, Redoubt__DirectoryEntry **ret);
 bool iam_policy_is_own(const Redoubt__ManagedPolicy *policy);
-/* Formats a version number, such as "v3". */
 const char *iam_version_id(struct op_context *context, uint32_t number);
 
 #endif

@@ -85,7 +85,7 @@ void iam_entry_out(struct op_context *context, const Redoubt__DirectoryEntry *en
             (struct opt_int){.present = true, .value = entry->role->max_session_seconds};
     } else if (from.kind == DIRECTORY_POLICY) {
         const Redoubt__ManagedPolicy *policy = entry->policy;
-        const bool is_own = iam_policy_is_own(policy); /* AWS managed policies have no counts */
+        const bool is_own = iam_policy_is_own(policy); /* use of AWS policies is not tracked */
         ret->version = iam_version_id(context, policy->default_version);
         ret->attachments = (struct opt_int){.present = is_own, .value = policy->attachments};
         ret->boundaries = (struct opt_int){.present = is_own, .value = policy->boundaries};

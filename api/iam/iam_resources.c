@@ -49,7 +49,7 @@ static Redoubt__Permissions **permissions_of(Redoubt__DirectoryEntry *entry) {
                                                                     : NULL;
 }
 
-/* Fills in *ret for the request's own copy of an entry. Allocates missing `permissions`. */
+/* Fills in *ret from `entry`, which must be a writable copy. Allocates `permissions` if unset. */
 static enum errc bring(struct op_context *context, struct iam_change *change,
                        Redoubt__DirectoryEntry *entry, struct iam_resource *ret) {
     Redoubt__Permissions **permissions = permissions_of(entry);

@@ -56,8 +56,9 @@ const char *iam_provider_arn(struct op_context *context, const char *url);
 /* Starts a change that creates a copy of `entry`. Error: ERR_ENTITY_EXISTS. */
 MUSTCHECK enum errc iam_create(struct op_context *context, const Redoubt__DirectoryEntry *entry,
                                struct iam_resource *ret);
-/* These two end an op_prepare_fn, and fail like iam_propose. iam_save stores the modified entry and
- * passes it to the reply in op_context.made. iam_remove deletes the entry. */
+/* Each of these functions builds the command that an op_prepare_fn returns; see iam_propose for the
+ * errors. iam_save stores the modified entry, and also puts it in op_context.made for the reply.
+ * iam_remove deletes the entry. */
 MUSTCHECK enum errc iam_save(struct op_context *context, const struct iam_resource *resource,
                              struct op_command *ret);
 MUSTCHECK enum errc iam_remove(struct op_context *context, const struct iam_resource *resource,
@@ -74,7 +75,7 @@ void iam_remove_tags(const struct str_list *keys, const struct iam_resource *res
 /* Returns the index of the tag with this key, ignoring case, or `n` if there is none. */
 size_t iam_tag_index(Redoubt__Tag *const *tags, size_t n, const char *key);
 /* Sets the boundary of a user or role, or removes it if `arn` is NULL. Updates the usage counts of
- * both policies. Errors: ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT. */
+ * the old and the new boundary policy. Errors: ERR_NO_SUCH_ENTITY, ERR_INVALID_INPUT. */
 MUSTCHECK enum errc iam_set_boundary(struct op_context *context,
                                      const struct iam_resource *resource, const char *arn);
 

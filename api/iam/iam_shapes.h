@@ -11,14 +11,14 @@
 /* --- requests --- */
 
 struct iam_request {
-    /* The request refers to the first of these members that is set. AddUserToGroup, for example,
-     * refers to the group. */
+    /* The resource that the request acts on is the first of the next five members that is set. For
+     * example, AddUserToGroup sets `group` and `user`, and acts on the group. */
     const char *group;
     const char *profile;
     const char *user;
     const char *role;
     const char *arn;
-    const char *provider; /* the ARN of an OpenID Connect provider; never set with those above */
+    const char *provider; /* the ARN of an OpenID Connect provider; if set, the above are NULL */
     const char *url;
     const char *client;
     const char *new_name;
@@ -189,7 +189,7 @@ extern const struct shape iam_new_key_shape; /* includes the secret */
     IAM_OP(called, does, .class = OP_WRITE, .target = iam_target, .prepare = function,             \
            .in = request, .errors = ERRS(__VA_ARGS__))
 
-/* Targets the resource that the request names, or else the caller. Defined in iam_resources.c. */
+/* Authorizes against the resource in the request, or else the caller (see iam_resources.c). */
 op_target_fn iam_target;
 
 #endif

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* Policies are sorted by name. Returns where `name` is or belongs; *ret says whether it exists. */
+/* Returns the index of `name` in the sorted inline policies, or the index at which to insert it.
+ * *ret is set to whether the policy exists. */
 static size_t index_of(const Redoubt__Permissions *permissions, const char *name, bool *ret) {
     size_t i = 0;
 
@@ -68,7 +69,7 @@ static enum errc put(struct op_context *context, const void *in_any, struct op_c
     struct iam_resource of;
     enum errc code = iam_edit(context, in, &of);
 
-    if (code == OK) { /* check_size limits the total size instead */
+    if (code == OK) { /* no limit per document: check_size limits the total of all policies */
         code = iam_check_document(context, POLICY_OF_IDENTITY, in->document, SIZE_MAX, "");
     }
     if (code == OK) {

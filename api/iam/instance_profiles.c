@@ -28,7 +28,7 @@ static enum errc list(struct op_context *context, const void *in_any, void *out)
     return iam_list(context, &profiles, out);
 }
 
-/* Most roles are in no profile, so the scan is usually skipped. */
+/* Skips the scan of the profiles if the role is in none of them, which is the usual case. */
 static enum errc list_of_role(struct op_context *context, const void *in, void *out_any) {
     struct iam_reply *out = out_any;
     struct iam_resource role;
@@ -96,7 +96,7 @@ const struct op op_iam_delete_instance_profile = IAM_WRITE(
     "DeleteInstanceProfile", "Delete an instance profile that has no role", delete_profile,
     IAM_IN(IAM_PROFILE), ERR_NO_SUCH_ENTITY, ERR_DELETE_CONFLICT, ERR_IAM_LIMIT_EXCEEDED);
 
-/* A role counts its instance profiles, so that it cannot be deleted while it is in one. */
+/* Stores the profile and adds `by` to the role's profile count, which DeleteRole checks. */
 static enum errc save(struct op_context *context, const struct iam_resource *profile,
                       const struct iam_resource *role, int by, struct op_command *ret) {
     role->entry->role->has_instance_profiles = true;

@@ -1,6 +1,7 @@
 /* ListEntitiesForPolicy: lists the groups, users and roles that use a managed policy, each in name
- * order. It scans all of them, a page at a time. A Marker is the kind followed by the last name
- * that was scanned. The name is empty if the scan of that kind has not started. */
+ * order. It scans all entities of the account, a page at a time. The pagination Marker consists of
+ * a prefix for the entity kind and the last name scanned. The name is empty at the start of a
+ * kind. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 #include "model/partition.h"
@@ -70,7 +71,6 @@ static const char *seen_last(const struct iam_request *in, const struct kind *ki
     return name[0] != '\0' ? name : NULL;
 }
 
-/* Lists up to `max` entities of one kind. */
 static enum errc show_kind(struct op_context *context, const struct iam_request *in,
                            const struct kind *kind, size_t max, struct shape_list *ret,
                            const char **ret_marker) {
@@ -86,7 +86,6 @@ static enum errc show_kind(struct op_context *context, const struct iam_request 
     return code;
 }
 
-/* Returns the index of the kind in which the previous page ended. */
 static size_t first_kind(const struct iam_request *in) {
     size_t i = 0;
 

@@ -156,7 +156,8 @@ static enum errc take_source(struct simulation_run *run) {
     return simulation_add_entry(&run->simulation, entry);
 }
 
-/* A CallerArn that differs from PolicySourceArn contributes only its name and account. */
+/* Sets the simulated caller from CallerArn. Unless that equals PolicySourceArn, only the name and
+ * account in the ARN are used: the user's policies and tags are not loaded. */
 static enum errc take_caller(struct simulation_run *run) {
     const char *arn = run->in->caller;
     struct policy_principal principal;
@@ -284,7 +285,8 @@ static enum errc prepare(struct simulation_run *run) {
     return code;
 }
 
-/* Each action is evaluated for every resource, so a page ends early if it takes too long. */
+/* Evaluates one page of actions. Each action is evaluated for every resource, which can be slow, so
+ * the page ends early after LIMIT_SIMULATIONS evaluations or LIMIT_SIMULATION_MS. */
 static enum errc answer(struct simulation_run *run, struct iam_reply *out) {
     const struct iam_request page = {.marker = run->in->marker, .max_items = run->in->max_items};
     const struct world *world = run->context.world;
@@ -323,7 +325,7 @@ static enum errc simulate(struct op_context *context, const void *in, void *out)
         return op_no_memory(context);
     }
     *run = (struct simulation_run){.in = in, .context = *context, .arena = context->arena};
-    run->context.origin = NULL; /* the real request's address and TLS must not count */
+    run->context.origin = NULL; /* keep the real request's IP address and TLS out of conditions */
     /* The simulated caller is anonymous unless the request names one. */
     run->caller = (struct caller){
         .kind = CALLER_NOBODY,

@@ -84,7 +84,7 @@ static void put_matched(struct simulation_run *run, const struct simulated_polic
 }
 
 /* Returns the number of statements that caused the decision, and writes them to `out` unless it is
- * NULL. An Allow in a boundary does not count. */
+ * NULL. An Allow in a permissions boundary is left out, because it grants nothing. */
 static size_t match(struct simulation_run *run, const struct simulated *made, struct matched *out) {
     const int word = word_of(&made->decision);
     const enum policy_effect effect = word == ALLOWED ? POLICY_ALLOW : POLICY_DENY;

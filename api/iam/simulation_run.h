@@ -56,10 +56,10 @@ struct evaluation {
 
 struct simulation_run {
     const struct simulation_asked *in;
-    struct op_context context; /* a copy with the simulated caller */
+    struct op_context context; /* a copy of the request's context, with the simulated caller */
     struct caller caller;
     struct simulation simulation;
-    const char *owner; /* the account of resources whose ARN has none */
+    const char *owner; /* the default account for resource ARNs that name no account */
     struct policy_key *keys;
     const struct policy
         *resource_policies[POLICY_OF_IDENTITY]; /* by policy_use; parsed on demand */
@@ -68,7 +68,7 @@ struct simulation_run {
     struct arena *arena;
 };
 
-/* Parses a policy from the request. `member` names it in the error, ERR_INVALID_INPUT. */
+/* Parses a policy, or fails with ERR_INVALID_INPUT and a message that names `member`. */
 MUSTCHECK enum errc simulation_read_policy(struct simulation_run *run, enum policy_use use,
                                            const char *member, const char *document,
                                            const struct policy **ret);

@@ -79,8 +79,8 @@ const struct op op_iam_create_role = IAM_OP(
                    ERR_IAM_MALFORMED_POLICY, ERR_NO_SUCH_ENTITY),
     .prepare = create_role, .reply = iam_reply_entry);
 
-/* An account from the credentials file has no creation date. Uses the region's creation date
- * instead, or the root key's if the region has none. */
+/* Finds a substitute creation date for an account from the credentials file, which has none. The
+ * substitute is the creation date of the region or, failing that, of the root key. */
 static enum errc read_beginning(struct op_context *context, struct opt_int *ret) {
     Redoubt__Region *region = NULL;
     Redoubt__Root *root = NULL;
@@ -142,9 +142,9 @@ const struct op op_iam_get_role =
     IAM_READ("GetRole", "A role with its trust policy", iam_get, IAM_IN(IAM_ROLE),
              IAM_OUT_ONE("Role", &iam_role_shape), ERR_NO_SUCH_ENTITY);
 
-/* An access key's ciphertext may be bound to its user's name, so the secret is encrypted again.
- * This happens at every region level: a new ciphertext also voids an OWN_SEAL command that was
- * prepared for the former name. */
+/* Re-encrypts an access key's secret for a renamed user, because the ciphertext can be bound to the
+ * user's name. This is done even at feature levels without that binding: changing the ciphertext
+ * invalidates any concurrent re-encryption (OWN_SEAL) that still uses the old name. */
 static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry *key, char *user) {
     ProtobufCBinaryData *stored = &key->access_key->secret;
     struct secret value = {NULL, 0};
@@ -154,7 +154,7 @@ static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry 
 
     key->access_key->user = user;
     if (code == ERR_CRYPTO) {
-        return OK; /* the key is unusable under either name */
+        return OK; /* the secret cannot be decrypted, so the key was already unusable */
     }
     buf_init(&sealed, stored->len);
     code = code == OK ? view_level(context->view, &level) : code;

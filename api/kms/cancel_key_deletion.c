@@ -1,4 +1,4 @@
-/* CancelKeyDeletion: keeps the key, in the state Disabled. */
+/* CancelKeyDeletion: cancels the scheduled deletion of a key and leaves the key disabled. */
 #include "api/kms/op_kms.h"
 
 #define OUT(X) OP_PLAIN(X, STR, key_id, "KeyId")
@@ -30,7 +30,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (key->state != REDOUBT__KEY_STATE__KEY_PENDING_DELETION) {
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is not pending deletion.");
     }
-    if (key->deletion_ms <= context->now_ms) { /* the deletion of its grants may have started */
+    if (key->deletion_ms <= context->now_ms) { /* too late: its grants may already be deleted */
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is being deleted.");
     }
     key->state = REDOUBT__KEY_STATE__KEY_DISABLED;

@@ -26,7 +26,7 @@
     X(STR, token, "GrantToken", F_UNTOLD, 0, SHAPE_NO_MAX, NULL)                                   \
     OP_PLAIN(X, STR, id, "GrantId")
 
-/* Symmetric keys support the first OF_SYMMETRIC operations. */
+/* Only the first OF_SYMMETRIC entries of operations[] are valid for symmetric keys. */
 enum { OF_SYMMETRIC = 11 };
 static const char *const operations[] = {"Decrypt",
                                          "Encrypt",

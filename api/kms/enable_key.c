@@ -1,4 +1,4 @@
-/* EnableKey: a key that was disabled can be used again. */
+/* EnableKey: makes a disabled key usable again. */
 #include "api/kms/op_kms.h"
 
 OP_IN(KMS_KEY_ITSELF)

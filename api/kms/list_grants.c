@@ -46,7 +46,6 @@ static bool add_grant(void *arg, const Redoubt__Grant *grant) {
     return walk->code == OK;
 }
 
-/* Computes the prefix that the ids of all matching grants share, which narrows the scan. */
 static enum errc find_begin(struct op_context *context, const struct in *in,
                             char ret[GRANT_ID + 1]) {
     struct policy_principal principal;

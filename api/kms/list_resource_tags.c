@@ -34,7 +34,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return code;
     }
     for (size_t i = page.from.seq; i < key->n_tags && (tag = kms_page_add(&page)); i++) {
-        /* The record lives as long as the request. */
+        /* The strings need no copy, because `key` lives as long as the request. */
         *tag = (struct kms_tag){.key = key->tags[i]->key, .value = key->tags[i]->value};
     }
     return kms_page_close(&page, &out->tags, &out->next_marker, &out->truncated);

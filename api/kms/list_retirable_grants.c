@@ -22,13 +22,14 @@ const struct op op_kms_list_retirable_grants = {
     .errors = ERRS(ERR_KMS_INVALID_MARKER, ERR_KMS_INVALID_ARN),
 };
 
-/* Policies see the retiring principal as the resource. */
+/* The request is authorized with the retiring principal's ARN as its resource. */
 static enum errc target(struct op_context *context, const void *in, struct op_target *ret) {
     *ret = (struct op_target){.arn = ((const struct in *)in)->retiring};
     return OK;
 }
 
-/* Bounds the scan for one page. A deleted principal of the same name may have many grants. */
+/* The maximum number of grants examined for one page. The scan may have to skip many grants that
+ * belong to a deleted principal with the same name. */
 enum { LOOKS = 1000 };
 
 struct walk {

@@ -49,7 +49,8 @@ enum errc kms_find_principal(struct op_context *context, const char *arn,
                    arn);
 }
 
-/* Shows the ARN, or the unique id if the principal was deleted, even if its name is reused. */
+/* Sets *ret to the principal's ARN. If a principal of the caller's account has been deleted, *ret
+ * is its unique id instead, even if a new principal has the same name. */
 static enum errc show_principal(struct op_context *context, const char *arn, const char *id,
                                 const char **ret) {
     struct policy_principal principal;
@@ -138,7 +139,7 @@ enum errc kms_check_grant_tokens(struct op_context *context, const struct str_li
 
 enum errc kms_open_grants(struct op_context *context, const char *about, struct opt_int limit,
                           const char *marker, struct kms_page *ret) {
-    enum { USUAL = 50, MOST = 100 }; /* each grant costs directory lookups */
+    enum { USUAL = 50, MOST = 100 }; /* small, because each grant needs directory lookups */
 
     limit.value = limit.value < MOST ? limit.value : MOST;
     return kms_page_open(context, about, limit, USUAL, marker, sizeof(struct kms_grant), ret);

@@ -46,7 +46,6 @@ extern const struct str_rule kms_principal_rule;
 MUSTCHECK enum errc kms_find_principal(struct op_context *context, const char *arn,
                                        struct policy_principal *ret, const char **ret_id);
 
-/* Creates a token for the grant. */
 MUSTCHECK enum errc kms_grant_token(struct op_context *context, const struct grant_place *place,
                                     const char **ret);
 /* Fails with ERR_KMS_INVALID_GRANT_TOKEN unless this region issued the token. The grant may no
@@ -61,14 +60,12 @@ const char *kms_write_place(struct op_context *context, const struct grant_place
 /* Parses the result of kms_write_place. Returns false for other text. */
 MUSTCHECK bool kms_read_place(const char *text, struct grant_place *ret);
 
-/* Calls kms_page_open with the page limits for grants. */
 MUSTCHECK enum errc kms_open_grants(struct op_context *context, const char *about,
                                     struct opt_int limit, const char *marker, struct kms_page *ret);
 
 /* Finds a grant of a key in context->account. Error: ERR_KMS_NOT_FOUND. */
 MUSTCHECK enum errc kms_find_grant(struct op_context *context, const char *key_id,
                                    const char *grant_id, Redoubt__Grant **ret);
-/* Builds the command that deletes the grant. */
 MUSTCHECK enum errc kms_end_grant(struct op_context *context, const char *key_id,
                                   const char *grant_id, struct op_command *ret);
 /* Converts a grant to a list entry, copying all strings. there->account must own the key. */

@@ -86,9 +86,9 @@ static const char *principal_of(const struct found *found) {
     return NULL;
 }
 
-/* Treats the grant as a resource of the caller's account, with a policy that allows principal_of().
- * A user or role that the grant names then needs no identity policy. If the principal is the whole
- * account, the account's IAM policies decide. The key policy is ignored. */
+/* Authorizes RetireGrant without the key policy. The target is a resource of the caller's account
+ * with a synthetic policy that allows the result of principal_of(). A user or role named in the
+ * grant thus needs no identity policy. If the result is an account, its IAM policies decide. */
 static enum errc target(struct op_context *context, const void *in_any, struct op_target *ret) {
     const struct in *in = in_any;
     struct found found = {.key = NULL};

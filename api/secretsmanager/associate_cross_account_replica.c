@@ -55,7 +55,7 @@ static enum errc join_policies(struct op_context *context, const Redoubt__Secret
     const char *own = copy->policy;
     const char *other = copy_policy(context, copy);
 
-    *ret = other != NULL ? other : own; /* if it is not a copy, the command is refused later */
+    *ret = other != NULL ? other : own; /* a secret that is not a copy is refused later */
     if (own == NULL || other == NULL) {
         return op_done(context);
     }
@@ -63,8 +63,8 @@ static enum errc join_policies(struct op_context *context, const Redoubt__Secret
     return *ret != NULL ? OK : op_no_memory(context);
 }
 
-/* Authorizes the caller like any cross-account caller, so a denial does not reveal if the copy
- * exists. */
+/* Checks that the copy's policies allow the caller to replicate to it. This is an ordinary
+ * cross-account authorization, so a denial does not reveal whether the copy exists. */
 static enum errc ask_copy(struct op_context *context, const Redoubt__Secret *secret,
                           const char *copy_arn, const Redoubt__Secret **ret) {
     static const char *const by = COPY_SERVICE, *const yes = "true";

@@ -1,5 +1,5 @@
-/* CancelRotateSecret: turns rotation off until the next RotateSecret. The rotation settings stay.
- * So does the AWSPENDING label of an unfinished rotation, whose version the reply names. */
+/* CancelRotateSecret: turns rotation off until the next RotateSecret, but keeps the settings. An
+ * unfinished rotation keeps its AWSPENDING label, and the reply contains that version's id. */
 #include "api/secretsmanager/op_support.h"
 
 #define OUT(X)                                                                                     \

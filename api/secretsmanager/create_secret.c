@@ -43,8 +43,8 @@ const struct op op_secretsmanager_create_secret = {
     .reply = reply,
 };
 
-/* Fails with ERR_CORRUPT if a record with this name exists but cannot be read. Such a record would
- * stop the state machine, and again at every replay, so the command must not be proposed. */
+/* Fails with ERR_CORRUPT if a record with this name exists but cannot be read. The command must
+ * then not be proposed: applying it would halt the state machine, and so would every log replay. */
 static enum errc check_readable(struct op_context *context, const char *name) {
     Redoubt__Secret *secret = NULL;
     enum errc rc = view_secret(context->view, context->account, name, &secret);
@@ -53,7 +53,6 @@ static enum errc check_readable(struct op_context *context, const char *name) {
     return rc == OK ? OK : err_default(context->err, rc);
 }
 
-/* Fills in everything except the value. */
 static enum errc fill(struct op_context *context, const struct in *in,
                       Redoubt__SecretCreate *create) {
     enum errc rc = op_tags_in(context, &in->tags, &create->tags, &create->n_tags);
@@ -68,7 +67,8 @@ static enum errc fill(struct op_context *context, const struct in *in,
                     : rc;
 }
 
-/* Returns the name of a request member that a copy must inherit from its primary, or NULL. */
+/* A cross-account copy inherits these members from its primary, so the request must not set them.
+ * Returns the name of the first one that is set, or NULL. */
 static const char *excess_of(const struct in *in) {
     return in->string != NULL        ? "SecretString"
            : in->binary != NULL      ? "SecretBinary"

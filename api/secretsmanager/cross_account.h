@@ -5,14 +5,15 @@
 
 #include "api/secretsmanager/op_support.h"
 
-/* The name of a copy's second, read-only policy, which lets the primary's account associate the
- * copy. Promoting the copy removes this policy. */
+/* The name of a read-only resource policy that every copy has besides its own. It allows the
+ * primary's account to call AssociateCrossAccountReplica, and is removed when the copy is
+ * promoted. */
 #define COPY_POLICY "cross-account-replication"
-/* Returns that policy's text. Returns NULL if the secret is not a copy, or without memory. */
+/* Returns the text of COPY_POLICY, or NULL if the secret is not a copy or memory runs out. */
 const char *copy_policy(struct op_context *context, const Redoubt__Secret *secret);
 
-/* Parses the ARN of another account's secret in this region. `what` is "primary" or "replica", for
- * the message of ERR_INVALID_PARAMETER. */
+/* Parses the ARN of another account's secret in this region, or fails with ERR_INVALID_PARAMETER.
+ * `what` is "primary" or "replica", and appears in the error message. */
 MUSTCHECK enum errc copy_read_arn(struct op_context *context, const char *text, const char *what,
                                   struct secret_id *ret);
 

@@ -5,22 +5,22 @@
 
 #include <stdatomic.h>
 
-/* The state of a page between the turns of its request. It lives in the arena. */
+/* The scan for one page. It runs in time slices ("turns"), so its state lives in the arena. */
 struct walk {
     struct op_context *context;
     struct list_page page;
     struct next_token_scope scope;
     struct list_cursor cursor;
     size_t shown;
-    size_t arena_end; /* the page is full when the arena's use reaches this */
+    size_t arena_end; /* the page is full once arena->used reaches this value */
     bool is_full;
     bool is_counted; /* this page is counted in n_long_walks */
     uint64_t began_ms;
     enum errc code;
 };
 
-/* The number of pages in progress that need more than one turn. They share one turn's budget, so
- * that many such pages delay other requests little more than a single page does. */
+/* The number of running scans that need more than one turn. LIMIT_LIST_TURN_EFFORT is divided among
+ * them, so that many long scans delay other requests little more than a single scan does. */
 static atomic_uint n_long_walks;
 
 static void uncount(void *arg) {
@@ -33,14 +33,15 @@ static void uncount(void *arg) {
 }
 
 static uint64_t effort_of_turn(const struct walk *walk) {
-    enum { SHARES_MAX = 32 }; /* a shorter turn would spend most of its time seeking */
+    enum { SHARES_MAX = 32 }; /* with smaller shares, a turn would mostly be spent seeking */
     const unsigned shares =
         walk->is_counted ? atomic_load_explicit(&n_long_walks, memory_order_relaxed) : 1;
 
     return LIMIT_LIST_TURN_EFFORT / (shares < SHARES_MAX ? shares : SHARES_MAX);
 }
 
-/* Stops only at a secret beyond the page, so a full page's NextToken has more to return. */
+/* Adds a secret to the page. The scan stops only at the first secret that does not fit, so that a
+ * full page has a NextToken only if more secrets follow. */
 static bool walk_secret(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
 

@@ -21,7 +21,7 @@ typedef enum errc list_page_fn(void *arg, const Redoubt__Secret *secret,
 typedef enum errc list_page_done_fn(void *arg, const char *next_token);
 
 struct list_page {
-    /* These members select what is listed, and bind the NextToken. */
+    /* These members define the query. A NextToken is valid only for the same query. */
     const char *operation;
     struct list_filters filters;
     enum list_order order;

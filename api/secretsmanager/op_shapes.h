@@ -66,8 +66,8 @@ struct op_changed {
     X(STR, key, "Key", F_NONE, 1, LIMIT_EXTERNAL_KEY, NULL)                                        \
     X(STR, value, "Value", F_NONE, 1, LIMIT_EXTERNAL_VALUE, NULL)
 
-/* A secret as DescribeSecret and ListSecrets show it; they differ in the name of one member.
- * op_summary() fills it. */
+/* The metadata of a secret, filled in by op_summary(). `stages_wire` is the name of the one member
+ * that DescribeSecret and ListSecrets call differently. */
 #define OP_SUMMARY(X, stages_wire)                                                                 \
     OP_ARN(X)                                                                                      \
     OP_NAME(X)                                                                                     \
@@ -122,13 +122,11 @@ extern const struct str_rule op_policy_name_rule;
 extern const struct str_rule op_stage_rule;
 extern const struct str_rule op_tag_key_rule;
 
-/* The member that names an existing secret in a request. */
 #define OP_SECRET_ID(X) X(STR, secret_id, "SecretId", F_REQ | F_SECRET_ID, 1, LIMIT_SECRET_ID, NULL)
 
-/* The text of a resource policy. */
 #define OP_POLICY(X)    X(STR, policy, "ResourcePolicy", F_REQ | F_POLICY_QUOTA, 1, LIMIT_POLICY, NULL)
 
-/* The two forms of a value. At most one of them may be given: op_value_pick(). */
+/* The two forms of a secret value. op_value_pick() checks that at most one of them is given. */
 #define OP_VALUE(X)                                                                                \
     X(BLOB, binary, "SecretBinary", F_VALUE_QUOTA, 1, LIMIT_VALUE, NULL)                           \
     X(SECRET, string, "SecretString", F_VALUE_QUOTA, 1, LIMIT_VALUE, NULL)

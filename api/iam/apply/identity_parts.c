@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-/* A part can exceed these limits, because an entry brings along the entries that it refers to. */
+/* Soft limits for one part. An entry is added together with all entries that it refers to, so a
+ * part can exceed them. */
 enum {
     PART_BYTES = LIMIT_IDENTITY_DOCUMENT / 2,
     PART_ENTRIES = LIMIT_DIRECTORY_COMMAND / 4,
@@ -21,7 +22,7 @@ struct splitter {
     json_t *wanted;
     json_t *parts;         /* the result */
     json_t *part;          /* the account's object in the last part; borrowed from `parts` */
-    json_t *added;         /* by section and name, the entries that need not be added again */
+    json_t *added;         /* the set of entries already added, as {section: {name: true}} */
     size_t bytes, entries; /* the size of the last part */
     bool no_memory;
 };
@@ -72,12 +73,12 @@ enum errc identity_parts_check(json_t *document, struct err *err) {
 
 /* --- building parts --- */
 
-/* Takes `value`. */
+/* Takes ownership of `value`. */
 static void put(struct splitter *self, json_t *object, const char *name, json_t *value) {
     self->no_memory = json_object_set_new(object, name, value) != 0 || self->no_memory;
 }
 
-/* Takes `value`. */
+/* Takes ownership of `value`. */
 static void append(struct splitter *self, json_t *array, json_t *value) {
     self->no_memory = json_array_append_new(array, value) != 0 || self->no_memory;
 }
@@ -91,8 +92,9 @@ static bool is_section(const char *name) {
     return i < ARRAY_LEN(sections);
 }
 
-/* Every part repeats the account's name, so that the account also exists in a dry run. A section
- * that is not an object goes into the first part unchanged. */
+/* Starts a new part. Every part repeats the account's own members, such as "name", because a dry
+ * run does not keep the account that an earlier part created. A section that is not a JSON object
+ * cannot be split, so it is copied to the first part. */
 static void begin_part(struct splitter *self) {
     const bool is_first = json_array_size(self->parts) == 0 && self->added != NULL;
     const char *name;

@@ -6,22 +6,25 @@
 
 #include "model/json_text.h"
 
-/* Reads a JSON file, or standard input for "-". Returns the document and its text as a JSON string,
- * both owned; either pointer may be NULL. A syntax error names its line and column. */
+/* Reads a JSON file, or standard input if `path` is "-". *ret_document receives the parsed
+ * document, and *ret_text the unparsed text wrapped in a JSON string. The caller owns both. Pass
+ * NULL for a result that is not needed. The message for a syntax error includes the line and
+ * column. */
 MUSTCHECK enum errc identity_file_read(const char *path, size_t max, json_t **ret_document,
                                        json_t **ret_text, struct err *err);
-/* Checks the top level of a document, which the server does not see when it receives parts. */
+/* Checks that the document's only member is the object "accounts". The client must check this
+ * before splitting, because the server receives only the parts. */
 MUSTCHECK enum errc identity_parts_check(json_t *document, struct err *err);
 
 /* The next two functions return an owned array of documents, or NULL without memory. `wanted` is
  * the account's entry in the whole document. */
 
-/* Returns the parts that create and change entries. With `is_alone` every part repeats the entries
- * that it refers to, because a dry run does not keep the effects of earlier parts. */
+/* Returns the parts that create and change entries. Set `is_alone` for a dry run, which discards
+ * the effects of earlier parts: each part then includes all entries that it refers to. */
 json_t *identity_parts_divide(const char *account, json_t *wanted, bool is_alone);
-/* Returns the parts that delete entries of `existing`, the exported account: the entries that are
- * null in `wanted`, and with `prunes` also those that `wanted` omits. Unless `changes` is NULL, the
- * deletions are appended to it as the server would report them. */
+/* Returns the parts that delete entries. `existing` is an export of the account's current state. An
+ * entry is deleted if it is null in `wanted`, or if `prunes` is set and `wanted` omits it. Unless
+ * `changes` is NULL, each deletion is appended to it in the format of the server's reply. */
 json_t *identity_parts_remove(const char *account, json_t *wanted, const json_t *existing,
                               bool prunes, json_t *changes);
 

@@ -19,9 +19,9 @@ enum { SESSION_SECONDS = 3600, OPERATION = 64 };
 static const struct kind {
     const char *members; /* the members that an entry may have, separated by spaces */
     const char *create;
-    const char *name;      /* the request member for the name in the create operation */
-    const char *name_wire; /* the request member for the name in all other operations */
-    const char *document;  /* the entry's member with the policy that creation requires, or NULL */
+    const char *name;      /* the member for the resource's name in the `create` request */
+    const char *name_wire; /* the member that identifies the resource in all other requests */
+    const char *document;  /* the member that holds a required policy document, or NULL */
     const char *document_wire;
 } kinds[DIRECTORY_KINDS] = {
     [DIRECTORY_USER] = {MEMBERS " groups", "CreateUser", "UserName", "UserName", NULL, NULL},
@@ -42,8 +42,8 @@ struct entry {
     bool is_changed;
 };
 
-/* Runs an IAM operation on the resource. A * in `operation` stands for the resource's kind, so
- * "Tag*" becomes TagUser. Takes `request`, and adds the resource's name to it. */
+/* Runs an IAM operation on the resource. A "*" in `operation` stands for the resource's kind, so
+ * "Tag*" becomes "TagUser". Takes ownership of `request`, and adds the resource's name to it. */
 static enum errc act(struct entry *entry, const char *operation, json_t *request) {
     const struct iam_resource *is = &entry->is;
     const size_t star = strcspn(operation, "*");
@@ -111,7 +111,7 @@ static bool names_key(const json_t *wanted, const char *key) {
     return false;
 }
 
-/* Appends the {"Key", "Value"} pairs to add to `set`, and the keys to delete to `remove`. */
+/* Appends new and changed tags to `set`, and the keys of unwanted tags to `remove`. */
 static enum errc compare_tags(struct entry *entry, const json_t *wanted, json_t *set,
                               json_t *remove) {
     struct identity_steps *steps = entry->steps;
@@ -197,7 +197,7 @@ static enum errc apply_document(struct entry *entry, const json_t *wanted) {
 /* --- permissions of users, groups and roles --- */
 
 /* Converts a policy ARN, or the name of a policy of this account, to the ARN in its stored form.
- * Returns owned, or ERR_NO_SUCH_ENTITY for an unknown name. */
+ * The caller owns *ret. Fails with ERR_NO_SUCH_ENTITY for an unknown name. */
 static enum errc policy_arn(struct identity_steps *steps, const char *text, json_t **ret) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *entry = NULL;
     const char *rest = arn_behind_partition(text);
@@ -346,7 +346,6 @@ static bool has_name(const json_t *names, const char *name) {
     return false;
 }
 
-/* Appends the names of the user's groups to `ret`. */
 static enum errc groups_of(struct entry *entry, json_t *ret) {
     const Redoubt__User *user = entry->is.entry->user;
     enum errc code = OK;
@@ -450,8 +449,9 @@ struct leaving {
     enum errc code;
 };
 
-/* Removes a user from the group, or the role from an instance profile. `before` is the stored
- * entry, which earlier steps of the plan may have changed, so the entry is read again. */
+/* If the user `before` is in the group being deleted, removes it from the group. For a role being
+ * deleted, `before` is an instance profile. Earlier steps of the plan may have changed `before`, so
+ * the entry is read again. */
 static bool let_go(void *arg, const char *name, const Redoubt__DirectoryEntry *before) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *now = NULL;
     struct leaving *leaving = arg;
@@ -544,7 +544,7 @@ static enum errc create(struct identity_steps *steps, const struct kind *kind, c
         identity_put(steps, request, kind->document_wire, text);
     }
     text = json_object_get(wanted, "description");
-    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) { /* IAM cannot set it later. */
+    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) { /* immutable after creation */
         identity_put(steps, request, "Description", json_string(json_string_value(text)));
     }
     return identity_do(steps, kind->create, request);
