@@ -51,8 +51,8 @@ const char *admin_access_narrow(const struct access_question *question,
         return NULL;
     }
     if (op->equals_root && refuses(policies, "iam:*", true, request, decision)) {
-        return "The operation equals root, so it also needs iam:* on every resource, without any "
-               "Deny.";
+        return "The operation equals root: it lets the caller become any account's root user. It "
+               "therefore also needs iam:* on every resource, without any Deny.";
     }
     for (const struct op_effect *effect = op->effects; effect != NULL && effect->action != NULL;
          effect++) {
@@ -60,7 +60,7 @@ const char *admin_access_narrow(const struct access_question *question,
             refuses(policies, effect->action, false, request, decision)) {
             return arena_printf(request->scratch,
                                 "The operation can change any secret of the region, so every Deny "
-                                "of %s refuses it.",
+                                "of %s applies to it, even a Deny for a single secret.",
                                 effect->action);
         }
     }

@@ -11,10 +11,12 @@ bool admin_access_admits(const struct op_context *context, const char *account);
 
 /* Applies two rules to a request for question->op that `decision` has allowed so far:
  *
- * - An operation that equals root needs `iam:*` on every resource, without any Deny.
- * - An operation that can change any secret is refused by any Deny of the equivalent action.
+ * - An operation that lets its caller become any account's root user (op.equals_root) also needs
+ *   `iam:*` on every resource, without any Deny.
+ * - An operation that can change arbitrary secrets is refused if the caller is denied the
+ *   equivalent Secrets Manager action on even one resource.
  *
- * If a rule refuses, the function replaces *decision, and replaces *request by the blanket request
+ * If a rule refuses, the function replaces *decision, and sets *request to the additional request
  * that was refused. It then returns a sentence that explains the rule, in the request's arena.
  * Otherwise it changes nothing and returns NULL. */
 const char *admin_access_narrow(const struct access_question *question,

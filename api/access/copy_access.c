@@ -77,7 +77,7 @@ static enum errc ask_both(struct op_context *context, const Redoubt__Secret *sec
         return err_default(context->err, code);
     }
     if (copy == NULL) {
-        return OK; /* the replication thread handles a missing copy */
+        return OK; /* a missing copy is handled when the change is replicated */
     }
     if (!op_keep(context->arena, copy)) {
         return op_no_memory(context);

@@ -1,6 +1,6 @@
 /* Checks the KMS permissions for copying a secret to another account. Values are decrypted with one
  * key and encrypted with another, so the caller who changes the secret needs permission for both
- * keys (docs/reference/aws.md 4.7). Worker threads and the copier's thread. */
+ * keys (docs/reference/aws.md 4.7). Worker threads and the thread that updates copies. */
 #ifndef API_ACCESS_COPY_ACCESS_H
 #define API_ACCESS_COPY_ACCESS_H
 

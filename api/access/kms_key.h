@@ -26,7 +26,7 @@ bool kms_is_same_key(struct op_context *context, const void *in, const char *tex
 const char *kms_key_arn(struct op_context *context, const char *key_id);
 /* Returns the ARN of an alias. `alias` starts with "alias/". */
 const char *kms_alias_arn(struct op_context *context, const char *alias);
-/* Fails with `code` and a message of the key's ARN and `what`, such as "is pending deletion." */
+/* Fails with `code`. The message is the key's ARN followed by `what`, such as "is disabled." */
 MUSTCHECK enum errc kms_refuse(struct op_context *context, enum errc code, const Redoubt__Key *key,
                                const char *what);
 /* Returns the key's policy, or the default policy if none was set. */

@@ -1,9 +1,9 @@
 /* Finds resource policies that lock everybody out of a secret in this region.
  *
- * A policy written for AWS can mean something else on this server. A Deny unless aws:SourceVpce has
- * some value always applies, because no request has that key. So does a Deny that exempts only
- * roles which do not exist. PutResourcePolicy refuses the worst of these policies, but imports and
- * replication can still introduce them.
+ * A policy written for AWS can mean something else on this server. For example, a Deny that exempts
+ * one VPC endpoint applies to everybody, because no request has the key aws:SourceVpce. So does a
+ * Deny that exempts only nonexistent roles. PutResourcePolicy refuses a policy that locks out its
+ * caller, but imports and replication do not.
  *
  * A Deny is reported only if it certainly applies to every caller. A Deny that depends on the
  * caller's choices, such as its address or TLS, is not reported. One thread at a time. */

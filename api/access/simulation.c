@@ -80,7 +80,7 @@ enum errc simulation_caller(struct op_context *context, const char *arn, struct 
         (principal.kind != PRINCIPAL_ACCOUNT && principal.kind != PRINCIPAL_USER &&
          principal.kind != PRINCIPAL_ROLE)) {
         return err_set(context->err, ERR_INVALID_PARAMETER,
-                       "principal: the ARN of a user, a role or an account's root is expected");
+                       "principal: must be the ARN of a user, a role or an account's root user");
     }
     *ret = (struct caller){.kind = CALLER_ROOT,
                            .access_key_id = "",
@@ -259,7 +259,7 @@ enum errc simulation_decide(struct simulation *simulation, const struct access_q
         return code;
     }
     if (!authorize_principal(context->caller, &ret->caller)) {
-        return err_set(context->err, ERR_INVALID_PARAMETER, "principal: no ARN of a principal");
+        return err_set(context->err, ERR_INVALID_PARAMETER, "principal: not a valid principal ARN");
     }
     ret->caller.has_boundary = simulation->sums.boundary != NULL;
     condition_keys_tell(context, question, simulation->role_arn, &keys);

@@ -106,7 +106,7 @@ static struct policy_key key_of(const struct claim *claims, size_t n, struct are
             key.n += values[key.n] != NULL ? 1 : 0;
         }
         if (key.is_doubtful && key.n == before) {
-            values[key.n++] = ""; /* a claim without values must not drop out of an Allow's check */
+            values[key.n++] = ""; /* an Allow must also hold for a claim without values */
         }
     }
     key.values = values;

@@ -244,7 +244,7 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
     former = provider->keys;
     provider->keys = keys;
-    /* under the lock, so readers see the flag and the keys change together */
+    /* Clear the flag under the lock, so that readers see it change together with the keys. */
     atomic_store(&provider->is_read, false);
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
     web_keys_free(former);
@@ -508,8 +508,8 @@ static enum errc check_audience(const struct believed *believed, const json_t *c
                (json_is_string(audiences) || json_array_size(audiences) > 0)) {
         *ret = json_string_value(party);
     } else if (listed != NULL) {
-        return invalid(err, "Incorrect token audience: the token has the claim azp, which counts "
-                            "instead of aud. Add its value to the provider's client IDs.");
+        return invalid(err, "Incorrect token audience: the claim azp is checked instead of aud. "
+                            "Add the value of azp to the provider's client IDs.");
     }
     return *ret != NULL ? OK : invalid(err, "Incorrect token audience");
 }

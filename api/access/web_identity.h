@@ -34,6 +34,8 @@ struct web_providers;
 MUSTCHECK enum errc web_providers_load(const char *path, struct web_providers **ret,
                                        struct err *err);
 void web_providers_free(struct web_providers *providers); /* accepts NULL */
+/* Adds trust in providers created through IAM, and takes ownership of `issuers`. Must be called
+ * before any token is verified. */
 void web_providers_add_issuers(struct web_providers *providers, struct web_issuers *issuers);
 /* Appends the console's sign-in providers as comma-separated JSON objects. Accepts NULL. */
 void web_providers_write(const struct web_providers *providers, struct buf *out);

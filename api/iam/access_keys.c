@@ -347,9 +347,9 @@ static enum errc target_owner(struct op_context *context, const void *in, struct
                : code;
 }
 
-const struct op op_iam_get_access_key_last_used =
-    IAM_OP("GetAccessKeyLastUsed", "The user of an access key; uses of the key are not recorded",
-           .class = OP_READ, .target = target_owner, .in = IAM_IN(IAM_KEY_ID),
-           .out = IAM_OUT(IAM_ANSWER(STR, name, "UserName", NULL),
-                          IAM_ANSWER(STRUCT, entity, "AccessKeyLastUsed", &last_used_shape)),
-           .errors = ERRS(ERR_NO_SUCH_ENTITY), .read = get_last_used);
+const struct op op_iam_get_access_key_last_used = IAM_OP(
+    "GetAccessKeyLastUsed", "The user who owns an access key; the time of last use is not recorded",
+    .class = OP_READ, .target = target_owner, .in = IAM_IN(IAM_KEY_ID),
+    .out = IAM_OUT(IAM_ANSWER(STR, name, "UserName", NULL),
+                   IAM_ANSWER(STRUCT, entity, "AccessKeyLastUsed", &last_used_shape)),
+    .errors = ERRS(ERR_NO_SUCH_ENTITY), .read = get_last_used);

@@ -122,7 +122,7 @@ static enum errc look(struct op_context *context, const void *in_any, void *out_
 
 const struct op op_iam_list_entities_for_policy = IAM_READ(
     "ListEntitiesForPolicy",
-    "Groups, users and roles that a managed policy is attached to, or is the boundary of", look,
+    "Groups, users and roles that have a managed policy attached or as their boundary", look,
     IAM_IN(IAM_ARN, IAM_WORD(entities, "EntityFilter", &kind_rule), IAM_PATH_PREFIX(&iam_path_rule),
            IAM_USAGE, IAM_PAGE),
     IAM_OUT(IAM_ANSWER(LIST, groups, "PolicyGroups", &iam_group_name_shape),

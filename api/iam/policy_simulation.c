@@ -191,7 +191,8 @@ static enum errc take_owner(struct simulation_run *run) {
         return OK;
     }
     if (!policy_principal_read(run->in->owner, &principal) || principal.kind != PRINCIPAL_ACCOUNT) {
-        return invalid(run, "ResourceOwner must be an account", run->in->owner);
+        return invalid(run, "ResourceOwner must be an account id or the ARN of a root user",
+                       run->in->owner);
     }
     run->owner = arena_strdup(run->arena, principal.account);
     return op_done(&run->context);

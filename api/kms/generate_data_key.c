@@ -34,13 +34,13 @@ OP_READS(in, out)
 
 const struct op op_kms_generate_data_key = {
     READS(kms, "GenerateDataKey", in, out),
-    .summary = "A random data key, as plaintext and encrypted",
+    .summary = "Generate a data key and return it both as plaintext and encrypted",
     .resource = RESOURCE_KEY,
     .errors = ERRORS,
 };
 const struct op op_kms_generate_data_key_without_plaintext = {
     READS(kms, "GenerateDataKeyWithoutPlaintext", sealed_in, sealed_out),
-    .summary = "A random data key, only encrypted",
+    .summary = "Generate a data key and return only its encrypted form",
     .resource = RESOURCE_KEY,
     .errors = ERRORS,
 };

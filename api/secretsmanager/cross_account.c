@@ -58,7 +58,7 @@ enum errc copy_find_primary(struct op_context *context, const char *text,
 
     if (code == OK && strcmp(context->account, context->caller->account) != 0) {
         return err_set(context->err, ERR_INVALID_REQUEST,
-                       "Only the account that owns a secret can replicate it to another one.");
+                       "Only the account that owns a secret can replicate it to another account.");
     }
     return code == OK ? op_check_writable(context, *ret) : code;
 }

@@ -18,7 +18,7 @@ OP_WRITES(in)
 
 const struct op op_secretsmanager_remove_regions_from_replication = {
     WRITES(secretsmanager, "RemoveRegionsFromReplication", in),
-    .summary = "End the replication of a secret to regions and delete its replicas there",
+    .summary = "Stop replicating a secret to the given regions and delete those replicas",
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_REQUEST, ERR_INVALID_PARAMETER,

@@ -191,8 +191,7 @@ static enum errc apply_name(struct identity_steps *steps, const json_t *wanted, 
     }
     if (json_text_characters(name, strlen(name)) > ACCOUNT_NAME) {
         return identity_fail(steps, ERR_MALFORMED,
-                             "The name of an account has at most %d "
-                             "characters.",
+                             "An account name must not be longer than %d characters.",
                              ACCOUNT_NAME);
     }
     identity_leave(steps, place);
