@@ -34,7 +34,7 @@ bool events_sources_read(const char *after, const uint64_t *nodes, size_t n_node
     const char *at = strchr(after, '~');
 
     *ret_n = 0;
-    if (at == NULL) { /* the first page, or the "TIME ID" of a former release */
+    if (at == NULL) { /* the first page, or an older release's "TIME ID" cursor */
         for (; *ret_n < n_nodes && *ret_n < LIMIT_PEERS; (*ret_n)++) {
             ret[*ret_n] = (struct events_source){.node = nodes[*ret_n], .is_asked = true};
             (void)snprintf(ret[*ret_n].cursor, sizeof(ret->cursor), "%s", after);
@@ -74,7 +74,8 @@ static void check_part(struct events_source *source) {
     }
     (void)snprintf(part->reached, sizeof(part->reached), "%.*s", (int)strcspn(part->next, " "),
                    part->next);
-    /* A former release reads from the newest record for each page, and stops after some seconds. */
+    /* A node of an older release rereads its trail from the newest record for each page, and stops
+     * after a few seconds. If its cursor has not advanced, it will never get any further. */
     if (source->cursor[0] != '\0' && strcmp(part->next, source->cursor) >= 0) {
         give_up(source, "the node runs a former release, which cannot read this far back");
     }
@@ -90,7 +91,8 @@ static const char *newest_left(const struct events_source *source) {
     return part->next[0] != '\0' ? part->reached : NULL;
 }
 
-/* If two sources have the same time, the source that has already delivered an event wins. */
+/* Returns the source with the newest remaining record. On a tie, prefers a source that has an event
+ * ready over a source that must first read more of its trail. */
 static struct events_source *newest_source(struct events_source *sources, size_t n) {
     struct events_source *newest = NULL;
 
@@ -106,8 +108,8 @@ static struct events_source *newest_source(struct events_source *sources, size_t
     return newest;
 }
 
-/* Takes events, newest first. The page ends early if a node must read more of its trail before the
- * next event is known. */
+/* Moves events into the page, newest first. The page ends early if the next event could be in a
+ * section of a node's trail that has not been read yet. */
 static void take_events(struct events_source *sources, size_t n, struct events_page *page) {
     size_t bytes = 0;
 

@@ -1,9 +1,10 @@
-/* Merges the parts that a region's nodes contribute into one page of LookupEvents. Does no I/O.
+/* Merges the audit events from a region's nodes into one page of LookupEvents. Does no I/O.
  *
- * The page's "next" is "TIME~NODE=CURSOR,NODE=CURSOR,...", with an entry for each node whose trail
- * was not read to its beginning. A "!" before the cursor means that records of the node were left
- * out, so every later page reports the node too. A node whose cursor is only "!" is not queried
- * again. TIME lets a release up to 0.2.0 continue from the same text. */
+ * The page's "next" cursor has the form "TIME~NODE=CURSOR,NODE=CURSOR,...", with an entry for each
+ * node whose trail was not read to its beginning. A "!" before CURSOR means that some of the node's
+ * records were left out, so that every later page also reports the node as incomplete. A node whose
+ * CURSOR is only "!" is not queried again. The TIME prefix lets releases 0.2.0 and earlier use the
+ * text as a cursor too. */
 #ifndef AUDIT_EVENTS_MERGE_H
 #define AUDIT_EVENTS_MERGE_H
 
@@ -11,7 +12,7 @@
 
 struct events_source {
     uint64_t node;
-    bool is_asked; /* false if an earlier page has given up on the node */
+    bool is_asked; /* false if the node failed on an earlier page and is not queried again */
     char cursor[EVENTS_CURSOR];
     struct events_part part;  /* the caller fills the part, and owns its events */
     char missing[EVENTS_WHY]; /* why records of the node are left out; "" if none are */

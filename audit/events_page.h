@@ -1,5 +1,5 @@
-/* The pages of LookupEvents, and the parts that a region's nodes contribute to a page. Does no I/O.
- * Any thread. */
+/* The pages of LookupEvents. Each node of the region contributes a "part" from its own audit trail,
+ * and the parts are merged into a page. Does no I/O. Any thread. */
 #ifndef AUDIT_EVENTS_PAGE_H
 #define AUDIT_EVENTS_PAGE_H
 
@@ -15,9 +15,9 @@ enum {
     EVENTS_WHY = 160,
 };
 
-/* A cursor into one node's trail is "" for the newest record, or a position in the node's files,
- * which begins with EVENTS_POSITION. Releases up to 0.2.0 know only cursors of the form "TIME ID",
- * which stand for all records that sort before that text. */
+/* A cursor into one node's trail is either "", which starts at the newest record, or
+ * EVENTS_POSITION followed by a position in the node's files. Releases 0.2.0 and earlier use
+ * cursors of the form "TIME ID" instead, which select all records that sort before that text. */
 #define EVENTS_POSITION 'p'
 
 struct event {

@@ -12,7 +12,7 @@
 enum {
     TURN_LINES = 2000,
     TURN_US = 3000,
-    OLDER_LINES = 500, /* a scan by time stops after this many older lines in a row */
+    OLDER_LINES = 500, /* a `by_time` scan ends after this many consecutive too-old lines */
 };
 
 struct events_scan {
@@ -48,7 +48,8 @@ static bool read_position(const char *cursor, struct audit_position *ret) {
     return true;
 }
 
-/* Finds a member that every record has once. This is much cheaper than parsing the record. */
+/* Copies the JSON string that follows `mark` in the line. A substring search is much cheaper than
+ * parsing, and is safe for members that occur exactly once in every record. */
 static bool find_text(const struct audit_line *line, const char *mark, char *out, size_t size) {
     const char *at = memmem(line->text, line->len, mark, strlen(mark));
     const char *text = at != NULL ? at + strlen(mark) : NULL;
@@ -118,8 +119,9 @@ static bool is_beyond_cursor(const struct events_scan *scan, const struct event 
            strcmp(event_time_cursor(event, place), scan->options.cursor) < 0;
 }
 
-/* Returns an event that sorts after all records of the second that the scan has reached. Ids are
- * random, so a part that ends early must leave that whole second to the next page. */
+/* Returns a dummy event that sorts after all records with the same timestamp as the last record
+ * read. Records within one second sort by their random ids and not in file order, so a scan that
+ * stops early must leave that whole second to the next page. */
 static struct event end_of_second(const struct events_scan *scan) {
     struct event end = {.id = "z"};
 
@@ -127,8 +129,8 @@ static struct event end_of_second(const struct events_scan *scan) {
     return end;
 }
 
-/* Returns whether the scan has passed its starting cursor. If the scan stopped earlier, the client
- * would request the same page forever. */
+/* Returns whether the scan has got past the cursor that it started from. The scan must not stop
+ * before then, or the client would request the same page forever. */
 static bool has_advanced(const struct events_scan *scan) {
     const struct event end = end_of_second(scan);
 

@@ -1,10 +1,12 @@
-/* Reads one node's part of a page of LookupEvents from its own trail, in short turns. One thread.
+/* Reads this node's contribution to a page of LookupEvents (a "part") from its audit trail, a few
+ * milliseconds at a time. Use from one thread.
  *
- * The part has the records in the order of the files, and a position in the files as its cursor.
- * So every page continues exactly where the last one ended, whatever the node's clock has done.
+ * Records are returned in reverse file order, and the cursor is a file position. Every page
+ * therefore continues exactly where the previous page ended, even if the node's clock has jumped.
  *
- * Releases up to 0.2.0 merge parts by time and id, and continue with a cursor "TIME ID". A scan
- * `by_time` serves them. It has to skip all newer records again for each page. */
+ * Releases 0.2.0 and earlier instead expect records sorted by time and id, and a cursor of the form
+ * "TIME ID". The option `by_time` selects that mode, which has to skip all newer records again for
+ * each page. */
 #ifndef AUDIT_EVENTS_SCAN_H
 #define AUDIT_EVENTS_SCAN_H
 
@@ -25,8 +27,8 @@ struct events_scan_options {
 struct events_scan *events_scan_new(const struct events_scan_options *options);
 void events_scan_free(struct events_scan *scan); /* accepts NULL */
 
-/* Reads for a few milliseconds, and returns true when the part is complete. If `is_late` is set,
- * the part ends after this turn, provided that its cursor has advanced. */
+/* Reads for a few milliseconds, and returns true when the part is complete. Set `is_late` when time
+ * has run out: the part then ends with this call, provided that its cursor has advanced. */
 MUSTCHECK bool events_scan_turn(struct events_scan *scan, bool is_late);
 /* Moves the complete part to *ret, whose events the caller then owns. */
 void events_scan_take(struct events_scan *scan, struct events_part *ret);

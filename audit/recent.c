@@ -52,7 +52,8 @@ void audit_recent_free(struct audit_recent *recent) {
     free(recent);
 }
 
-/* The inode alone is not enough, because a new file can reuse the inode of a deleted file. */
+/* Identifies a file by its inode and its first line. The inode alone is not enough, because a new
+ * file can reuse the inode of a deleted file. */
 static uint32_t identity_of(int fd, ino_t inode) {
     uint8_t first[4096];
     uint8_t digest[DIGEST_SIZE];
@@ -91,7 +92,6 @@ static bool open_next(struct audit_recent *recent) {
     return false;
 }
 
-/* Prepends the preceding chunk of the file to `text`. */
 static bool read_back(struct audit_recent *recent) {
     const size_t len = recent->start < PIECE ? (size_t)recent->start : PIECE;
     size_t got = 0;

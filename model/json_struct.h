@@ -36,15 +36,15 @@ enum json_kind {
 struct json_struct;
 
 struct json_member {
-    const char *name; /* NULL in a table of one member: the struct is written as a bare value */
+    const char *name; /* NULL for a table's only member, which is then written without an object */
     enum json_kind kind;
     size_t offset, size;
-    bool is_needed; /* always written; missing is ERR_MALFORMED */
+    bool is_needed; /* always written; reading fails with ERR_MALFORMED if it is missing */
     size_t has;     /* the offset of a bool that marks the member as present, or 0 */
     size_t count;   /* the offset of a list's length, a size_t */
     int64_t max;
     const struct json_struct *of;
-    const char *(*word)(unsigned value); /* returns NULL after the last value */
+    const char *(*word)(unsigned value); /* names an enum value; NULL past the last value */
     const char *hint;                    /* describes a valid value, for error messages */
 };
 

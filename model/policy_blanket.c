@@ -9,8 +9,8 @@
 
 enum { SERVICE_ROOM = 64 };
 
-/* How many of the requests that a blanket request stands for are matched by a pattern or
- * element. */
+/* A blanket request stands for a set of requests. This enum says whether a pattern, or a policy
+ * element such as Action, matches none, some or all of that set. */
 enum share { SHARE_NONE, SHARE_SOME, SHARE_ALL };
 
 /* The action of a blanket request. */
@@ -29,7 +29,7 @@ static enum share share_of_action(const char *pattern, const struct blanket *bla
     if (name == NULL || !blanket->is_whole_service) {
         return policy_pattern_matches(pattern, blanket->action, true) ? SHARE_ALL : SHARE_NONE;
     }
-    /* The grammar allows a wildcard in the service only as the whole service. */
+    /* In a valid policy, the service prefix is either exactly "*" or has no wildcard. */
     if (pattern[0] != '*' &&
         ((size_t)(name - pattern) != len || strncasecmp(pattern, blanket->service, len) != 0)) {
         return SHARE_NONE;
@@ -37,7 +37,8 @@ static enum share share_of_action(const char *pattern, const struct blanket *bla
     return name[1 + strspn(name + 1, "*")] == '\0' ? SHARE_ALL : SHARE_SOME;
 }
 
-/* A pattern matches none of the resources only if it names another service without wildcards. */
+/* Errs towards SHARE_SOME: the result is SHARE_NONE only if the pattern's ARN names another service
+ * literally. */
 static enum share share_of_resource(const char *pattern, const struct blanket *blanket) {
     const char *partition = strchr(pattern, ':');
     const char *service = partition != NULL ? strchr(partition + 1, ':') : NULL;
@@ -70,7 +71,8 @@ static enum share share_of_element(const struct policy_texts *patterns, bool is_
     return most == SHARE_ALL ? SHARE_NONE : SHARE_ALL;
 }
 
-/* Returns true if `text` begins with a condition key that depends on the resource or parameters. */
+/* Returns true if `text` begins with a condition key whose value depends on the request's resource
+ * or parameters. */
 static bool key_varies(const char *text, const struct blanket *blanket) {
     static const char *const prefixes[] = {"aws:Resource", "aws:RequestTag/", "aws:TagKeys"};
     const size_t len = strlen(blanket->service);

@@ -31,7 +31,8 @@ static bool selects_original(const char *pattern, const char *from) {
     return policy_pattern_matches(pattern, from, false);
 }
 
-/* `narrows` is true if the policy allows less once these patterns select the copy. */
+/* Replaces the patterns that match the original but not the copy. `narrows` is true if that can
+ * only take permissions away, as in the Resource of a Deny or the NotResource of an Allow. */
 static void retarget_patterns(struct retargeting *retargeting, json_t *patterns, bool narrows) {
     for (size_t i = 0; i < count_of(patterns); i++) {
         json_t *item = item_of(patterns, i);

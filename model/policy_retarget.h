@@ -8,9 +8,9 @@
 
 /* The strings are borrowed. */
 struct retargeting {
-    /* The ARN of the original. If its region and account are not known, this is only the name with
-     * its suffix, as in "app/db-AbCdEf". A pattern may then have meant a replica in another region,
-     * so it is changed only where the change takes rights away. */
+    /* The ARN of the original. If its region and account are unknown, this is only the name and
+     * suffix, as in "app/db-AbCdEf". A pattern that matches the name could then refer to a replica
+     * in another region, so it is replaced only if that takes permissions away. */
     const char *from;
     const char *to; /* the ARN of the copy */
     /* policy_retarget sets the remaining members. */

@@ -11,7 +11,9 @@
 #include <stdint.h>
 
 struct settled {
-    uint64_t join_tokens; /* number of deleted tokens; a used token would have been valid again */
+    /* Join tokens deleted. A token that was used after the backup would otherwise be valid
+     * again. */
+    uint64_t join_tokens;
     /* The numbers of secrets and KMS keys whose recovery window has ended since the backup. The
      * first start would purge them, so their deletion is postponed to SETTLE_WINDOW_DAYS from
      * now. */

@@ -15,7 +15,8 @@
 
 /* --- comparison with the present secret --- */
 
-/* If the request does not carry the version's value, an equal id counts as an equal value. */
+/* Returns whether `present` has the same value as the incoming `version`, whose id is the same. If
+ * the request does not carry the value, the values are assumed to be equal. */
 static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const Redoubt__Version *version) {
     const Redoubt__WireValue *value = plan_find_value(plan, version->id);
@@ -33,8 +34,8 @@ static bool labels_are_equal(const Redoubt__Version *a, const Redoubt__Version *
     return is_equal;
 }
 
-/* An unlabelled version that the source has pruned is no difference, because an import would keep
- * that version. */
+/* Unlabelled versions that exist only in this region are ignored, because an import would leave
+ * them unchanged. */
 static bool versions_are_equal(struct plan *plan) {
     for (size_t i = 0; i < plan->then->n_versions; i++) {
         const Redoubt__Version *version = plan->then->versions[i];
@@ -67,8 +68,8 @@ static bool tags_are_equal(const Redoubt__Secret *a, const Redoubt__Secret *b) {
     return is_equal;
 }
 
-/* Returns whether the present secret is unchanged since its import, and the incoming secret is not
- * older. */
+/* Returns true if this region's secret has not changed since it was imported, and the incoming
+ * secret is at least as new as that import. */
 static bool is_as_imported(const struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
 
@@ -97,9 +98,10 @@ static bool all_labels_are_equal(const Redoubt__Secret *now, const Redoubt__Secr
     return count_labelled(now) == count_labelled(listed);
 }
 
-/* If only ListSecrets was read, an unchanged date stands in for equal values and an equal policy.
- * Labels and tags are still compared, because some services round dates to seconds or do not update
- * them for labels and tags. */
+/* A bare request (`is_bare`) carries only the output of ListSecrets, which has no values and no
+ * policy. These are assumed to be equal if the date of the last change is equal. Labels and tags
+ * are still compared, because some services round that date to seconds, or do not update it when
+ * labels or tags change. */
 static bool matches_source(struct plan *plan) {
     const Redoubt__Secret *now = plan->now, *then = plan->then;
 
@@ -194,7 +196,7 @@ static void choose_key(struct plan *plan) {
     }
 }
 
-/* The memory behind one SecretImport command. */
+/* Holds the memory that one SecretImport command points to. */
 struct making {
     Redoubt__Secret secret;          /* a shallow copy */
     Redoubt__Version *versions;      /* owned, shallow copies */
@@ -288,8 +290,8 @@ static void add_dates(const struct plan *plan, Redoubt__Secret *secret) {
     }
 }
 
-/* Rotation is imported but turned off. Two places that rotate the same database user would lock
- * each other out. */
+/* The rotation settings are imported, but rotation is turned off. If both the source and this
+ * region rotated the same database password, each would invalidate the other's value. */
 static void add_rotation(struct plan *plan, struct making *making) {
     const Redoubt__Rotation *then = plan->then->rotation;
 
@@ -421,8 +423,8 @@ static void put_value(struct plan *plan) {
 
 /* --- the secret --- */
 
-/* The region has a secret with this name. That secret may be the result of an earlier request that
- * carried the first values of the same secret. */
+/* Plans the import if this region already has a secret with the same name. A large secret is sent
+ * in several requests, so an earlier request of this import may have created that secret. */
 static void import_present(struct plan *plan) {
     const bool is_plain = plan->past->is_plain;
 
@@ -445,7 +447,6 @@ static void import_present(struct plan *plan) {
     }
 }
 
-/* Generates the suffix of the ARN if neither the present secret nor the source has one. */
 static void choose_suffix(struct plan *plan, char suffix[LIMIT_ARN_SUFFIX + 1]) {
     uint8_t random[32];
 
@@ -458,8 +459,9 @@ static void choose_suffix(struct plan *plan, char suffix[LIMIT_ARN_SUFFIX + 1]) 
     plan->ref.suffix = suffix;
 }
 
-/* The secret's ARN changes if the region, the account or the suffix differs from the source's. If
- * the policy must follow, plan->then becomes `copy`, which owns only the new policy. */
+/* Adapts the resource policy to the secret's ARN in this region, which may differ from its ARN in
+ * the source. If the policy changes, plan->then is pointed at `copy`, a shallow copy of the secret
+ * that owns only the new policy. */
 static void retarget_policy(struct plan *plan, Redoubt__Secret *copy) {
     const Redoubt__Secret *then = plan->then;
     char from[ARN_MAX];

@@ -138,7 +138,8 @@ static enum errc add_values(struct writing *writing, struct past_place *place, s
     return code;
 }
 
-/* Protobuf decodes concatenated messages as one message with the repeated fields of all. */
+/* Appends `past` as a PastSecrets message with one element. Protobuf decodes concatenated messages
+ * as a single message and joins their repeated fields, so `out` stays one valid list. */
 static enum errc append(struct buf *out, Redoubt__PastSecret *past) {
     Redoubt__PastSecrets list = REDOUBT__PAST_SECRETS__INIT;
     size_t size;

@@ -18,7 +18,7 @@ struct past_source {
     const char *region;
 };
 
-/* Tracks how much of one secret has been written. Starts zeroed. */
+/* Tracks progress through a secret that needs several requests. Must be zeroed initially. */
 struct past_place {
     size_t values;
     bool is_done;

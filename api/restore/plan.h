@@ -16,10 +16,10 @@ struct plan {
     Redoubt__Secret *now;        /* owned: this region's secret with the same name, or NULL */
     Redoubt__SecretRef ref;      /* the secret that the commands change */
     Redoubt__Quotas quotas;
-    const char *kms_key_id; /* the secret's KmsKeyId afterwards; NULL for the default key */
+    const char *kms_key_id; /* the KmsKeyId that the secret will have; NULL for the default key */
     char *key;              /* owned: the resolved KMS key, or NULL before it is needed */
     struct restore_commands *commands;
-    size_t steps; /* counts the commands, also in a dry run */
+    size_t steps; /* the number of commands planned; a dry run counts them too */
     struct restore_row *row;
     enum errc code;
     struct err *err;
@@ -37,7 +37,8 @@ struct plan {
     ((command).ref = &(plan)->ref, (command).has_now_ms = true,                                    \
      (command).now_ms = (plan)->context->now_ms)
 
-/* Loads the present secret, and points `ref` at it, or else at the incoming secret. */
+/* Loads this region's secret into plan->now. plan->ref then identifies that secret, or the incoming
+ * secret if this region has none. */
 void plan_begin(struct plan *plan);
 /* Frees what the plan owns, and returns its error. */
 MUSTCHECK enum errc plan_end(struct plan *plan);
@@ -55,7 +56,7 @@ const Redoubt__WireValue *plan_find_value(const struct plan *plan, const char *v
 /* Returns whether this region's version `present` has the value, by comparing digests. */
 bool plan_holds(struct plan *plan, const Redoubt__Version *present,
                 const Redoubt__WireValue *value);
-/* Resolves plan->kms_key_id into plan->key, unless that is done. */
+/* Resolves plan->kms_key_id into plan->key. Does nothing if plan->key is already set. */
 void plan_resolve_key(struct plan *plan);
 /* Encrypts the value, unless this is a dry run. The result borrows `version_id` and `digest`, and
  * the caller frees its member `sealed`. */
@@ -68,10 +69,10 @@ struct plan_targets {
     Redoubt__ReplicaTarget *ptrs[LIMIT_REPLICAS];
     size_t n;
 };
-/* The list must not be full. It borrows the texts. */
+/* Appends a target, which borrows `region` and `kms_key_id`. The list must not be full. */
 void plan_add_target(struct plan_targets *targets, char *region, char *kms_key_id);
-/* Returns whether the secret has a replication link to the region. A link that has failed counts
- * only with `counts_failed`. */
+/* Returns whether the secret has a replication link to the region. A failed link is ignored unless
+ * `counts_failed` is set. */
 bool plan_has_link(struct plan *plan, const char *region, bool counts_failed);
 
 #endif

@@ -25,8 +25,9 @@ struct past_version {
 
 /* --- versions --- */
 
-/* The digest in the backup depends on the root key of that time, so the value is compared instead
- * whenever the request carries it. */
+/* Returns whether `present` has the same value as the version in the backup. Digests depend on the
+ * root key, which may have changed since the backup. The stored digests are therefore compared only
+ * if the request does not carry the value. */
 static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const struct past_version *past) {
     return plan->code == OK && present->kind == past->version->kind &&
@@ -34,8 +35,8 @@ static bool holds(struct plan *plan, const Redoubt__Version *present,
                                 : version_has_digest(present, &past->version->digest));
 }
 
-/* Derives the id for a version whose own id is taken. The id is deterministic, so that a repeated
- * restore finds the version. */
+/* Derives a new id for a version whose original id now belongs to another value. The new id is
+ * deterministic, so that repeating the restore does not add the version twice. */
 static void write_other_id(const Redoubt__Version *version, char out[LIMIT_TOKEN + 1]) {
     uint8_t digest[DIGEST_SIZE];
 
@@ -141,8 +142,9 @@ static void move_label(struct plan *plan, const char *label, const char *to) {
     plan_add(plan, COMMAND_STAGE_UPDATE, &update.base);
 }
 
-/* AWSCURRENT is restored first, so that no client reads an older value in between. AWSPENDING is
- * removed, because a rotation in progress started from the value that is being replaced. */
+/* AWSCURRENT is restored before the other versions, so that no client reads one of those as the
+ * current value. AWSPENDING is removed, because a rotation in progress is based on the value that
+ * is being replaced. */
 static void restore_current(struct plan *plan) {
     struct past_version *current = plan->current;
     const char *before = stages_find(&plan->stages, STAGE_CURRENT);
@@ -187,8 +189,8 @@ static void restore_versions(struct plan *plan) {
 
 /* --- links --- */
 
-/* Finds the regions to which the secret was replicated in the backup, but is not now. With
- * forces_links, failed links are added again. */
+/* Finds the regions in which the secret had a replica at the time of the backup, but has none now.
+ * If `forces_links` is set, regions whose link has failed are included too. */
 static void find_targets(struct plan *plan, struct plan_targets *ret) {
     ret->n = 0;
     for (size_t i = 0; i < plan->past->n_links && ret->n < LIMIT_REPLICAS; i++) {
@@ -302,8 +304,8 @@ static bool is_set_alike(const Redoubt__Rotation *a, const Redoubt__Rotation *b)
             a->automatically_after_days == b->automatically_after_days);
 }
 
-/* The schedule restarts at the present time. The token is the id of the current version, which
- * keeps the command from starting a rotation. */
+/* Restores the rotation settings, with a schedule that starts now. The command's token is the id of
+ * the current version: a rotation with that token counts as complete, so none is started. */
 static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
     Redoubt__RotationSet set = REDOUBT__ROTATION_SET__INIT;
     Redoubt__Rotation rules = REDOUBT__ROTATION__INIT;
@@ -355,9 +357,9 @@ static bool brings_values(const struct plan *plan) {
     return false;
 }
 
-/* Chooses the KMS key that the secret had in the backup, or the default key if that key cannot
- * encrypt any more. A secret that still has the unusable key and gets no new value keeps the key,
- * because the key's deletion may yet be cancelled. */
+/* Chooses the KMS key that the secret had in the backup, or the default key if that key can no
+ * longer encrypt. If the secret still uses the backup's key and no value needs to be encrypted, the
+ * key is kept even if it is unusable, because its deletion may yet be cancelled. */
 static void choose_key(struct plan *plan) {
     const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
     const char *wanted = kms_key_or_default(plan->then->kms_key_id);
@@ -402,7 +404,7 @@ static void create(struct plan *plan) {
     struct plan_targets targets;
 
     PLAN_COMMAND(plan, create);
-    create.token = plan->ref.suffix; /* a secret without a value accepts any token */
+    create.token = plan->ref.suffix; /* any token will do if there is no value */
     create.description = plan->then->description;
     create.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
     create.type = plan->then->type;
@@ -516,8 +518,8 @@ enum errc restore_plan(const struct restore_context *context, const Redoubt__Pas
     if (plan.code != OK) {
         return plan_end(&plan);
     }
-    /* The secret met the quotas of its time, so only the hard limits apply. Later writes prune old
-     * versions as usual. */
+    /* The quotas may have been higher at the time of the backup, so only their upper bounds are
+     * enforced. Later writes prune old versions as usual. */
     plan.quotas.versions_kept = (uint32_t)quotas_most.versions_kept;
     plan.quotas.labels = (uint32_t)quotas_most.labels;
     plan.quotas.tags = (uint32_t)quotas_most.tags;

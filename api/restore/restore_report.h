@@ -22,7 +22,6 @@ enum restore_outcome {
     RESTORE_LEFT,    /* the secret was a replica, so its primary region must restore it */
     RESTORE_REFUSED, /* `note` says why */
 };
-/* "unchanged", "recreated", ... */
 const char *restore_outcome_name(unsigned outcome);
 
 /* A summary of a secret's versions. It is zeroed if the secret does not exist. */
@@ -34,11 +33,11 @@ struct restore_side {
 struct restore_row {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
-    char suffix[LIMIT_ARN_SUFFIX + 1]; /* ends the ARN of the secret that gets the versions */
+    char suffix[LIMIT_ARN_SUFFIX + 1]; /* the ARN suffix of the secret that is written */
     enum restore_outcome outcome;
     struct restore_side then;
     struct restore_side now; /* the region's secret before the change */
-    bool is_deleted; /* the secret with the former ARN is deleted or scheduled for deletion */
+    bool is_deleted;         /* the region no longer has this ARN, or has scheduled its deletion */
     char note[RESTORE_NOTE]; /* warnings, or the reason for a refusal */
 };
 extern const struct json_struct restore_row_json;

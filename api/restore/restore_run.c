@@ -10,9 +10,9 @@ struct run {
     struct restore_sink *sink;
     struct name_place batch[RESTORE_ROWS]; /* selected secrets of one account */
     size_t n;
-    struct name_place after; /* the scan for the next batch starts after this name */
+    struct name_place after; /* the last name scanned; the next batch starts after it */
     bool is_over;
-    struct restore_row last; /* is not reported yet, because more of its values may follow */
+    struct restore_row last; /* held back, as the next request may continue this secret */
     bool has_last;
 };
 
@@ -53,8 +53,9 @@ static enum errc select_batch(struct run *run, struct err *err) {
     return check_cancelled(run, err);
 }
 
-/* Sends as much of the batch as fits into one request, from the secret *at and its value *place,
- * and advances both. A bare request has no values and changes nothing. */
+/* Sends as much of the batch as fits into one request. *at is the index of the next secret, and
+ * *place is the progress within that secret; both are advanced. With `is_bare`, the request is a
+ * dry run without values. */
 static enum errc send_some(struct run *run, bool is_bare, size_t *at, struct past_place *place,
                            struct err *err) {
     struct buf body;
@@ -108,8 +109,9 @@ static void report_last(struct run *run) {
     }
 }
 
-/* A secret that takes several requests gets a row from each. The first row describes the secret,
- * and the worst row decides the outcome. */
+/* A secret that is split over several requests has a row in each response. The first row is
+ * reported, but a later row overrides its outcome with a refusal, or turns "unchanged" into
+ * "changed". */
 static void take_response(struct run *run, bool continues_last) {
     for (size_t i = 0; i < run->sink->response.n; i++) {
         const struct restore_row *row = &run->sink->response.rows[i];

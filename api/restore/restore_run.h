@@ -1,5 +1,5 @@
-/* Sends selected secrets of a rebuilt state to the running region, in batches. Values go from that
- * state to the sink and nowhere else. One thread. */
+/* Sends selected secrets from a state that was rebuilt from a backup to the running region, in
+ * batches. Secret values are passed only to the restore_sink. Use from one thread. */
 #ifndef API_RESTORE_RESTORE_RUN_H
 #define API_RESTORE_RESTORE_RUN_H
 
@@ -20,8 +20,8 @@ struct restore_sink {
     /* Sends encoded PastSecrets of one account, and fills `response` with a row for each secret. */
     enum errc (*send)(struct restore_sink *sink, const char *account, const struct buf *secrets,
                       bool is_dry_run, struct err *err);
-    /* Takes the final result of one secret. With `has_failed`, the source could not supply the
-     * secret, and row->outcome is meaningless. */
+    /* Receives the final result for one secret. If `has_failed` is set, the secret could not be
+     * read from the source, and row->outcome is meaningless. */
     void (*report)(struct restore_sink *sink, const struct restore_row *row, bool has_failed);
     struct restore_page response;
     bool is_dry_run;

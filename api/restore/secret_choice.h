@@ -17,7 +17,7 @@ struct secret_choice {
      */
     char *const *words;
     size_t n_words;
-    bool *found; /* has an entry for each word: whether a secret has matched it */
+    bool *found; /* found[i] is set once a secret has matched words[i] */
 };
 
 /* Returns ERR_INVALID_PARAMETER for a malformed account, a malformed ARN, or an ARN of another

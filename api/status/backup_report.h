@@ -12,7 +12,7 @@ extern const struct json_struct backup_job_json;    /* struct backup_job */
 /* A summary of struct backup_status. Only the leader of a region with a backup target has one. */
 struct backup_brief {
     bool is_there;     /* if false, the other members are not set */
-    uint64_t lag_ms;   /* all older writes are in the target; UINT64_MAX if unknown */
+    uint64_t lag_ms;   /* writes older than this are backed up; UINT64_MAX if unknown */
     int64_t newest_ms; /* when the newest backup was taken; 0 if no backup is known */
     int64_t proven_ms; /* when the last test restore succeeded; 0 if never */
     bool is_failing;   /* struct backup_status has at least one error */

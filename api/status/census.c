@@ -16,10 +16,10 @@
 
 enum {
     TICK_MS = 1000,
-    ROUND_MS = 15 * 1000, /* the shortest pause between rounds: a usual scrape interval */
+    ROUND_MS = 15 * 1000, /* the minimum pause between rounds (scans of all secrets) */
     ROUND_REST = 200,     /* pause for 200 times a round's duration, to use 0.5% of a core */
-    CHEAP_MS = 100,       /* a request may always repeat a round that was faster than this */
-    REFRESH_REST = 20,    /* a slower round is repeatable after 20 times its duration */
+    CHEAP_MS = 100,       /* a round faster than this may be repeated on request at once */
+    REFRESH_REST = 20,    /* a slower round only after a pause of 20 times its duration */
     POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,
@@ -37,10 +37,10 @@ struct census {
 
     pthread_mutex_t lock; /* protects the members below */
     struct census_result result;
-    uint64_t requested, served; /* tickets */
+    uint64_t requested, served; /* the last ticket issued by census_refresh, and the last served */
     uint64_t refresh_from_ms;
-    struct sample samples[SAMPLES]; /* a ring */
-    size_t n_samples;               /* all samples ever taken */
+    struct sample samples[SAMPLES]; /* a ring buffer */
+    size_t n_samples;               /* the total number taken, including overwritten samples */
 };
 
 struct question {
@@ -112,7 +112,7 @@ static void take_sample(struct census *census) {
 
 uint64_t census_increase(struct census *census, enum census_counter counter, unsigned minutes) {
     const uint64_t now = now_ms(census);
-    int64_t before = 0; /* the value at the start of a process that is younger than the window */
+    int64_t before = 0; /* if no sample is old enough, count from the start of the process */
 
     lock(census);
     for (size_t i = 1; i <= SAMPLES && i <= census->n_samples; i++) {
@@ -201,7 +201,8 @@ static bool count_secret(void *arg, const struct name_place *place, const Redoub
     return ++round->n_in_turn < PRIMARIES_TURN && round->code == OK;
 }
 
-/* Each turn has a view of its own, so that a long scan keeps no old tables on the disk. */
+/* Scans the secrets in chunks of PRIMARIES_TURN. Each chunk uses a new view, because an open view
+ * prevents the storage engine from deleting obsolete table files. */
 static enum errc scan(struct round *round) {
     enum errc code = OK;
 
@@ -255,7 +256,7 @@ static void forget(struct census *census) {
     }
 }
 
-/* Sets the replication gauges from the report that `redoubt status` uses too. */
+/* Sets the replication gauges. They come from the same report as the output of `redoubt status`. */
 static enum errc publish_links(const struct service *service) {
     struct replication_report *report = calloc(1, sizeof(*report));
     enum errc code = report != NULL ? replication_regions_read(service, report) : ERR_NO_MEMORY;
@@ -283,8 +284,9 @@ static enum errc publish_links(const struct service *service) {
 
 /* --- the peers --- */
 
-/* Until a peer answers, its result from the last round stands. A peer that has not heard of a
- * promotion still has the former primary, unless it was deleted meanwhile. */
+/* Sets a provisional result for peer `at`, which is used until the peer answers: its result from
+ * the last round. Each promotion that the peer has not been notified of is assumed to be a
+ * duplicate, because the peer still has the former primary unless a user has deleted it. */
 static void assume_answer(struct round *round, size_t at) {
     const struct census_result *before = &round->census->result; /* only this thread writes it */
     struct census_peer *peer = &round->result.peers[at];
@@ -377,7 +379,7 @@ static void wait_for_answer(struct round *round, struct question *question) {
     }
 }
 
-/* Asks one peer after the other, so that only one copy of the question is in memory. */
+/* Queries the peers one at a time, so that only one copy of the request body is in memory. */
 static void ask_peers(struct round *round) {
     struct census *census = round->census;
 
@@ -425,7 +427,7 @@ static enum errc run_round(struct round *round) {
     return OK;
 }
 
-/* Returns the cost of the round in milliseconds. */
+/* Runs one round, and returns its cost in milliseconds (see round.cost_ms). */
 static uint64_t count_all(struct census *census) {
     struct round *round = calloc(1, sizeof(*round));
     enum errc code = ERR_NO_MEMORY;
@@ -472,7 +474,7 @@ static uint64_t tick(void *arg) {
     }
     lock(census);
     census->refresh_from_ms = refresh_from_ms;
-    /* Requests that came during an expensive round get the result of that round. */
+    /* Refresh requests that arrived during an expensive round are served by that round too. */
     census->served = refresh_from_ms != 0 && census->requested > ticket && is_requested
                          ? census->requested
                          : ticket;

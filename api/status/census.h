@@ -1,10 +1,10 @@
-/* Finds the failures that only a scan of all secrets, or a comparison with the past, can show.
- * `redoubt status` and the metrics report the same results, so they cannot disagree.
+/* A background thread that detects failures which show only in a scan of all secrets, or in the
+ * recent increase of a counter. `redoubt status` and the metrics both report its results.
  *
- * At the leader, a round reads all secrets and asks each peer whether the promoted ones are
- * writable there too (primaries_endpoint.h). The thread rests in proportion to the duration of a
- * round, so a large region has older results and no higher load. Every node also samples some
- * counters, to report how much they have risen recently. Any thread may call the functions. */
+ * On the leader, each scan (a "round") reads all secrets, and asks each peer whether the secrets
+ * that were promoted in this region are writable in the peer too (primaries_endpoint.h). The pause
+ * between rounds is proportional to their duration, so a large region gets older results rather
+ * than a higher load. Every node samples the counters. Any thread may call the functions. */
 #ifndef API_STATUS_CENSUS_H
 #define API_STATUS_CENSUS_H
 
@@ -22,22 +22,24 @@ struct census_peer {
      * has not received, whichever is larger. */
     uint64_t duplicates;
     uint64_t kept;              /* further duplicates, which an administrator chose to keep */
-    char unchecked[CENSUS_WHY]; /* why the number may be wrong; "" if it is right */
+    char unchecked[CENSUS_WHY]; /* why `duplicates` may be wrong; "" if it is exact */
 };
 
 struct census_result {
     int64_t counted_ms; /* wall clock; 0 if no round has succeeded since this node became leader */
-    uint64_t promoted_elsewhere; /* primaries with a successor, which wait for a decision */
+    uint64_t promoted_elsewhere; /* primaries whose replica another region has promoted */
     uint64_t rotations_failing;
-    uint64_t copies_failed; /* copies in other accounts */
-    /* Secrets whose policy denies reads, or only other actions, to everybody (lockout.h). */
+    uint64_t copies_failed; /* failed copies of secrets to other accounts */
+    /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
+     * only other actions to everybody (`partly_locked`). See lockout.h. */
     uint64_t locked, partly_locked;
     char locked_names[CENSUS_NAMES];       /* the first few names, comma-separated */
     struct census_peer peers[LIMIT_PEERS]; /* empty if no secret was promoted in this region */
     size_t n_peers;
 };
 
-/* The counters whose recent increase is known. The sinks are in the order of METRIC_BY_SINK. */
+/* The counters that census_increase supports. CENSUS_SINK_FAILURES is the first of three counters,
+ * one for each audit sink, in the order of METRIC_BY_SINK. */
 enum census_counter {
     CENSUS_LEADER_CHANGES,
     CENSUS_REQUESTS,

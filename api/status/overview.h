@@ -21,15 +21,15 @@ enum {
 struct overview_node_checks {
     bool is_there;                /* false if the node did not report */
     char not_ready[OVERVIEW_WHY]; /* the reason that /readyz gives; "" if the node is ready */
-    uint64_t disk_reserve;        /* bytes */
-    uint64_t emergency_bytes;     /* emergency space now (server/disk_reserve.h) */
-    uint64_t emergency_target;    /* emergency space when the disk has room */
+    uint64_t disk_reserve;        /* writes stop when fewer bytes than this are free */
+    uint64_t emergency_bytes;     /* space preallocated for a full disk (server/disk_reserve.h) */
+    uint64_t emergency_target;    /* the intended size of `emergency_bytes` */
     uint64_t store_errors;
     char refused_certificates[32]; /* comma-separated names */
     bool is_reload_refused;
     char failing_sinks[32];      /* audit sinks that failed in the last minute, comma-separated */
     uint64_t requests, unserved; /* in the last minute */
-    uint64_t unrecorded;         /* requests refused in 5 minutes, for lack of a sink */
+    uint64_t unrecorded;         /* requests refused in the last 5 minutes: no audit sink worked */
     uint64_t records_missed;     /* records that sinks missed in the last 15 minutes */
     uint64_t leader_changes;     /* in the last 15 minutes */
 };
@@ -52,13 +52,13 @@ struct overview_node {
 /* The results of a leader's checks of one peer. */
 struct overview_peer {
     char region[LIMIT_REGION_NAME + 1];
-    int64_t differences; /* replicas that need a decision; -1 if no comparison has ended */
+    int64_t differences; /* replicas that differ from their primary; -1 if not compared yet */
     uint64_t duplicates; /* promoted secrets that are writable in the peer too */
     uint64_t kept;       /* further duplicates, which an administrator chose to keep */
-    char duplicates_unchecked[OVERVIEW_WHY]; /* why the numbers may be wrong; "": they are right */
+    char duplicates_unchecked[OVERVIEW_WHY]; /* why the counts may be wrong; "" if they are exact */
     bool is_cloud;                           /* the peer is AWS Secrets Manager */
     int64_t cloud_seen_ms;  /* AWS's changes up to this time have arrived; 0: none; -1: unknown */
-    int64_t cloud_delay_ms; /* the delay that the polling settings make normal */
+    int64_t cloud_delay_ms; /* the delay to expect, given the polling settings */
 };
 
 /* Facts that only a region's leader reports. Releases up to 0.2.0 report none of them. */
@@ -66,14 +66,14 @@ struct overview_checks {
     bool is_there;      /* false if the leader did not report */
     int64_t counted_ms; /* when the secrets were counted; 0 if they were not */
     uint64_t promoted_elsewhere, rotations_failing, copies_failed;
-    uint64_t locked, partly_locked;  /* secrets; see struct census_result */
-    char locked_names[OVERVIEW_WHY]; /* "" in the answer to another region */
+    uint64_t locked, partly_locked;  /* numbers of secrets; see struct census_result */
+    char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */
-    bool copies_identities;  /* the home of the identities is another region */
-    int64_t identity_age_ms; /* -1 if this leader has never reached the home */
+    bool copies_identities;  /* this region copies its IAM identities from a home region */
+    int64_t identity_age_ms; /* age of that copy; -1 if this leader has never reached the home */
     bool has_backup_target;
-    bool is_backup_known;    /* the target has listed its backups */
+    bool is_backup_known;    /* the list of backups has been read from the target */
     int64_t first_backup_ms; /* the time of the oldest backup in the target */
     int64_t backup_interval_ms, verify_interval_ms;
     struct overview_peer peers[LIMIT_PEERS];
@@ -107,10 +107,9 @@ enum problem_kind {
 /* Returns the static name of the kind in the JSON. */
 const char *problem_kind_name(enum problem_kind kind);
 
-/* A problem or a notice. */
 struct overview_problem {
-    char kind[32];  /* a name of overview_problems.def; a later release may know more */
-    bool is_urgent; /* something is not served, or can be lost */
+    char kind[32];  /* a name from overview_problems.def; later releases may add names */
+    bool is_urgent; /* requests are failing, or data could be lost */
     char region[LIMIT_REGION_NAME + 1];
     uint64_t node; /* 0 if the problem concerns the whole region */
     char what[OVERVIEW_SENTENCE];
@@ -118,7 +117,7 @@ struct overview_problem {
 };
 
 struct overview {
-    char region[LIMIT_REGION_NAME + 1]; /* the region that was asked */
+    char region[LIMIT_REGION_NAME + 1]; /* the region that produced this overview */
     int64_t now_ms;
     bool is_dev;                     /* `redoubt dev` runs the node, so faults can be injected */
     struct overview_region *regions; /* owned; sorted by name */
@@ -126,7 +125,7 @@ struct overview {
     struct overview_problem *problems; /* owned; urgent problems come first */
     size_t n_problems;
     uint64_t n_omitted;               /* problems for which the list had no room */
-    struct overview_problem *notices; /* owned: hints that are no failures */
+    struct overview_problem *notices; /* owned: findings that are only informational */
     size_t n_notices;
     bool has_notices; /* false in the answer of a release up to 0.2.0 */
 };
@@ -140,7 +139,7 @@ const char *overview_node_host(const struct overview_node *node, char out[LIMIT_
 /* Returns "ID (HOST)", or only the id if the host is unknown. */
 const char *overview_node_name(const struct overview_node *node, char out[OVERVIEW_NODE_NAME]);
 
-/* Fills `problems` and `notices` from the regions. ERR_NO_MEMORY. */
+/* Evaluates `regions`, and fills in `problems` and `notices`. Can fail with ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_judge(struct overview *overview);
 
 #endif

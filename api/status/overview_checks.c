@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { REFRESH_MS = 1200 }; /* well below the timeout of the regions that ask for the results */
+/* The maximum wait for fresh results. It must be well below the timeout with which other regions
+ * request this region's status. */
+enum { REFRESH_MS = 1200 };
 
 static struct census *census_of(const struct service *service) {
     return service->telemetry != NULL ? service->telemetry->census : NULL;
@@ -80,8 +82,9 @@ void overview_refresh_begin(const struct service *service, struct overview_refre
     }
 }
 
-/* On request, the leader compares its replicas in a peer again if there is no result yet, or if the
- * last result had differences. */
+/* Returns true while the refresh must wait for a comparison of the replicas in the peer with metric
+ * slot `place`. A refresh triggers a new comparison only if there is no result yet, or if the last
+ * comparison found differences. */
 static bool awaits_comparison(const struct service *service, const struct overview_refresh *refresh,
                               unsigned place) {
     const int64_t open = metric_now_at(METRIC_COMPARE_OPEN, place, -1);
@@ -108,7 +111,7 @@ bool overview_refresh_is_over(const struct service *service,
             return false;
         }
     }
-    /* A new leader counts the overdue rotations within a second. */
+    /* Also wait for the count of overdue rotations, which a new leader has within a second. */
     return census_is_done(census, refresh->ticket) &&
            (metric_now(METRIC_ROTATIONS_OVERDUE, -1) >= 0 || keyring_is_sealed(service->keyring));
 }

@@ -10,10 +10,10 @@
 void overview_node_checks_read(const struct service *service, const struct node_status *status,
                                struct overview_node_checks *ret);
 
-/* A request to the leader's background checks for new results. */
+/* A pending request that the leader's background checks produce fresh results. */
 struct overview_refresh {
     uint64_t ticket;                  /* from census_refresh */
-    int64_t comparisons[LIMIT_PEERS]; /* finished comparisons of each peer, by metric slot */
+    int64_t comparisons[LIMIT_PEERS]; /* comparisons finished before the request, by peer slot */
     uint64_t until_ms;                /* monotonic; after this time the older results are used */
 };
 void overview_refresh_begin(const struct service *service, struct overview_refresh *ret);
@@ -21,7 +21,8 @@ void overview_refresh_begin(const struct service *service, struct overview_refre
 bool overview_refresh_is_over(const struct service *service,
                               const struct overview_refresh *refresh);
 
-/* Fills `checks` of the leader's own region, whose `others` are filled already. ERR_NO_MEMORY. */
+/* Fills in region->checks for the leader's own region. The caller must have filled in
+ * region->others. Can fail with ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_region_checks_read(const struct service *service,
                                                 struct overview_region *region);
 

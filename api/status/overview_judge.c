@@ -1,4 +1,4 @@
-/* Lists the findings, and evaluates the nodes, backups and secrets of each region. */
+/* Builds the lists of problems and notices, and checks each region's nodes, backups and secrets. */
 #include "api/status/overview_judge.h"
 
 #include "base/print.h"
@@ -17,9 +17,9 @@ enum {
     FIRST_VERIFICATION_MS = 60 * MINUTE_MS, /* counted from the first backup */
     LOW_DISK_SHARE = 10,                    /* a disk is low if less than a tenth is free */
     LOW_DISK_RESERVES = 3, /* a disk is also low if less than three times its reserve is free */
-    LEADER_CHANGES = 5,    /* the most that are normal in 15 minutes */
+    LEADER_CHANGES = 5,    /* more changes than this in 15 minutes are a problem */
     UNSERVED_SHARE = 20,   /* at most one request in 20 may fail */
-    UNSERVED_MIN = 10,     /* fewer failures are the normal cost of an election */
+    UNSERVED_MIN = 10,     /* ignore fewer failed requests: an election can cause them */
 };
 
 enum severity { SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_URGENT };
@@ -39,7 +39,8 @@ const char *problem_kind_name(enum problem_kind kind) {
 
 /* --- findings --- */
 
-/* Urgent problems come first. If the list is full, the last problem is only counted. */
+/* Inserts the problem, keeping urgent problems first. If the list overflows, its last entry is
+ * dropped and counted in `n_omitted`. */
 static void insert_problem(struct overview *overview, const struct overview_problem *problem) {
     size_t at = overview->n_problems;
 
@@ -96,7 +97,8 @@ static bool lacks_quorum(const struct judge *judge) {
     return judge->region->leader == 0 && judge->working <= judge->voters / 2;
 }
 
-/* Extends the problem of a node that cannot vote, if the region has no voter to spare. */
+/* Call this after reporting a node that cannot vote. If losing one more voter would cost the region
+ * its quorum, the problem becomes urgent and says so. */
 static void explain_quorum(struct judge *judge, const struct overview_node *node) {
     if (node->is_voter && judge->region->leader != 0 && judge->working == judge->voters / 2 + 1) {
         judge->draft.is_urgent = true;
@@ -151,7 +153,7 @@ static void judge_disk(struct judge *judge, const struct overview_node *node) {
     ADVISE(judge, "Free space on the disk that holds the node's data folder.");
 }
 
-/* Must follow judge_disk directly, because it may extend the problem of a full disk. */
+/* Must be called right after judge_disk, because it may append to the "disk full" problem. */
 static void judge_audit(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
     const bool has_failed = checks->failing_sinks[0] != '\0';
@@ -190,7 +192,7 @@ static bool is_failure_explained(const struct judge *judge, const struct overvie
 static void judge_node_checks(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
 
-    /* If the region's own checks are missing, one problem covers all of its nodes. */
+    /* If the leader's checks are missing too, that is reported once for the whole region. */
     if (!checks->is_there && judge->region->checks.is_there) {
         const bool is_older = node->version[0] != '\0';
         REPORT(judge, PROBLEM_UNCHECKED,
@@ -224,7 +226,7 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
 
 static void judge_node(struct judge *judge, const struct overview_node *node) {
     if (!node->answers) {
-        if (!node->is_voter || !lacks_quorum(judge)) { /* else judge_leadership names the node */
+        if (!node->is_voter || !lacks_quorum(judge)) { /* otherwise see judge_leadership */
             REPORT(judge, PROBLEM_NODE_DOWN, "The node does not answer (%s).", node->address);
             explain_quorum(judge, node);
             ADVISE(judge,
@@ -325,7 +327,8 @@ static void judge_group(struct judge *judge) {
 
 /* --- backups --- */
 
-/* With `is_failing`, the draft is the problem of the failing backups, which explains the ages. */
+/* Reports an overdue backup or test restore. If `is_failing` is set, the caller has just reported
+ * that backups are failing, and the findings are appended to that problem. */
 static void judge_backup_ages(struct judge *judge, bool is_failing) {
     const struct backup_brief *backup = &judge->region->backup;
     const struct overview_checks *checks = &judge->region->checks;

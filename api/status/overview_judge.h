@@ -1,8 +1,8 @@
-/* Shared by the two files that implement overview_judge.
+/* Declarations shared by overview_judge.c and overview_judge_peers.c.
  *
- * One cause gives one problem. A failure that follows from a reported cause, and ends with it, is a
- * further sentence of that cause's problem. A failure that needs its own repair is its own problem.
- */
+ * Each root cause is reported as one problem. A failure that goes away when its cause is fixed is
+ * appended to the description of that cause. A failure that needs a separate fix is reported as a
+ * separate problem. */
 #ifndef API_STATUS_OVERVIEW_JUDGE_H
 #define API_STATUS_OVERVIEW_JUDGE_H
 
@@ -29,7 +29,8 @@ void judge_append(char text[OVERVIEW_SENTENCE], const char *fmt, ...) PRINTF_LIK
 #define ADVISE(judge, ...)       judge_append((judge)->draft.fix, __VA_ARGS__)
 
 bool judge_has_sealed_leader(const struct overview_region *region);
-/* Extends the problem that puts the region out of service by its effects on the peers. */
+/* Call this after reporting that the region is out of service. Appends the consequences for its
+ * peers to the description of that problem. */
 void judge_explain_effects(struct judge *judge);
 void judge_peers(struct judge *judge);
 /* Reports a region that does not answer. */

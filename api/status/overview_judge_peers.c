@@ -60,8 +60,9 @@ static bool has_stale_identities(const struct overview_checks *checks) {
            (checks->identity_age_ms < 0 || checks->identity_age_ms > IDENTITIES_STALE_MS);
 }
 
-/* No region names the home of its identities. But if all peers of `region` except one copy their
- * identities too, that peer is the home. Returns the home if it is out of service, or NULL. */
+/* Returns the region from which `region` copies its identities (the home) if the home is out of
+ * service, and NULL otherwise. Status reports do not name the home, so it is inferred: it is the
+ * only peer that does not copy identities itself. */
 static const struct overview_region *find_failed_home(const struct overview *overview,
                                                       const struct overview_region *region) {
     const struct overview_region *home = NULL;
@@ -233,8 +234,9 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
         ADVISE(judge, "Remove the cause. Waiting changes are then sent automatically.");
         return;
     }
-    /* judge_silence reports a peer that the asked region cannot reach. A connection that is broken
-     * in both directions is reported for the region whose name sorts first. */
+    /* Avoid reporting an outage twice. A peer that is out of service, or that the region producing
+     * this overview cannot reach, has a problem of its own. A connection that is broken in both
+     * directions is reported only for the region whose name sorts first. */
     if (is_out_of_service(peer) ||
         (peer != NULL && peer->reached_by[0] != '\0' &&
          strcmp(own, judge->overview->region) == 0) ||
@@ -297,7 +299,7 @@ void judge_peers(struct judge *judge) {
     }
 }
 
-/* A promotion is advised only if no other region reaches the silent one. */
+/* Advises a promotion only if no other region can reach the region either. */
 void judge_silence(struct judge *judge) {
     const struct overview *overview = judge->overview;
     const struct overview_region *region = judge->region;

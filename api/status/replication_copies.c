@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { ROWS_MAX = 4096 }; /* counting stops at this many failed, or waiting, copies */
+enum { ROWS_MAX = 4096 }; /* the cap on the counts of failed and of waiting copies */
 
 struct walk {
     const struct view *view;

@@ -20,8 +20,8 @@ struct replication_region {
     char region[LIMIT_REGION_NAME + 1];
     bool is_peer;
     bool is_paused;
-    /* Either region may have gone back in time, so the replicas are being verified. No link is
-     * InSync meanwhile. */
+    /* One of the two regions may have been restored to an earlier state, so the replicas are being
+     * verified. No link is InSync meanwhile. */
     bool is_unconfirmed;
     uint64_t waiting; /* secrets and removals that the region has not acknowledged yet */
     uint64_t failed;  /* secrets whose replication has failed and needs an operator */
@@ -53,7 +53,8 @@ struct replication_link {
     char message[LINK_MESSAGE + 1]; /* StatusMessage of the API */
     uint64_t acked, revision;       /* the revisions of the replica and of the primary */
     int64_t lag_ms; /* the age of the oldest unsent change, or of the failure; else 0 */
-    /* These are copied from the region if the link is InProgress during an outage. */
+    /* If the link is InProgress during an outage, the next two members are copied from its struct
+     * replication_region. */
     char error[REPLICATION_ERROR + 1];
     int64_t retry_ms;
 };
@@ -75,7 +76,7 @@ struct replication_report {
     size_t n_regions;
     struct replication_link links[REPLICATION_LINKS]; /* the worst first */
     size_t n_links;
-    uint64_t copies_waiting, copies_failed;            /* set with `links`; counted up to 4096 */
+    uint64_t copies_waiting, copies_failed;            /* capped at 4096; set along with `links` */
     struct replication_copy copies[REPLICATION_LINKS]; /* failed copies come first */
     size_t n_copies;
     struct replication_unreadable unreadable[REPLICATION_LINKS]; /* may be incomplete */
@@ -88,7 +89,8 @@ extern const struct json_struct replication_region_json;
 extern const struct json_struct replication_json; /* struct replication_report */
 
 struct service;
-/* Reports for each other region which changes wait for it. *ret is too large for the stack. */
+/* Fills in a report with the state of replication to every other region, but without individual
+ * links. Allocate *ret on the heap: it is too large for the stack. */
 MUSTCHECK enum errc replication_regions_read(const struct service *service,
                                              struct replication_report *ret);
 

@@ -115,7 +115,7 @@ static void write_place(const struct due *due, char out[ROTATION_PLACE_TEXT + 1]
                    due->due_ms, due->account, due->name);
 }
 
-/* Cuts `text` apart, because *ret borrows from it. */
+/* Parses a cursor. Modifies `text` in place, and *ret points into it. */
 static bool read_place(char *text, struct due *ret) {
     char *end;
 

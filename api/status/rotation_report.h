@@ -19,9 +19,8 @@ enum rotation_state {
     ROTATION_IS_DUE,       /* the rotation is due, but has not begun */
     ROTATION_IS_OVERDUE,   /* the rotation has not begun, and should have ended by now */
     ROTATION_IS_RUNNING,
-    /* An attempt has failed and there will be others, or the rotation is paused. A pause is no
-     * state of its own, because the programs of former releases refuse a state that they do not
-     * know. */
+    /* An attempt has failed and will be retried, or the rotation is paused. There is no separate
+     * state for a pause, because clients of older releases reject unknown states. */
     ROTATION_IS_FAILING,
 };
 /* Returns a static string, or NULL if there is no such state. */
@@ -29,7 +28,7 @@ const char *rotation_state_name(unsigned state);
 
 /* One rotation, with all its attempts. */
 struct rotation_entry {
-    char token[LIMIT_TOKEN + 1]; /* the id of its version; "" if there is no rotation */
+    char token[LIMIT_TOKEN + 1]; /* the id of the new version; "" if there is no rotation */
     bool is_test;
     int64_t began_ms;
     int64_t ended_ms;
@@ -46,10 +45,11 @@ struct rotation_row {
     int64_t last_ms; /* the end of the last successful rotation */
     int64_t next_ms; /* the deadline of the next rotation */
     int64_t due_ms;  /* when the next attempt starts automatically */
-    /* The version that has AWSPENDING although no rotation is running, or "". It blocks other
-     * rotations until the schedule continues with it. */
+    /* The id of a version that has AWSPENDING although no rotation is running, or "". No other
+     * rotation can start until the next scheduled rotation has resumed with this version. */
     char left[LIMIT_TOKEN + 1];
-    char promoted_in[SUCCESSORS_TEXT]; /* regions whose promotions pause the rotation; "": none */
+    /* Regions that have promoted their replica of the secret, which pauses rotation; "" if none. */
+    char promoted_in[SUCCESSORS_TEXT];
     struct rotation_entry run;
 };
 

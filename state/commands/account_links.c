@@ -63,7 +63,8 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
         return;
     }
     if (leave != NULL && leave->generation != link->generation) {
-        /* the link was created after the permission check, and creating it authorized the copy */
+        /* The permission check in `leave` predates this link. Ignore it, because creating the link
+         * has authorized the copy. */
         leave = NULL;
     }
     link->has_revision = true;

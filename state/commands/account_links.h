@@ -14,12 +14,14 @@
 
 /* Refuses a change to a copy, because a copy is read-only. */
 void refuse_copy(Redoubt__Result *result);
-/* A secret that has a copy cannot be deleted. Returns true and sets the refusal in `result`. */
+/* Returns true and sets the refusal in `result` if the secret has a copy, which prevents
+ * deletion. */
 bool account_link_refuses_deletion(const struct apply_context *context, const char *account,
                                    const Redoubt__Secret *secret, Redoubt__Result *result);
 
 /* Call this before storing a secret with a new revision. If the change affects the copy, the copy
- * is marked as pending, or as failed if context->copy_leave holds a refusal. */
+ * is marked as pending. It is marked as failed instead if the permission check for the copy
+ * (context->copy_leave) was refused. */
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Secret *secret);
 

@@ -38,15 +38,17 @@ static bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id) {
     return false;
 }
 
-/* Returns true if the message comes from an incarnation that the sender is known to have left. */
+/* Returns true if the message comes from an incarnation of the sender that is known to have
+ * ended. */
 static bool is_overtaken(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && lives_include(contact->lives, contact->n_lives - 1,
                                                  present_of(standing->lives, standing->n_lives));
 }
 
-/* Returns true if the sender's history lacks the last incarnation that this region heard from. The
- * sender was then restored, but the order is unknown: the message may come from the restored
- * region, or be a delayed message from the history that the restore discarded. */
+/* Returns true if the sender's list of incarnations lacks the last one that this region heard from.
+ * That means that the sender was restored from a backup. It does not show which history is current:
+ * the message may come from the restored region, or be a delayed message from before the
+ * restore. */
 static bool is_strange(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && !lives_include(standing->lives, standing->n_lives,
                                                   present_of(contact->lives, contact->n_lives));
@@ -73,7 +75,8 @@ static bool is_doubtful(struct txn *txn, const struct apply_context *context,
     }
     lives = state_lives(txn);
     contact->has_question = true;
-    contact->question = (lives_present(lives) ^ context->seq) | 1; /* unique to this incarnation */
+    /* A nonzero value that no other incarnation of this region would choose. */
+    contact->question = (lives_present(lives) ^ context->seq) | 1;
     return true;
 }
 
@@ -96,9 +99,10 @@ static void moment_clear(Redoubt__Moment **field) {
     *field = NULL;
 }
 
-/* Checks that this region's state still includes `seen`, the newest log position that the peer has
- * seen of it. If not, this region was restored and must compare its links. A peer that has seen the
- * current incarnation is confirmed, because it now rejects messages from earlier incarnations. */
+/* `seen` is the newest position in this region's log that the peer has seen. If this region's
+ * history lacks that position, this region was restored from a backup and must compare its secrets
+ * with their replicas in the peer. If the position is in the current incarnation, the peer is
+ * marked as confirmed, because it now rejects messages from earlier incarnations. */
 static void judge_own(const struct apply_context *context, const Redoubt__Lives *lives,
                       const Redoubt__Moment *seen, Redoubt__Contact *contact) {
     if (seen != NULL && !lives_have(lives == NULL ? NULL : lives->items,
@@ -117,8 +121,10 @@ static void judge_own(const struct apply_context *context, const Redoubt__Lives 
     }
 }
 
-/* Checks whether the peer was restored to a point before the log position that this region has seen
- * of it. If so, contact->seen is kept until the peer reports that position as lost. */
+/* contact->seen is the newest position in the peer's log that this region has seen. If the peer's
+ * history lacks that position, the peer was restored from a backup and the replicas must be
+ * compared. contact->seen then does not advance until the peer acknowledges that it lost that
+ * position. */
 static void judge_other(const struct apply_context *context, const Redoubt__Standing *standing,
                         Redoubt__Contact *contact) {
     uint64_t present = present_of(standing->lives, standing->n_lives);
@@ -201,7 +207,7 @@ static void trust(struct txn *txn, const struct apply_context *context, const ch
     }
     contact->has_question = false;
     contact->question = 0;
-    if (contact->n_lives > 0) { /* the peer was restored to a state without incarnations */
+    if (contact->n_lives > 0) { /* the peer was restored from a backup that predates incarnations */
         contact->has_compare = true;
         contact->compare = context->seq;
         forget_lives(contact);

@@ -1,4 +1,5 @@
-/* Tracks what this region and a peer region know about each other's incarnations ("lives"). See
+/* Tracks what this region and a peer region know about each other's incarnations ("lives", see
+ * lives.h). Every message between them has an incarnation header (Redoubt__Standing). See
  * replication/PROTOCOL.md, "When a region goes back in time". Raft thread. */
 #ifndef STATE_COMMANDS_CONTACT_H
 #define STATE_COMMANDS_CONTACT_H

@@ -19,7 +19,7 @@ static bool whole_ref_is_valid(const Redoubt__SecretRef *ref) {
 }
 
 /* COPY_CREATE is requested by the copy's owner. It does not check that the primary exists, because
- * that would reveal the secrets of another account to anybody who may create secrets. */
+ * anybody who may create secrets could then probe for the secrets of other accounts. */
 
 static bool origin_is_valid(const Redoubt__AccountOrigin *origin, const char *account) {
     return origin != NULL && account_is_valid(origin->account) &&
@@ -67,7 +67,8 @@ static bool is_made_for(const Redoubt__Secret *copy, const Redoubt__SecretRef *p
            strcmp(origin->name, primary->name) == 0 && strcmp(origin->suffix, suffix) == 0;
 }
 
-/* Refuses a second copy. A promoted (detached) copy counts until it is disassociated. */
+/* Refuses to add a second copy. A copy that was promoted (detached) still occupies the secret's
+ * only slot until it is disassociated. */
 static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *result) {
     if (link->detached) {
         refuse(result, ERR_INVALID_REQUEST,
@@ -220,7 +221,8 @@ static bool copy_become(struct txn *txn, const struct apply_context *context, co
     shipped->versions = versions;
     shipped->n_versions = n_versions;
     secret_raise_revision(txn, context, account, copy);
-    if (copy->revision < put->revision) { /* the copied versions carry the primary's revisions */
+    if (copy->revision < put->revision) { /* The copied versions keep the primary's revision
+                                             numbers, which must not exceed the copy's. */
         copy->revision = put->revision;
     }
     txn_put_secret(txn, account, copy);

@@ -7,7 +7,7 @@ bool command_makes_room(uint16_t type) {
     return type == COMMAND_SECRET_DELETE || type == COMMAND_SECRET_PURGE ||
            type == COMMAND_VERSIONS_PRUNE || type == COMMAND_KEY_PURGE ||
            type == COMMAND_GRANT_DELETE || type == COMMAND_OVERWRITTEN_PURGE ||
-           /* a secret's replicas must be removed before its deletion */
+           /* removing replicas is a prerequisite for deleting a secret */
            type == COMMAND_LINKS_REMOVE;
 }
 

@@ -1,4 +1,5 @@
-/* Commands that change the identity directory, or copy it from its home region. */
+/* Commands for the identity directory, which holds the IAM users, groups, roles, access keys and
+ * policies. One region, the "home", changes the directory, and the other regions copy it. */
 #include "storage/directory.h"
 #include "base/limits.h"
 #include "model/secret_id.h"
@@ -11,9 +12,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Sets the first revision of a new directory. Other regions may hold copies of an earlier store's
- * directory, so revisions begin at the start time of this store's first incarnation. If that
- * incarnation has ended, changes may have been lost with it, so a revision gap is recorded. */
+/* Sets the first revision of a new directory.
+ *
+ * This region may have lost its data and started afresh while other regions still hold copies of
+ * its old directory. The new revisions must be higher than the old ones, so they start at the time,
+ * in milliseconds, at which the region's first recorded incarnation (lives.h) began.
+ *
+ * If a later incarnation has begun since then, a restore may have discarded directory changes that
+ * other regions have copied. The revision then skips ahead, and the skipped range is recorded so
+ * that those regions can detect the loss. */
 static void begin_revisions(struct txn *txn, const struct apply_context *context,
                             Redoubt__Directory *directory) {
     AUTO(lives_release) Redoubt__Lives *lives = state_lives(txn);
@@ -46,7 +53,6 @@ static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_c
     return directory;
 }
 
-/* Returns owned, or NULL if the entry does not exist. */
 static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
     Redoubt__DirectoryEntry *entry = NULL;
 
@@ -57,7 +63,7 @@ static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const cha
 /* Stores the entry with the directory's next revision. */
 static void directory_put(struct txn *txn, Redoubt__Directory *directory,
                           const Redoubt__DirectoryEntry *entry) {
-    Redoubt__DirectoryEntry dated = *entry; /* shallow copy */
+    Redoubt__DirectoryEntry dated = *entry;
 
     dated.has_revision = true;
     dated.revision = ++directory->revision;
@@ -66,8 +72,9 @@ static void directory_put(struct txn *txn, Redoubt__Directory *directory,
     txn_put_directory_entry(txn, &dated);
 }
 
-/* Returns false if the entry would add a secret that is encrypted under a previous root key. An
- * unchanged secret is allowed, because it creates no new dependency on that key. */
+/* Returns false if the entry would store new secret material that is encrypted under a previous
+ * root key. Material that the stored entry already has is allowed, because keeping it creates no
+ * new dependency on that key. */
 static bool directory_secret_may_come(struct txn *txn, const Redoubt__DirectoryEntry *entry) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *former = NULL;
     AUTO(root_release) Redoubt__Root *root = state_root(txn);
@@ -106,8 +113,8 @@ static bool note_oldest(void *arg, uint64_t revision, const char *name) {
     return oldest->n < oldest->wanted;
 }
 
-/* Drops the `n` oldest deletion records. They are collected in one scan, because every scan has to
- * merge in all of the transaction's pending changes. */
+/* Drops the `n` oldest records of deleted entries. All are collected in a single scan, because a
+ * scan is expensive: it has to merge in all of the transaction's pending changes. */
 static void forget_oldest(struct txn *txn, Redoubt__Directory *directory, size_t n) {
     struct oldest oldest = {.wanted = n};
 
@@ -151,7 +158,7 @@ static bool directory_places_are_equal(const Redoubt__DirectoryPlace *a,
            texts_are_equal(a->after, b->after);
 }
 
-/* Stores a copy of `place`, which may be NULL. */
+/* Sets this region's cursor into the home's directory to a copy of `place`, which may be NULL. */
 static void directory_set_place(Redoubt__Directory *directory,
                                 const Redoubt__DirectoryPlace *place) {
     if (directory->place != NULL) {
@@ -273,7 +280,7 @@ static void count_members(struct txn *txn, Redoubt__Directory *directory,
     for (size_t i = 0; i < change->n_counts; i++) {
         AUTO(directory_entry_release)
         Redoubt__DirectoryEntry *entry = counted_group(txn, change->counts[i]);
-        if (entry != NULL) { /* an earlier count in this change may have emptied the group */
+        if (entry != NULL) { /* NULL if an earlier decrement in this change has emptied the group */
             entry->group->has_members = true;
             entry->group->members += (uint32_t)change->counts[i]->by;
             directory_put(txn, directory, entry);
@@ -306,7 +313,8 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory_delete(txn, directory, change->deletes, change->n_deletes);
-    /* first, so that other regions get a group before its users */
+    /* Update the groups first. They get the lower revisions, so other regions copy a group before
+     * its users. */
     count_members(txn, directory, change);
     for (size_t i = 0; i < change->n_puts; i++) {
         directory_put(txn, directory, change->puts[i]);
@@ -314,10 +322,11 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
     txn_put_directory(txn, directory);
 }
 
-/* DIRECTORY_COPY applies one page of the home region's directory atomically. The page must start at
- * this region's cursor, so a duplicate or late page does nothing. A page from an earlier epoch is
- * refused too. So is a page with secrets under a previous root key of this region; the leader then
- * fetches the page again. */
+/* DIRECTORY_COPY atomically applies one page of changes that the leader has fetched from the home
+ * region. The result is ERR_OUTDATED, and nothing changes, if the page does not start at this
+ * region's cursor (it is a duplicate or late), or if it predates a move of the home (its epoch is
+ * lower). A page with secrets that are encrypted under a previous root key of this region is
+ * refused too, and the leader fetches it again. */
 
 static bool place_is_valid(const Redoubt__DirectoryPlace *place) {
     return place->has_epoch && place->epoch > 0 && place->has_revision &&

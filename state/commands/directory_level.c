@@ -13,7 +13,7 @@ static unsigned higher(unsigned a, unsigned b) {
     return a > b ? a : b;
 }
 
-/* The expected entries include every entry that the change writes or deletes. */
+/* Checking change->expected is enough, because it lists every entry that is written or deleted. */
 unsigned directory_change_level(const Redoubt__DirectoryChange *change) {
     unsigned level = change->n_counts > 0 ? directory_kind_level(DIRECTORY_GROUP) : 0;
 

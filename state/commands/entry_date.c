@@ -5,7 +5,6 @@
 
 #include <stdbool.h>
 
-/* Protobuf's wire types. */
 enum { WIRE_VARINT = 0, WIRE_FIXED64 = 1, WIRE_BYTES = 2, WIRE_FIXED32 = 5 };
 
 struct wire {

@@ -1,5 +1,6 @@
-/* Commands for the grants of KMS keys. The key's record counts its grants, so every new or deleted
- * grant raises the key's revision. A concurrent change of the key must then be prepared again. */
+/* Commands for the grants of KMS keys. The key's record holds the number of its grants, so creating
+ * or deleting a grant raises the key's revision. A concurrent change of the key then fails with
+ * ERR_OUTDATED and is retried. */
 #include "state/commands/grants.h"
 
 #include "base/limits.h"
@@ -166,8 +167,8 @@ void grant_create_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* GRANT_DELETE: if the grant no longer exists, the result is ERR_OUTDATED. The operation then
- * prepares the command again and produces the client's error. */
+/* GRANT_DELETE deletes a grant. If the grant no longer exists, the result is ERR_OUTDATED. The API
+ * operation then retries, finds no grant, and returns the proper error to the client. */
 
 void grant_delete_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__GrantDelete *delete, Redoubt__Result *result) {

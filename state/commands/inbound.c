@@ -32,9 +32,9 @@ bool replica_keeps_own_key(const Redoubt__Secret *replica, const char *link_kms_
                            kms_key_or_default(link_kms_key_id));
 }
 
-/* Returns true if `local` and the sender's secret were one secret before a promotion. Comparing
- * suffixes is not enough, because a secret in AWS Secrets Manager and its replica differ in
- * suffix. */
+/* Returns true if `local` and the sender's secret were primary and replica of each other before a
+ * promotion. Comparing ARN suffixes is not enough, because a secret in AWS Secrets Manager and its
+ * replica have different suffixes. */
 static bool is_same_secret(const Redoubt__Secret *local, const char *from, const char *suffix) {
     return strcmp(local->suffix, suffix) == 0 || origin_is(local->promoted_from, from) ||
            successors_find(local, from) != NULL;
@@ -63,7 +63,8 @@ static bool is_part(const Redoubt__InboundItem *item) {
     return item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
 }
 
-/* Always false for a part, because later parts carry the remaining values. */
+/* Returns true if a version's value is neither in the item nor in `base`. Always returns false if
+ * the secret is being sent in parts (parts.h), because later parts carry the remaining values. */
 static bool values_are_missing(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
     for (size_t i = 0; !is_part(item) && i < item->secret->n_versions; i++) {
         if (shipped_is_missing(item->values, item->n_values, item->secret->versions[i], base)) {
@@ -149,8 +150,9 @@ static void put_replica(const struct inbound *in, const Redoubt__InboundItem *it
     }
 }
 
-/* Returns true if the item would destroy a value that only the replica has. A version that an
- * ordinary item omits does not count, because the primary has pruned it. */
+/* Returns true if applying the item would destroy a value that only the replica `base` has. A
+ * version that the item omits is assumed to have been pruned by the primary, and is ignored unless
+ * item->is_only_copy is set. */
 static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
     for (size_t i = 0; item->is_only_copy && i < base->n_versions; i++) {
         const Redoubt__Version *mine = base->versions[i];
@@ -167,8 +169,9 @@ static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secr
     return false;
 }
 
-/* Returns true if this batch has saved as many bytes of overwritten secrets as one command may. The
- * caller then answers NEED_VALUES, which makes the sender repeat the item. */
+/* Overwritten secrets are saved (overwritten.h), but one command may save only a limited number of
+ * bytes. Returns true once that limit is reached. The caller then answers NEED_VALUES, which makes
+ * the sender repeat the item. */
 static bool is_batch_full(const struct inbound *in) {
     return *in->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES;
 }
@@ -216,9 +219,9 @@ static bool may_take_name(const struct inbound *in, const Redoubt__InboundItem *
     return (item->has_force && item->force) || name_is_given(local, in->from);
 }
 
-/* Returns true if `local` has replicas, has a copy in another account, or is such a copy. From
- * LEVEL_OF_OVERWRITTEN on, a copy does not block the return of the same secret; it becomes
- * Detached. */
+/* Returns true if `local` must not be overwritten: it has replicas, has a copy in another account,
+ * or is such a copy. From LEVEL_OF_OVERWRITTEN on, having a copy is no obstacle if the incoming
+ * secret is the same secret (see is_same_secret). The copy then becomes Detached. */
 static bool is_bound(const struct inbound *in, const Redoubt__InboundItem *item,
                      const Redoubt__Secret *local) {
     const bool detaches = keeps_overwritten(in) && is_same_secret(local, in->from, item->suffix);
@@ -244,8 +247,9 @@ static void replace_standalone(const struct inbound *in, const Redoubt__InboundI
     put_replica(in, item, secret);
 }
 
-/* Handles an item whose name belongs to a standalone secret. That secret is replaced only if the
- * item has force or the secret's owner has released the name, and never if it has replicas. */
+/* Handles an incoming replica whose name is taken by the standalone secret `local`. That secret is
+ * replaced only if item->force is set, or if its owner has released the name (name_is_given). It is
+ * never replaced if it has replicas of its own. */
 static Redoubt__Verdict judge_standalone(const struct inbound *in, const Redoubt__InboundItem *item,
                                          Redoubt__Secret *local, size_t place) {
     if (secret_is_promoted_from_item(local, in, item) &&

@@ -10,8 +10,8 @@
 #include <string.h>
 
 /* KEY_CREATE creates a KMS key with an alias. If the alias exists, nothing changes, so two nodes
- * may both ask for the same default key. A key that is wrapped by a previous root key gets
- * ERR_OUTDATED, and the proposer creates a new key. */
+ * can safely race to create the same default key. If the key material is wrapped by a previous root
+ * key, the result is ERR_OUTDATED, and the proposer retries with a new key. */
 
 enum { KEY_ID_MAX = 64, WRAPPED_MAX = 1024 };
 
@@ -232,7 +232,7 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
 }
 
 /* ALIAS_DELETE deletes an alias and leaves its key unchanged. If the alias no longer exists, the
- * result is ERR_OUTDATED; the proposer then retries and produces the client's error. */
+ * result is ERR_OUTDATED. The proposer then retries, and returns the proper error to the client. */
 
 void alias_delete_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__AliasDelete *alias, Redoubt__Result *result) {

@@ -22,8 +22,8 @@ static bool renew_is_valid(const struct apply_context *context, const Redoubt__L
            time_is_valid(renew->has_now_ms, renew->now_ms);
 }
 
-/* The comparison may be stale. Returns true if the link and the secret are unchanged and in
- * sync. */
+/* Returns true if the link is InSync, and neither the link nor the secret has changed since the
+ * comparison. Otherwise the comparison's result is stale. */
 static bool is_as_compared(const Redoubt__RenewItem *item, const Redoubt__Secret *secret,
                            const Redoubt__Link *link) {
     return secret != NULL && link != NULL && strcmp(secret->suffix, item->suffix) == 0 &&
@@ -80,9 +80,10 @@ void links_renew_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* REGION_COMPARED records a comparison that followed the restore of one of the two regions. A link
- * fails if its replica has changes that this region has lost; the secret's owner must resolve that.
- * After the last range of names, the peer region is confirmed. */
+/* REGION_COMPARED records the comparison that is required after this region or a peer was restored
+ * from a backup. A link is marked as failed if its replica has changes that this region has lost;
+ * the secret's owner must resolve that. A comparison takes one command for each range of names, and
+ * the last command (`is_done`) marks it as complete. */
 
 static bool compared_is_valid(const Redoubt__RegionCompared *compared) {
     return region_name_is_valid(compared->region) && compared->has_compare &&
@@ -90,7 +91,8 @@ static bool compared_is_valid(const Redoubt__RegionCompared *compared) {
            time_is_valid(compared->has_now_ms, compared->now_ms);
 }
 
-/* Skips a link that has changed or has data to send, because the next response will judge it. */
+/* A link that has changed since the comparison, or that has changes to send, is skipped. The peer's
+ * response to the next batch will reveal any conflict. */
 static void judge_link(struct txn *txn, const struct apply_context *context, const char *region,
                        const Redoubt__RenewItem *item) {
     AUTO(secret_release) Redoubt__Secret *secret = state_secret(txn, item->account, item->name);

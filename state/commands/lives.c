@@ -5,15 +5,18 @@
 
 #include <string.h>
 
-/* Revisions start at an incarnation's start time in milliseconds, and generations at a multiple of
- * it. So the next incarnation's numbers are higher, provided that a secret changes, and the log
- * grows, at most a thousand times per second on average. */
-enum { GENERATIONS_A_MS_BITS = 22 }; /* generations per log entry: command and link position */
-static const int64_t generations_begin_ms = 1577836800000; /* 2020-01-01, so that 63 bits suffice */
-static const int64_t revision_max = INT64_C(1) << 53;      /* exact in every JSON parser */
-/* If the clock is earlier than the start of the previous incarnation, the length of that
- * incarnation is unknown and is assumed to be one hour. One backup may be restored several times
- * with such a clock, so the new incarnation's random id selects one of HOURS_APART later hours. */
+/* Each incarnation derives its first revision and its first link generation from its start time in
+ * milliseconds. Its numbers are therefore higher than those of all earlier incarnations, even lost
+ * ones. This assumes that, on average, a secret changes at most once per millisecond, and the log
+ * grows by at most one entry per millisecond. */
+enum { GENERATIONS_A_MS_BITS = 22 }; /* each log entry has 2^22 generations to assign */
+/* 2020-01-01; later than 1970 so that generations fit into 63 bits */
+static const int64_t generations_begin_ms = 1577836800000;
+static const int64_t revision_max = INT64_C(1) << 53; /* exact in every JSON parser */
+/* If the clock shows a time before the start of the previous incarnation, the new incarnation's
+ * start time is made up by adding a multiple of one hour to that start. The multiple, from 1 to
+ * HOURS_APART, comes from the new incarnation's random id. So restoring one backup several times
+ * with such a clock is unlikely to reuse revisions. */
 static const uint64_t life_of_unknown_length = 3600 * 1000;
 enum { HOURS_APART = 4096 };
 
@@ -53,7 +56,8 @@ static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) 
     return added > former ? added : former;
 }
 
-/* Appends a gap. If there are already GAPS_MAX gaps, the two oldest are merged. */
+/* Records a gap: a range of revisions that was skipped. If there are already GAPS_MAX gaps, the two
+ * oldest are merged. */
 static void add_gap(Redoubt__Gap ***items, size_t *n, uint64_t after, uint64_t before) {
     Redoubt__Gap *gap = message_new(&redoubt__gap__descriptor);
 
@@ -79,9 +83,9 @@ void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions)
     add_gap(&directory->gaps, &directory->n_gaps, former, directory->revision);
 }
 
-/* The directory's revision jumps immediately, whereas a secret's jumps with its next change. Other
- * regions poll the directory, and the gap tells them that they hold changes that the home has
- * lost. */
+/* Raises the directory's revision as soon as an incarnation begins. (A secret's revision is raised
+ * only with its next change.) A region that polls the directory with a cursor inside the skipped
+ * range thereby learns that it has changes which this region has lost. */
 static void raise_directory(struct txn *txn, uint64_t revisions) {
     Redoubt__Directory *directory = NULL;
 
@@ -145,7 +149,9 @@ static Redoubt__Discard *discard_of(Redoubt__Gaps *gaps, const char *region) {
             return gaps->discards[i];
         }
     }
-    if (gaps->n_discards == LIMIT_REPLICAS) { /* drop the oldest record, whose link was removed */
+    if (gaps->n_discards ==
+        LIMIT_REPLICAS) { /* A secret has at most LIMIT_REPLICAS links, so a full list has records
+                             of removed links. Drop the oldest record. */
         redoubt__discard__free_unpacked(gaps->discards[0], NULL);
         gaps->n_discards--;
         memmove(gaps->discards, gaps->discards + 1,

@@ -1,5 +1,6 @@
-/* Incarnations ("lives") of this region's state, and the revisions and generations that each
- * incarnation assigns. See replication/PROTOCOL.md, "When a region goes back in time". Raft
+/* Incarnations ("lives") of this region's state. A new incarnation begins whenever the state may
+ * have gone back in time, as after a restore, and assigns higher revisions and link generations
+ * than all earlier ones. See replication/PROTOCOL.md, "When a region goes back in time". Raft
  * thread. */
 #ifndef STATE_COMMANDS_LIVES_H
 #define STATE_COMMANDS_LIVES_H
@@ -28,13 +29,13 @@ void secret_raise_revision(struct txn *txn, const struct apply_context *context,
  * gap. */
 void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions);
 
-/* Records that a user has just forced replication to `region`, so that the replica may be
- * overwritten even if it has changes that this region has lost. An earlier force does not allow
+/* Records that a user has just forced replication to `region`. This permits overwriting a replica
+ * that has changes which this region has lost. A force from before the loss does not permit
  * that. */
 void secret_discard_lost(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                          const char *region);
 
-/* Returns the revision that follows `revision`, which is 0 for a new secret. Pure. */
+/* Returns the revision that follows `revision`. Pass 0 for a new secret. Pure. */
 uint64_t revision_after(const struct apply_context *context, uint64_t revision);
 
 #endif

@@ -77,8 +77,9 @@ size_t overwritten_keep(struct txn *txn, const struct apply_context *context, co
     return bytes;
 }
 
-/* OVERWRITTEN_RESTORE swaps a saved secret with the secret that now has its name. Other regions see
- * only ordinary transitions: a replica is promoted and deleted, and a secret is created. */
+/* OVERWRITTEN_RESTORE swaps a saved secret with the secret that now has its name. Other regions
+ * need no special handling: to them it looks as if a replica was promoted and deleted, and a new
+ * secret was created. */
 
 /* Refuses to replace a secret that has replicas or a copy, or that is a copy. Replicas and copies
  * would keep serving a secret that no longer exists. */
@@ -147,8 +148,8 @@ static void make_standalone(Redoubt__Secret *secret) {
     secret->deletion_ms = 0;
 }
 
-/* Saves and deletes `present`. If both secrets have the same ARN, `restored` takes over the
- * revision and the promotion record of `present`. */
+/* Saves `present` as an overwritten secret, and deletes it. If both secrets have the same ARN,
+ * `restored` inherits the `promoted_from` of `present`, and the higher of the two revisions. */
 static void set_aside(struct txn *txn, const struct apply_context *context, const char *account,
                       Redoubt__Secret *present, Redoubt__Secret *restored) {
     (void)overwritten_keep(txn, context, account, present, context->region, 0);

@@ -1,8 +1,8 @@
-/* Keeps a secret that replication is about to overwrite, so that an administrator can restore it.
+/* Saves a secret that replication is about to overwrite, so that an administrator can restore it.
  *
- * The record and the ciphertexts are kept as they are, and come back only under the same ARN. So
- * the resource policy, the tags and the KMS key that protected a value protect it again after a
- * restore. Callers check for LEVEL_OF_OVERWRITTEN. Raft thread. */
+ * The record and the ciphertexts are saved unchanged, and can be restored only under the same ARN.
+ * A restored value is therefore protected by the same resource policy, tags and KMS key as before.
+ * Callers must check that the region has reached LEVEL_OF_OVERWRITTEN. Raft thread. */
 #ifndef STATE_COMMANDS_OVERWRITTEN_H
 #define STATE_COMMANDS_OVERWRITTEN_H
 

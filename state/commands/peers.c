@@ -11,9 +11,9 @@
 
 #include <string.h>
 
-/* PEER_SET adds a peer region, changes its addresses, pauses, resumes or isolates it, or records
- * the addresses that the peer reported. Setting addresses adds a removed region again. A peer
- * without stored addresses uses the addresses in the configuration. */
+/* PEER_SET adds a peer region or changes its record: its addresses, whether it is paused or
+ * isolated, and the addresses that the peer itself has reported. Setting the addresses of a removed
+ * peer adds it again. A peer without stored addresses uses the addresses in the configuration. */
 
 static bool peer_is_valid(const Redoubt__Peer *peer) {
     return peer != NULL && region_name_is_valid(peer->name) &&
@@ -69,7 +69,7 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
     }
     if (given->addresses != NULL) {
         text_set(&peer->addresses, given->addresses);
-        text_set(&peer->learned, NULL); /* the name may now belong to another deployment's region */
+        text_set(&peer->learned, NULL); /* the name may now refer to a different region */
         peer->has_removed = false;
         peer->removed = false;
         peer->has_was_cloud = false;
@@ -88,17 +88,18 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
     txn_put_peer(txn, peer);
 }
 
-/* PEER_REMOVE removes a peer region, even if the configuration lists it. Links and replicas stay.
- * The links of the listed secrets are queued again, so that the shipper marks them as failed now
- * instead of after each secret's next change. */
+/* PEER_REMOVE removes a peer region, even if the configuration lists it. Links and replicas are
+ * kept. The links of the secrets in `refs` are queued for sending, so that the shipper marks them
+ * as failed at once. Otherwise a link would fail only when its secret next changes. */
 
 static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
     return region_name_is_valid(remove->name) && refs_are_valid(remove->refs, remove->n_refs) &&
            time_is_valid(remove->has_now_ms, remove->now_ms);
 }
 
-/* Drops the peer's addresses. An isolated region stays isolated, because its certificates are
- * accepted again as soon as it is added back. */
+/* Marks the peer as removed, and drops its addresses. The `isolated` flag, which denies the peer
+ * access to this region's identities, is kept: the peer's certificates would be accepted again as
+ * soon as it is added back. */
 static bool forget_peer(struct txn *txn, const struct apply_context *context,
                         const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
     AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);

@@ -17,9 +17,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The outbox holds one entry per secret and region. If that entry is an unanswered delete notice
- * from a time when this secret was the primary, the promotion notice takes it over, and the delete
- * notice is sent afterwards. */
+/* The outbox holds one entry per secret and region, so the promotion notice replaces any existing
+ * entry. That entry may be an unacknowledged delete notice from a time when this secret was the
+ * primary. If so, its generation is saved in `notice`, so that the delete notice is sent
+ * afterwards. */
 static void keep_delete_notice(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                                Redoubt__Outbox *notice) {
     AUTO(outbox_release)
@@ -59,7 +60,7 @@ static void replica_promote(struct txn *txn, const char *account, Redoubt__Secre
     redoubt__origin__free_unpacked(secret->promoted_from, NULL);
     secret->promoted_from = secret->replica_of;
     secret->replica_of = NULL;
-    secret->has_own_kms_key = false; /* a standalone secret has no link key to override */
+    secret->has_own_kms_key = false; /* only a replica can override its primary's choice of key */
     text_set(&secret->link_kms_key_id, NULL);
     rotation_leave_primary(secret);
     secret->has_changed_ms = true;
@@ -68,8 +69,9 @@ static void replica_promote(struct txn *txn, const char *account, Redoubt__Secre
     tell_old_primary(txn, account, secret, now_ms);
 }
 
-/* A PROMOTED verdict may end the link before the promotion notice arrives. This adds the revision
- * and the time, which only the notice carries. Returns true if `known` has changed. */
+/* The primary may learn of a promotion from a PROMOTED verdict before the promotion notice arrives.
+ * Only the notice has the revision and the time, so this function copies them from `told` into the
+ * existing record `known`. Returns true if `known` has changed. */
 static bool successor_complete(Redoubt__Successor *known, const Redoubt__Successor *told) {
     if (known->has_promoted_ms || !told->has_promoted_ms) {
         return false;
@@ -87,7 +89,6 @@ struct successor_list {
     size_t n;
 };
 
-/* Moves the successors out of the secret. */
 static void successors_take(Redoubt__Secret *secret, struct successor_list *ret) {
     Redoubt__Successor *first = secret->successor;
 
@@ -124,7 +125,8 @@ static void successors_put(Redoubt__Secret *secret, const struct successor_list 
     secret->successor = first;
 }
 
-/* A full list keeps the successors with the highest revisions. Returns false if nothing changed. */
+/* Adds a copy of `told`. If the list already has `max` entries, only those with the highest
+ * revisions are kept. Returns false if nothing changed. */
 static bool successors_add(struct successor_list *list, size_t max,
                            const Redoubt__Successor *told) {
     size_t lowest = 0;
@@ -148,8 +150,9 @@ void successor_note(struct txn *txn, const struct apply_context *context, const 
                     Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended) {
     const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
     Redoubt__Successor *known = successors_find(secret, told->region);
-    /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from this
-     * region may have been discarded. A later notice may then still add the region. */
+    /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from
+     * told->region may have been discarded. That region may therefore be added after its link has
+     * ended. */
     const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
     struct successor_list list;
     bool is_changed;
@@ -224,7 +227,6 @@ void secret_promote_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     if (secret->replica_of == NULL && secret->has_deletion_ms) {
-        /* like every operation on a secret that is scheduled for deletion */
         refuse_scheduled(result);
         return;
     }
@@ -290,8 +292,8 @@ void secrets_promote_apply(struct txn *txn, const struct apply_context *context,
     }
 }
 
-/* SECRETS_KEEP records the decision to keep primaries whose replicas another region has promoted.
- * It deletes their successor records. Secrets without a successor are skipped. */
+/* SECRETS_KEEP records an operator's decision to keep using primaries although another region has
+ * promoted their replicas. It deletes their Successor records, and skips secrets that have none. */
 
 void secrets_keep_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__SecretsKeep *keep, Redoubt__Result *result) {

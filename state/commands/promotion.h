@@ -10,21 +10,23 @@
 
 #include <stdint.h>
 
-/* The lowest region level at which deleting a primary can release its name to the successor. */
+/* The lowest region level at which deleting a former primary can free its name for a replica of the
+ * promoted secret. */
 enum { LEVEL_OF_GIFTS = 7 };
 
-/* Records that `told->region` has promoted its replica of the primary `secret`, or completes the
- * record of that promotion. `has_ended` says that the promotion has just ended a link. Without it
- * no successor is added, because a late notice must not undo a decision. The secret is written if
- * anything changes. Borrows `told`. */
+/* Records that `told->region` has promoted its replica of the primary `secret`, or completes an
+ * existing record of that promotion. A new record is added only if the promotion has just ended a
+ * link (`has_ended`). Otherwise a late notice could bring back a record that an operator has
+ * already resolved. Stores the secret if anything changes. Borrows `told`. */
 void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
                     Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended);
 /* Removes the successor for `region`, whose secret is a replica of this primary again. The secret
  * is written if anything changes. */
 void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
                       const char *region);
-/* Records whether the secret's deletion releases its name to the first successor (name_is_given in
- * storage/origin.h). The secret is not written. */
+/* Records whether the region of the first successor may overwrite this secret with a replica while
+ * the secret is scheduled for deletion (name_is_given in storage/origin.h). Does not store the
+ * secret. */
 void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given);
 
 #endif

@@ -8,7 +8,8 @@
 
 #include <string.h>
 
-/* Records the region's creation time once. It also dates account roots that have no record. */
+/* Records the region's creation time, unless it is already set. It also serves as the creation date
+ * of account root users that have no record of their own. */
 static void note_beginning(Redoubt__Region *region, protobuf_c_boolean has, int64_t now_ms) {
     if (!region->has_began_ms && time_is_valid(has, now_ms)) {
         region->has_began_ms = true;

@@ -47,8 +47,8 @@ Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report) {
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report) {
     const Redoubt__ReplicaKey *known = link->replica_key;
 
-    /* A report is stale if a later revision was acknowledged, because that verdict named the
-     * key. */
+    /* A report is stale if the replica has acknowledged a later revision, because that
+     * acknowledgement also reported the replica's key. */
     if (!replica_key_is_valid(report) || report->revision < link->acked_revision) {
         return false;
     }
@@ -59,7 +59,8 @@ bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *repor
     }
     redoubt__replica_key__free_unpacked(link->replica_key, NULL);
     link->replica_key = replica_key_copy(report);
-    CHECK(link->replica_key != NULL); /* apply must be deterministic, so it cannot fail */
+    /* abort: failing on only one node would make the states diverge */
+    CHECK(link->replica_key != NULL);
     return true;
 }
 
@@ -71,7 +72,7 @@ void link_drop_replica_key(Redoubt__Link *link, uint64_t revision) {
 }
 
 const char *link_key_name(const Redoubt__Link *link) {
-    /* A link that asks for another key overrules the choices that were made before. */
+    /* Ignore a key that the replica's region chose before the link's key was last changed. */
     const bool is_chosen =
         link->replica_key != NULL && link->replica_key->revision >= link->reseal_revision;
     const char *name = is_chosen ? link->replica_key->kms_key_id : link->kms_key_id;

@@ -1,9 +1,9 @@
-/* A replica's region can choose another KMS key for it than the link asks for. From
- * LEVEL_OF_REPLICA_KEYS on it reports that key to the primary's region, which shows it in the
- * secret's ReplicationStatus. The report changes nothing else.
+/* A replica's region can encrypt the replica with a KMS key other than the one that the primary's
+ * link specifies. From LEVEL_OF_REPLICA_KEYS on, it reports that key to the primary's region. The
+ * report is used only to show the key in the secret's ReplicationStatus.
  *
- * Reports travel in READ items and in verdicts, which can overtake each other. They are ordered by
- * the replica's revision, and within a revision by the number of the choice. Pure, any thread. */
+ * Reports are sent both in READ items and in verdicts, so they can arrive out of order. They are
+ * ordered by the replica's revision, and then by the counter `choice`. Pure, any thread. */
 #ifndef STATE_COMMANDS_REPLICA_KEY_H
 #define STATE_COMMANDS_REPLICA_KEY_H
 
@@ -17,10 +17,11 @@ enum { LEVEL_OF_REPLICA_KEYS = 8 };
 /* Fills *ret, which borrows from `replica`. Returns false if the replica has the link's key. */
 bool replica_key_report(const Redoubt__Secret *replica, Redoubt__ReplicaKey *ret);
 bool replica_key_is_valid(const Redoubt__ReplicaKey *report);
-/* Returns owned, without fields of later releases; NULL without memory. */
+/* Returns an owned copy without unknown protobuf fields, or NULL if memory runs out. */
 Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report);
 
-/* Stores a copy of the report, unless the link has newer knowledge. Returns true if it did. */
+/* Stores a copy of the report in the link, unless the report is stale. Returns true if it is
+ * stored. */
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report);
 /* Records that the replica used the link's key at `revision`, by dropping any older report. */
 void link_drop_replica_key(Redoubt__Link *link, uint64_t revision);

@@ -1,4 +1,4 @@
-/* The region's root key, and what lies under it. */
+/* Commands that change the region's root key, and rewrap KMS keys under the new root key. */
 #include "base/limits.h"
 #include "crypto/keyring.h"
 #include "state/commands/apply.h"
@@ -6,8 +6,8 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 
-/* ROOT_SET: which root key is the region's. Its content is nobody's business here: only nodes that
- * have it can use what lies under it. */
+/* ROOT_SET records the id of the region's active root key. The root key itself is never stored in
+ * plaintext, so only nodes that already have it can decrypt anything. */
 
 static bool id_is_valid(protobuf_c_boolean has, const ProtobufCBinaryData *id) {
     return has && id->len == KEYRING_ROOT_ID;
@@ -31,7 +31,7 @@ void root_set_apply(struct txn *txn, const struct apply_context *context,
     }
     present = state_root(txn);
     if (present != NULL && root_is(present, &set->id)) {
-        return; /* done before; its origin is sealed already */
+        return; /* this key is already active; keep the stored record */
     }
     if ((present != NULL) != (set->has_was != 0) ||
         (present != NULL && !root_is(present, &set->was))) {
@@ -47,10 +47,9 @@ void root_set_apply(struct txn *txn, const struct apply_context *context,
     txn_put_root(txn, &record);
 }
 
-/* KEYS_WRAP: the material of KMS keys, wrapped under the root key that is in force now. Nothing
- * else of a key is touched but its revision: whoever changes the key at the same time must not
- * bring the former material back. A version that was changed since the command was made is left
- * alone. */
+/* KEYS_WRAP stores KMS key material that was rewrapped under the active root key. It also raises
+ * the key's revision, so that a concurrent change of the key cannot write the old material back. A
+ * key version that has changed since the command was prepared is skipped. */
 
 static bool wrap_is_valid(const Redoubt__KeysWrap *wrap) {
     for (size_t i = 0; i < wrap->n_items; i++) {

@@ -50,7 +50,8 @@ static Redoubt__Tombstone *tombstone_new(const char *region) {
 }
 
 /* Adds a tombstone for another region. A deployment has at most LIMIT_PEERS regions, so a full
- * record has tombstones of former regions, and its oldest tombstone is dropped. */
+ * record must include regions that have since been removed. The oldest tombstone is then
+ * dropped. */
 static Redoubt__Tombstone *tombstone_add(Redoubt__Tombstone *record, const char *region) {
     if (record->n_others == LIMIT_PEERS) {
         redoubt__tombstone__free_unpacked(record->others[0], NULL);

@@ -13,11 +13,12 @@
 
 enum tombstone_verdict { TOMBSTONE_NONE, TOMBSTONE_DEAD, TOMBSTONE_PROMOTED };
 
-/* Returns whether the link `generation` from `region` has ended, and whether a promotion ended
- * it. */
+/* Returns whether the link with this `generation` from `region` has ended, and if so, whether it
+ * ended by a promotion. */
 enum tombstone_verdict tombstone_judge(struct txn *txn, const char *account, const char *name,
                                        const char *suffix, const char *region, uint64_t generation);
-/* Marks the links from `region` up to `generation` as ended. Never lowers an existing tombstone. */
+/* Marks all links from `region` with a generation of at most `generation` as ended. Never lowers
+ * the generation of an existing tombstone. */
 void tombstone_raise(struct txn *txn, const char *account, const char *name, const char *suffix,
                      const char *region, uint64_t generation, bool promoted, int64_t now_ms);
 /* Deletes a standalone secret and its values. A secret that was promoted leaves a tombstone. The
