@@ -251,7 +251,7 @@ struct events_scan *events_scan_new(const struct events_scan_options *options) {
     }
     if (!options->by_time && options->cursor[0] != '\0' &&
         !(read_position(options->cursor, &position) && audit_recent_seek(scan->recent, position))) {
-        fail(scan, "the file in which the last page ended was deleted or cannot be read");
+        fail(scan, "the audit file in which the previous page ended was deleted or cannot be read");
         audit_recent_free(scan->recent);
         scan->recent = NULL;
     }

@@ -482,8 +482,9 @@ static void restore_all(struct plan *plan) {
         return;
     }
     if (lacks_current(plan)) {
-        plan_refuse(plan, "At that time, the KMS key of the current value was disabled or "
-                          "scheduled for deletion. Use --at to choose an earlier time.");
+        plan_refuse(plan,
+                    "At the time being restored, the KMS key of the current value was disabled or "
+                    "scheduled for deletion. Use --at to choose an earlier time.");
         return;
     }
     if (plan->current != NULL && plan->current->id[0] == '\0') {
@@ -501,7 +502,7 @@ static void restore_all(struct plan *plan) {
     restore_rotation(plan);
     if (plan->past->unreadable > 0) {
         restore_row_note(plan->row, "Some older versions are not restored, because their KMS key "
-                                    "was unusable at that time.");
+                                    "was unusable at the time being restored.");
     }
     plan->row->outcome = plan->now == NULL  ? RESTORE_RECREATED
                          : plan->steps == 0 ? RESTORE_UNCHANGED

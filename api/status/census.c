@@ -16,10 +16,10 @@
 
 enum {
     TICK_MS = 1000,
-    ROUND_MS = 15 * 1000, /* the minimum pause between rounds (scans of all secrets) */
+    ROUND_MS = 15 * 1000, /* minimum pause between rounds; a usual metrics scrape interval */
     ROUND_REST = 200,     /* pause for 200 times a round's duration, to use 0.5% of a core */
     CHEAP_MS = 100,       /* a round faster than this may be repeated on request at once */
-    REFRESH_REST = 20,    /* a slower round only after a pause of 20 times its duration */
+    REFRESH_REST = 20,    /* else the repeat must wait 20 times the round's duration */
     POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,

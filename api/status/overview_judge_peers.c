@@ -227,8 +227,9 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
 
     if (strcmp(to->outage, "unreachable") != 0) {
         REPORT(judge, PROBLEM_PEER_UNREACHABLE,
-               strcmp(to->outage, "refused") == 0 ? "%s refuses changes from %s (%.300s)."
-                                                  : "Replication to %s fails inside %s (%.300s).",
+               strcmp(to->outage, "refused") == 0
+                   ? "%s refuses changes from %s (%.300s)."
+                   : "Replication to %s fails because %s cannot send (%.300s).",
                to->region, own, to->error);
         explain_waiting(judge, own, to);
         ADVISE(judge, "Remove the cause. Waiting changes are then sent automatically.");

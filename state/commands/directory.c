@@ -53,6 +53,7 @@ static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_c
     return directory;
 }
 
+/* The caller owns the result, which is NULL if the entry does not exist. */
 static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
     Redoubt__DirectoryEntry *entry = NULL;
 
@@ -172,7 +173,7 @@ static void directory_set_place(Redoubt__Directory *directory,
  * those entries has changed, the result is ERR_OUTDATED and the operation prepares a new
  * command. */
 
-/* The expected names, sorted for binary search, because a change may have thousands of entries. */
+/* The names in change->expected, sorted for binary search because there may be thousands. */
 struct names {
     const char *items[LIMIT_DIRECTORY_COMMAND];
     size_t n;

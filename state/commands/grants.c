@@ -119,12 +119,14 @@ static void search_begin(struct txn *txn, const Redoubt__GrantCreate *create,
 static bool has_room(const Redoubt__Key *key, const struct search *search,
                      Redoubt__Result *result) {
     if (key->grants >= LIMIT_KEY_GRANTS) {
-        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The key has %d grants already.", LIMIT_KEY_GRANTS);
+        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The key has reached the limit of %d grants.",
+               LIMIT_KEY_GRANTS);
         return false;
     }
     if (search->n >= LIMIT_GRANTS_OF_GRANTEE) {
         refuse(result, ERR_KMS_LIMIT_EXCEEDED,
-               "The grantee principal has %d grants of this key already.", LIMIT_GRANTS_OF_GRANTEE);
+               "The grantee principal has reached the limit of %d grants for this key.",
+               LIMIT_GRANTS_OF_GRANTEE);
         return false;
     }
     return true;

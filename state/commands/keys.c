@@ -103,8 +103,8 @@ static bool may_create(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Res
     }
     state_key_count(txn, put->account, &keys, &aliases);
     if (keys >= LIMIT_KEYS) {
-        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The account has %d keys in this region already.",
-               LIMIT_KEYS);
+        refuse(result, ERR_KMS_LIMIT_EXCEEDED,
+               "The account has reached the limit of %d keys in this region.", LIMIT_KEYS);
         return false;
     }
     return true;
@@ -224,7 +224,8 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     if (put->is_new && !has_room(txn, put->account)) {
-        refuse(result, ERR_KMS_LIMIT_EXCEEDED, "The account has %d aliases in this region already.",
+        refuse(result, ERR_KMS_LIMIT_EXCEEDED,
+               "The account has reached the limit of %d aliases in this region.",
                LIMIT_KEY_ALIASES);
         return;
     }
