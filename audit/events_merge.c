@@ -21,9 +21,8 @@ static bool read_entry(const char *entry, size_t len, struct events_source *ret)
     len -= (size_t)(cursor - entry);
     *ret = (struct events_source){.is_asked = !has_gap || len > 0};
     if (has_gap) {
-        (void)snprintf(
-            ret->missing, sizeof(ret->missing),
-            "an earlier page left out some of the node's records, which could not be read");
+        (void)snprintf(ret->missing, sizeof(ret->missing),
+                       "some of the node's records could not be read for an earlier page");
     }
     (void)snprintf(id, sizeof(id), "%.*s", NODE_ID_TEXT, entry);
     (void)snprintf(ret->cursor, sizeof(ret->cursor), "%.*s", (int)len, cursor);

@@ -35,7 +35,6 @@ static const char *behind_value(const char *at) {
     return at;
 }
 
-/* Returns the start of the value of the member "Statement", or NULL. */
 static const char *find_statements(const char *document) {
     static const char name[] = "\"Statement\"";
     const char *at = behind_space(document);
@@ -69,8 +68,7 @@ static struct policy_position position_of(const char *document, const char *at) 
     return position;
 }
 
-/* Finds element `index` of the JSON array at `list`, and the bracket or comma before that
- * element. */
+/* Finds element `index` of the JSON array at `list`, and the bracket or comma before it. */
 static bool find_element(const char *list, size_t index, const char **ret_before,
                          const char **ret_value) {
     const char *before = list;

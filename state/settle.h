@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 struct settled {
-    /* Join tokens deleted. A token that was used after the backup would otherwise be valid
+    /* Number of join tokens deleted. Tokens used since the backup would otherwise be valid
      * again. */
     uint64_t join_tokens;
     /* The numbers of secrets and KMS keys whose recovery window has ended since the backup. The

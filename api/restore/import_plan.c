@@ -196,7 +196,6 @@ static void choose_key(struct plan *plan) {
     }
 }
 
-/* Holds the memory that one SecretImport command points to. */
 struct making {
     Redoubt__Secret secret;          /* a shallow copy */
     Redoubt__Version *versions;      /* owned, shallow copies */

@@ -32,7 +32,6 @@ struct plan {
     bool names_other_arn; /* in an import: the policy selects the secret by another region's ARN */
 };
 
-/* Sets the members that every command has. */
 #define PLAN_COMMAND(plan, command)                                                                \
     ((command).ref = &(plan)->ref, (command).has_now_ms = true,                                    \
      (command).now_ms = (plan)->context->now_ms)

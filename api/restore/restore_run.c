@@ -110,8 +110,7 @@ static void report_last(struct run *run) {
 }
 
 /* A secret that is split over several requests has a row in each response. The first row is
- * reported, but a later row overrides its outcome with a refusal, or turns "unchanged" into
- * "changed". */
+ * reported, with the worst outcome of all its rows. */
 static void take_response(struct run *run, bool continues_last) {
     for (size_t i = 0; i < run->sink->response.n; i++) {
         const struct restore_row *row = &run->sink->response.rows[i];

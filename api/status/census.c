@@ -57,7 +57,6 @@ struct round {
     struct buf fingerprints; /* one for each secret that was promoted in this region */
     bool has_too_many;
     uint64_t cost_ms; /* the time for the scan and for the peers that answered */
-    /* The state of the scan. */
     const struct view *view;
     struct lockout_checker lockouts;
     struct name_place last;
@@ -256,7 +255,6 @@ static void forget(struct census *census) {
     }
 }
 
-/* Sets the replication gauges. They come from the same report as the output of `redoubt status`. */
 static enum errc publish_links(const struct service *service) {
     struct replication_report *report = calloc(1, sizeof(*report));
     enum errc code = report != NULL ? replication_regions_read(service, report) : ERR_NO_MEMORY;

@@ -10,7 +10,6 @@ enum { KEY_ID_TEXT = 2 * KEYRING_ROOT_ID };
 
 extern const struct json_struct key_status_json; /* struct root_key_status */
 
-/* True if the node has the root key with this id. */
 bool key_status_has(const struct root_key_status *status, const uint8_t id[KEYRING_ROOT_ID]);
 
 #endif

@@ -10,7 +10,7 @@
 void overview_node_checks_read(const struct service *service, const struct node_status *status,
                                struct overview_node_checks *ret);
 
-/* A pending request that the leader's background checks produce fresh results. */
+/* Tracks a request for fresh results from the leader's background checks. */
 struct overview_refresh {
     uint64_t ticket;                  /* from census_refresh */
     int64_t comparisons[LIMIT_PEERS]; /* comparisons finished before the request, by peer slot */

@@ -226,7 +226,7 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
 
 static void judge_node(struct judge *judge, const struct overview_node *node) {
     if (!node->answers) {
-        if (!node->is_voter || !lacks_quorum(judge)) { /* otherwise see judge_leadership */
+        if (!node->is_voter || !lacks_quorum(judge)) { /* else judge_leadership reports it */
             REPORT(judge, PROBLEM_NODE_DOWN, "The node does not answer (%s).", node->address);
             explain_quorum(judge, node);
             ADVISE(judge,

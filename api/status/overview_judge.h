@@ -33,7 +33,6 @@ bool judge_has_sealed_leader(const struct overview_region *region);
  * peers to the description of that problem. */
 void judge_explain_effects(struct judge *judge);
 void judge_peers(struct judge *judge);
-/* Reports a region that does not answer. */
 void judge_silence(struct judge *judge);
 
 #endif

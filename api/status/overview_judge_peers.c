@@ -300,7 +300,7 @@ void judge_peers(struct judge *judge) {
     }
 }
 
-/* Advises a promotion only if no other region can reach the region either. */
+/* Advises a promotion only if no other region can reach the silent region either. */
 void judge_silence(struct judge *judge) {
     const struct overview *overview = judge->overview;
     const struct overview_region *region = judge->region;

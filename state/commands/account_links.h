@@ -14,8 +14,7 @@
 
 /* Refuses a change to a copy, because a copy is read-only. */
 void refuse_copy(Redoubt__Result *result);
-/* Returns true and sets the refusal in `result` if the secret has a copy, which prevents
- * deletion. */
+/* Returns true, with the refusal in `result`, if the secret has a copy and so cannot be deleted. */
 bool account_link_refuses_deletion(const struct apply_context *context, const char *account,
                                    const Redoubt__Secret *secret, Redoubt__Result *result);
 

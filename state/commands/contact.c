@@ -38,17 +38,15 @@ static bool lives_include(Redoubt__Life *const *lives, size_t n, uint64_t id) {
     return false;
 }
 
-/* Returns true if the message comes from an incarnation of the sender that is known to have
- * ended. */
+/* Returns true if the message comes from an incarnation that is known to have ended. */
 static bool is_overtaken(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && lives_include(contact->lives, contact->n_lives - 1,
                                                  present_of(standing->lives, standing->n_lives));
 }
 
 /* Returns true if the sender's list of incarnations lacks the last one that this region heard from.
- * That means that the sender was restored from a backup. It does not show which history is current:
- * the message may come from the restored region, or be a delayed message from before the
- * restore. */
+ * The sender was then restored from a backup, but it is unknown which history is current: the
+ * message may come from the restored region, or be a delayed message from before the restore. */
 static bool is_strange(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && !lives_include(standing->lives, standing->n_lives,
                                                   present_of(contact->lives, contact->n_lives));
@@ -123,8 +121,7 @@ static void judge_own(const struct apply_context *context, const Redoubt__Lives 
 
 /* contact->seen is the newest position in the peer's log that this region has seen. If the peer's
  * history lacks that position, the peer was restored from a backup and the replicas must be
- * compared. contact->seen then does not advance until the peer acknowledges that it lost that
- * position. */
+ * compared. contact->seen then does not advance until the peer acknowledges the loss. */
 static void judge_other(const struct apply_context *context, const Redoubt__Standing *standing,
                         Redoubt__Contact *contact) {
     uint64_t present = present_of(standing->lives, standing->n_lives);

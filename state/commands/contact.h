@@ -1,6 +1,6 @@
-/* Tracks what this region and a peer region know about each other's incarnations ("lives", see
- * lives.h). Every message between them has an incarnation header (Redoubt__Standing). See
- * replication/PROTOCOL.md, "When a region goes back in time". Raft thread. */
+/* Tracks what this region and a peer know about each other's incarnations (lives.h), from the
+ * incarnation headers (Redoubt__Standing) of their messages. See replication/PROTOCOL.md, "When a
+ * region goes back in time". Raft thread. */
 #ifndef STATE_COMMANDS_CONTACT_H
 #define STATE_COMMANDS_CONTACT_H
 

@@ -184,7 +184,6 @@ static bool put_is_valid(const Redoubt__CopyPut *put) {
                       shipped_values_are_valid(put->secret, put->values, put->n_values));
 }
 
-/* Deletes the values of versions that the primary no longer has. */
 static void drop_values(struct txn *txn, const char *account, const Redoubt__Secret *copy,
                         const Redoubt__Secret *shipped) {
     for (size_t i = 0; i < copy->n_versions; i++) {
@@ -221,8 +220,8 @@ static bool copy_become(struct txn *txn, const struct apply_context *context, co
     shipped->versions = versions;
     shipped->n_versions = n_versions;
     secret_raise_revision(txn, context, account, copy);
-    if (copy->revision < put->revision) { /* The copied versions keep the primary's revision
-                                             numbers, which must not exceed the copy's. */
+    /* Copied versions keep the primary's revision numbers, which must not exceed the copy's. */
+    if (copy->revision < put->revision) {
         copy->revision = put->revision;
     }
     txn_put_secret(txn, account, copy);

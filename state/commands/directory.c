@@ -61,7 +61,6 @@ static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const cha
     return entry;
 }
 
-/* Stores the entry with the directory's next revision. */
 static void directory_put(struct txn *txn, Redoubt__Directory *directory,
                           const Redoubt__DirectoryEntry *entry) {
     Redoubt__DirectoryEntry dated = *entry;
@@ -314,8 +313,7 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory_delete(txn, directory, change->deletes, change->n_deletes);
-    /* Update the groups first. They get the lower revisions, so other regions copy a group before
-     * its users. */
+    /* Groups are updated first, so that other regions copy a group before its users. */
     count_members(txn, directory, change);
     for (size_t i = 0; i < change->n_puts; i++) {
         directory_put(txn, directory, change->puts[i]);

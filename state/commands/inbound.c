@@ -129,7 +129,6 @@ static Redoubt__Secret *replica_record(const struct inbound *in, const Redoubt__
     return secret;
 }
 
-/* Deletes the values that the new record no longer lists. */
 static void drop_values(const struct inbound *in, const Redoubt__InboundItem *item,
                         const Redoubt__Secret *base) {
     for (size_t i = 0; i < base->n_versions; i++) {

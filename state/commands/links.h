@@ -18,7 +18,7 @@
 
 /* Places of a generation behind the command's number: one a link that one command makes. */
 enum { LINK_PLACE_BITS = 6 };
-_Static_assert(LIMIT_REPLICAS <= 1 << LINK_PLACE_BITS, "LINK_PLACE_BITS is too small");
+_Static_assert(LIMIT_REPLICAS <= 1 << LINK_PLACE_BITS, "a command makes that many links at most");
 
 /* The targets of a call are malformed, name the own region or a region twice, or are too many: then
  * the refusal is in `result`. */

@@ -10,7 +10,7 @@
  * ones. This assumes that, on average, a secret changes at most once per millisecond, and the log
  * grows by at most one entry per millisecond. */
 enum { GENERATIONS_A_MS_BITS = 22 }; /* each log entry has 2^22 generations to assign */
-/* 2020-01-01; later than 1970 so that generations fit into 63 bits */
+/* Generations count from 2020-01-01 instead of 1970, so that they fit into 63 bits. */
 static const int64_t generations_begin_ms = 1577836800000;
 static const int64_t revision_max = INT64_C(1) << 53; /* exact in every JSON parser */
 /* If the clock shows a time before the start of the previous incarnation, the new incarnation's
@@ -56,8 +56,7 @@ static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) 
     return added > former ? added : former;
 }
 
-/* Records a gap: a range of revisions that was skipped. If there are already GAPS_MAX gaps, the two
- * oldest are merged. */
+/* Records a skipped range of revisions. With GAPS_MAX gaps already, the two oldest are merged. */
 static void add_gap(Redoubt__Gap ***items, size_t *n, uint64_t after, uint64_t before) {
     Redoubt__Gap *gap = message_new(&redoubt__gap__descriptor);
 
@@ -149,9 +148,8 @@ static Redoubt__Discard *discard_of(Redoubt__Gaps *gaps, const char *region) {
             return gaps->discards[i];
         }
     }
-    if (gaps->n_discards ==
-        LIMIT_REPLICAS) { /* A secret has at most LIMIT_REPLICAS links, so a full list has records
-                             of removed links. Drop the oldest record. */
+    /* A full list must include records of links that were removed, so drop the oldest record. */
+    if (gaps->n_discards == LIMIT_REPLICAS) {
         redoubt__discard__free_unpacked(gaps->discards[0], NULL);
         gaps->n_discards--;
         memmove(gaps->discards, gaps->discards + 1,

@@ -1,7 +1,6 @@
-/* Incarnations ("lives") of this region's state. A new incarnation begins whenever the state may
- * have gone back in time, as after a restore, and assigns higher revisions and link generations
- * than all earlier ones. See replication/PROTOCOL.md, "When a region goes back in time". Raft
- * thread. */
+/* Incarnations ("lives") of this region's state. A new incarnation begins after a full restart or a
+ * restore, and assigns higher revisions and link generations than all earlier ones. See
+ * replication/PROTOCOL.md, "When a region goes back in time". Raft thread. */
 #ifndef STATE_COMMANDS_LIVES_H
 #define STATE_COMMANDS_LIVES_H
 
@@ -25,13 +24,11 @@ Redoubt__Lives *state_lives(struct txn *txn);
 void secret_raise_revision(struct txn *txn, const struct apply_context *context,
                            const char *account, Redoubt__Secret *secret);
 
-/* Raises the directory's revision to at least `revisions`, and records the skipped range as a
- * gap. */
+/* Raises the directory's revision to at least `revisions`, and records the skipped range. */
 void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions);
 
-/* Records that a user has just forced replication to `region`. This permits overwriting a replica
- * that has changes which this region has lost. A force from before the loss does not permit
- * that. */
+/* Records that a user has just forced replication to `region`, which permits overwriting replica
+ * changes that this region has lost. Forcing before the loss does not permit that. */
 void secret_discard_lost(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                          const char *region);
 

@@ -19,8 +19,7 @@
 
 /* The outbox holds one entry per secret and region, so the promotion notice replaces any existing
  * entry. That entry may be an unacknowledged delete notice from a time when this secret was the
- * primary. If so, its generation is saved in `notice`, so that the delete notice is sent
- * afterwards. */
+ * primary. If so, its generation is saved in `notice`, and the delete notice is sent later. */
 static void keep_delete_notice(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                                Redoubt__Outbox *notice) {
     AUTO(outbox_release)
@@ -151,8 +150,7 @@ void successor_note(struct txn *txn, const struct apply_context *context, const 
     const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
     Redoubt__Successor *known = successors_find(secret, told->region);
     /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from
-     * told->region may have been discarded. That region may therefore be added after its link has
-     * ended. */
+     * told->region may have been discarded. A later notice may therefore still add that region. */
     const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
     struct successor_list list;
     bool is_changed;

@@ -24,9 +24,8 @@ void successor_note(struct txn *txn, const struct apply_context *context, const 
  * is written if anything changes. */
 void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
                       const char *region);
-/* Records whether the region of the first successor may overwrite this secret with a replica while
- * the secret is scheduled for deletion (name_is_given in storage/origin.h). Does not store the
- * secret. */
+/* Records whether the first successor's region may overwrite this secret with a replica while it is
+ * scheduled for deletion (name_is_given in storage/origin.h). Does not store the secret. */
 void successor_give(const struct apply_context *context, Redoubt__Secret *secret, bool is_given);
 
 #endif

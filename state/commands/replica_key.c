@@ -59,8 +59,7 @@ bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *repor
     }
     redoubt__replica_key__free_unpacked(link->replica_key, NULL);
     link->replica_key = replica_key_copy(report);
-    /* abort: failing on only one node would make the states diverge */
-    CHECK(link->replica_key != NULL);
+    CHECK(link->replica_key != NULL); /* an error on one node would make the states diverge */
     return true;
 }
 

@@ -20,8 +20,7 @@ bool replica_key_is_valid(const Redoubt__ReplicaKey *report);
 /* Returns an owned copy without unknown protobuf fields, or NULL if memory runs out. */
 Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report);
 
-/* Stores a copy of the report in the link, unless the report is stale. Returns true if it is
- * stored. */
+/* Stores a copy of the report in the link and returns true, unless the report is stale. */
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report);
 /* Records that the replica used the link's key at `revision`, by dropping any older report. */
 void link_drop_replica_key(Redoubt__Link *link, uint64_t revision);

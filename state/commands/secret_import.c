@@ -43,8 +43,7 @@ static void keep_own(Redoubt__Secret *secret, Redoubt__Secret *present) {
     }
 }
 
-/* Attaches each version's imported or already stored value, and drops versions that have
- * neither. */
+/* Gives each version its imported or already stored value, and drops versions with neither. */
 static void place_versions(const Redoubt__SecretImport *import, const Redoubt__Secret *present,
                            Redoubt__Secret *secret) {
     size_t n = 0;

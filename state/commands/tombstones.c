@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-/* Returns the tombstone of `region` in the record, or NULL. */
 static Redoubt__Tombstone *tombstone_by(Redoubt__Tombstone *record, const char *region) {
     if (strcmp(record->region, region) == 0) {
         return record;
@@ -50,8 +49,7 @@ static Redoubt__Tombstone *tombstone_new(const char *region) {
 }
 
 /* Adds a tombstone for another region. A deployment has at most LIMIT_PEERS regions, so a full
- * record must include regions that have since been removed. The oldest tombstone is then
- * dropped. */
+ * record must include regions that were removed. The oldest tombstone is then dropped. */
 static Redoubt__Tombstone *tombstone_add(Redoubt__Tombstone *record, const char *region) {
     if (record->n_others == LIMIT_PEERS) {
         redoubt__tombstone__free_unpacked(record->others[0], NULL);
