@@ -24,8 +24,9 @@ struct archive {
     uint64_t first, last;
     uint8_t root[KEYRING_ROOT_ID]; /* the root key that was in force when the segment began */
     uint64_t written_ms;           /* monotonic time at which the target confirmed the last write */
-    /* The budget of new segments is a leaky bucket: each segment adds LIMIT_SEGMENT_MS to this
-     * monotonic time. */
+    /* New segments are rate-limited by a leaky bucket. Each new segment moves this monotonic time
+     * forward by LIMIT_SEGMENT_MS. The budget is used up while the time is more than `burst_ms` in
+     * the future. */
     uint64_t paid_until_ms;
 };
 
@@ -185,9 +186,10 @@ static uint64_t mono_ms(const struct archive *archive) {
 
 static const uint64_t burst_ms = (uint64_t)(LIMIT_SEGMENT_BURST - 1) * LIMIT_SEGMENT_MS;
 
-/* Returns whether the next entries are appended to the newest segment, which replaces its object.
- * That happens only when the budget of new segments is used up. A segment is never encrypted again
- * under a new root key, because backups under the old key need its entries. */
+/* Returns whether to append the next entries to the newest segment instead of beginning a new one.
+ * A segment grows only when the budget of new segments is used up. It never grows after a root key
+ * change: that would encrypt it with the new key, but older backups must be restorable with the old
+ * key alone. */
 static bool should_grow(const struct archive *archive) {
     uint8_t root[KEYRING_ROOT_ID];
 
@@ -210,7 +212,7 @@ static void begin_segment(struct archive *archive) {
     if (archive->paid_until_ms < now_ms) {
         archive->paid_until_ms = now_ms;
     }
-    /* A segment that has to begin although the budget is used up is not charged. */
+    /* If the budget is already used up, the new segment is not counted against it. */
     if (archive->paid_until_ms <= now_ms + burst_ms) {
         archive->paid_until_ms += LIMIT_SEGMENT_MS;
     }
@@ -220,8 +222,8 @@ static void begin_segment(struct archive *archive) {
     segment_begin(&archive->segment, archive->first);
 }
 
-/* An attempt that failed or timed out may still reach the target later. It would then undo whatever
- * was added to the segment meanwhile, so that name is never written with other content. */
+/* A write that failed or timed out may still reach the target later, and would overwrite any newer
+ * version of the segment. After a failure or a retry, the segment therefore stops growing. */
 static enum errc put_segment(struct archive *archive, struct err *err) {
     const uint64_t retries = repository_put_retries(archive->repository);
     char name[TARGET_NAME];
@@ -233,7 +235,7 @@ static enum errc put_segment(struct archive *archive, struct err *err) {
     if (code != OK || repository_put_retries(archive->repository) != retries) {
         archive->first = 0;
     }
-    if (code != OK) { /* the next segment may begin with the same entry */
+    if (code != OK) { /* a new writer id keeps the next segment from reusing this name */
         draw_writer(archive);
         return code;
     }

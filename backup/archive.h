@@ -20,12 +20,12 @@ void archive_free(struct archive *archive);
  * the errors of repository_put. */
 MUSTCHECK enum errc archive_send(struct archive *archive, struct err *err);
 
-/* How long the caller should wait before the next archive_send, so that the newest segment can be
- * replaced. A send that comes earlier writes a new segment beyond the budget. */
+/* Returns how long to wait before the next archive_send, until the newest segment may be rewritten.
+ * An earlier send still works, but writes a new segment and exceeds the budget. */
 uint64_t archive_wait_ms(const struct archive *archive);
 
-/* Finds the newest series in the target, provided that this node has applied that series' last
- * entry. The series will then continue any backup that this node takes. Otherwise `ret` is "". */
+/* Finds the series that a restore would replay on top of a backup taken by this node. That is the
+ * newest series in the target, if this node has applied its last entry. Otherwise `ret` is "". */
 MUSTCHECK enum errc archive_find_series(struct repository *repository, struct engine *engine,
                                         char ret[NUMBERED_NAME], struct err *err);
 

@@ -9,9 +9,9 @@
 MUSTCHECK enum errc backup_choose(struct repository *repository, int64_t at_ms,
                                   char ret[NUMBERED_NAME], struct err *err);
 
-/* Returns whether the first backup after `at_ms` belongs to `series` and holds no entry after
- * `index`. If so, the entries up to `index` include all changes until `at_ms`, even if the later
- * log is damaged. */
+/* Returns whether the first backup after `at_ms` belongs to `series` and was taken at or before the
+ * log entry `index`. If so, a replay that has reached `index` has applied every change made until
+ * `at_ms`, and damage later in the log does not matter. */
 MUSTCHECK bool backup_follows(struct repository *repository, int64_t at_ms, const char *series,
                               uint64_t index);
 

@@ -31,21 +31,22 @@ struct judge {
     const struct survey *survey;
     struct verdict *verdicts;
     struct coverage *ret;
-    size_t uncounted; /* backups that no span has counted yet */
+    size_t uncounted; /* backups that are not yet included in the `n` of any span */
 };
 
 static bool is_faulty(const struct inventory_object *object) {
     return !object->is_listed || object->state >= OBJECT_DAMAGED;
 }
 
-/* A restore works around a missing or damaged object if possible. Other errors end the restore. */
+/* Returns whether this object makes a restore fail at once. A restore tries to work around a
+ * missing or damaged object, but not one that is OBJECT_LOCKED or OBJECT_UNREADABLE. */
 static bool ends_restore(const struct inventory_object *object) {
     return object != NULL && object->is_listed && object->state > OBJECT_DAMAGED;
 }
 
 static void describe(const struct inventory_object *object, char out[COVERAGE_TEXT]) {
     static const char *const states[] = {
-        [OBJECT_UNREAD] = "has not been checked yet; redoubt backup verify reads it",
+        [OBJECT_UNREAD] = "has not been checked yet. Run `redoubt backup verify` to check it",
         [OBJECT_INTACT] = "is intact",
         [OBJECT_DAMAGED] = "is damaged",
         [OBJECT_LOCKED] = "needs another root key or a newer release",
@@ -56,7 +57,6 @@ static void describe(const struct inventory_object *object, char out[COVERAGE_TE
                    object->is_listed ? states[object->state] : "is missing");
 }
 
-/* Returns the layer's first faulty page of this kind, or NULL. */
 static const struct inventory_object *
 find_bad_page(const struct judge *judge, const Redoubt__BackupLayer *layer, enum row_kind kind) {
     const uint32_t pages = kind == ROW_RECORDS ? layer->row_pages : layer->digest_pages;
@@ -75,7 +75,7 @@ find_bad_page(const struct judge *judge, const Redoubt__BackupLayer *layer, enum
 
 /* --- the log --- */
 
-/* Returns the index up to which an unusable segment should have held entries. */
+/* Returns the index after the last entry that an unusable segment should hold. */
 static uint64_t reach_of(const struct inventory_object *segment) {
     return segment->is_listed ? segment->until : segment->end;
 }
@@ -116,7 +116,8 @@ static void describe_cut(const struct run *run, const char *series, char out[COV
     }
 }
 
-/* Returns whether the run of `series` holds every entry up to the backup at `at`. */
+/* Returns whether the backup at position `at` belongs to `series`, and `run` reaches its log
+ * index. */
 static bool leads_to(const struct judge *judge, const struct run *run, const char *series,
                      size_t at) {
     return at < judge->survey->names.n && series[0] != '\0' &&
@@ -137,7 +138,7 @@ static void judge_backup(struct judge *judge, size_t at) {
     if (series[0] == '\0') {
         return;
     }
-    /* All backups of a series usually lie on one run, which is followed only once. */
+    /* Reuse the previous backup's run if it covers this backup too, which is the usual case. */
     if (at > 0 && strcmp(surveyed_series(backup - 1), series) == 0 &&
         verdict[-1].run.from <= backup->manifest->index + 1 &&
         verdict[-1].run.next > backup->manifest->index + 1) {
@@ -153,8 +154,9 @@ static bool is_usable(const struct judge *judge, size_t at) {
     return judge->survey->backups[at].manifest != NULL && judge->verdicts[at].fault == NULL;
 }
 
-/* A restore that has chosen the backup at `at` falls back to an earlier backup if that one is
- * damaged. Returns the position of the backup that is loaded in the end, or SIZE_MAX. */
+/* Returns the position of the backup that a restore loads when it first tries the backup at `at`,
+ * or SIZE_MAX if the restore fails. If a backup is damaged, the restore tries the previous
+ * backup. */
 static size_t find_base(const struct judge *judge, size_t at) {
     for (size_t back = 0; back <= at && back <= LIMIT_BACKUP_LAYERS; back++) {
         if (is_usable(judge, at - back)) {
@@ -168,14 +170,15 @@ static size_t find_base(const struct judge *judge, size_t at) {
     return SIZE_MAX;
 }
 
-/* Returns the last point in time that can be restored from the backup at `base` when the restore
- * first chose the backup at `at`. Returns INT64_MIN if there is none. */
+/* Returns the latest time that a restore can reach if it first tries the backup at `at` and ends up
+ * loading the backup at `base`. Returns INT64_MIN if no such restore succeeds. */
 static int64_t find_end(const struct judge *judge, size_t at, size_t base) {
     const struct verdict *verdict = &judge->verdicts[at];
     const struct run *run = &judge->verdicts[base].run;
     const char *series = surveyed_series(&judge->survey->backups[base]);
 
-    /* In these cases a restore succeeds only if an entry with a later date ends the replay. */
+    /* In both cases, a restore succeeds only if the run has an entry dated after the requested
+     * time, because only then does the replay stop before the end of the run. */
     if (ends_restore(run->fault) || judge->survey->backups[at].manifest == NULL) {
         return run->last_ms - 1;
     }
@@ -205,7 +208,7 @@ static void add_span(struct judge *judge, struct coverage_span *span) {
     }
 }
 
-/* Adds the spans from the backup's own time until a restore chooses the next backup. */
+/* Adds the spans that cover the time between the backup at `at` and the next backup. */
 static void add_spans(struct judge *judge, size_t at) {
     const struct surveyed_backup *backup = &judge->survey->backups[at];
     const struct verdict *verdict = &judge->verdicts[at];
@@ -235,7 +238,7 @@ static void add_spans(struct judge *judge, size_t at) {
 
 /* --- findings --- */
 
-/* Returns a new finding to fill in, or NULL if the object has a finding or the list is full. */
+/* Returns a new finding to fill in, or NULL if `object` is already reported or the list is full. */
 static struct finding *add_finding(struct judge *judge, const char *object, enum finding_kind kind,
                                    bool is_current) {
     struct coverage *ret = judge->ret;
@@ -286,8 +289,9 @@ static void report_log(struct judge *judge, size_t at, bool is_current) {
     }
 }
 
-/* One intact sealed copy of a backup's root key is enough, since other copies may be sealed to
- * former recovery keys. A backup from before a recovery key was configured has no copy. */
+/* Reports a fault if no sealed copy of the backup's root key is intact. The target has one copy for
+ * each recovery key that was in use. Only the newest backup must have a copy at all, because older
+ * backups may predate the first recovery key. */
 static void report_keys(struct judge *judge, size_t at, bool is_current) {
     const char *prefix = judge->survey->backups[at].keys;
     const struct inventory_object *key = NULL, *faulty = NULL;
@@ -306,7 +310,8 @@ static void report_keys(struct judge *judge, size_t at, bool is_current) {
     finding = faulty == NULL && is_current ? add_finding(judge, prefix, FINDING_KEY, true) : NULL;
     if (finding != NULL) {
         (void)snprintf(finding->text, sizeof(finding->text),
-                       "%s* is missing, so no recovery key opens the newest backup", prefix);
+                       "%s* is missing, so a recovery key cannot decrypt the newest backup",
+                       prefix);
     }
 }
 
@@ -382,7 +387,8 @@ static enum errc evaluate(const struct survey_options *options, struct coverage 
         judge_backup(&judge, i);
         judge.uncounted++;
         ret->locked += is_locked(&judge, i);
-        /* No restore chooses a backup if a later one has the same or an earlier date. */
+        /* Skip a backup if a later backup has the same or an earlier date: no restore chooses
+         * it. */
         if (judge.verdicts[i].made_ms < judge.verdicts[i].limit_ms) {
             add_spans(&judge, i);
         }
@@ -406,7 +412,8 @@ enum errc coverage_read(const struct survey_options *options, struct coverage *r
         if (code == OK && ret->n_findings > 0) {
             code = survey_is_outdated(options->repository, &ret->survey, &is_outdated, err);
         }
-        /* A listing is no snapshot: it can have a new segment, and lack the one before it. */
+        /* A listing is not atomic: it may include a new segment but omit the previous one. If the
+         * newest backup seems to lack an object, survey again before reporting the loss. */
         if (code == OK && i == 0 && coverage_current(ret) != NULL) {
             is_outdated = is_outdated || coverage_current(ret)->is_missing;
         }

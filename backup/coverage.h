@@ -1,9 +1,10 @@
-/* Works out which points in time a target can restore, and which objects are missing or damaged.
+/* Works out which points in time can be restored from a target, and which objects are missing or
+ * damaged. The rules mirror the restore code in choice.h, replay.h and detour.h.
  *
- * A span has no error if all objects that its restores need were just listed, all its segments have
- * been read at some time, and no object was damaged when it was last read. Later damage goes
- * unnoticed. The rules mirror the restore code in choice.h, replay.h and detour.h. Use from one
- * thread at a time. */
+ * The result is a list of time spans. A span is reported as restorable if the target lists every
+ * object that the span needs, each of its log segments has been read at least once, and no object
+ * was damaged when last read. Damage since that read goes unnoticed. Use from one thread at a
+ * time. */
 #ifndef BACKUP_COVERAGE_H
 #define BACKUP_COVERAGE_H
 
@@ -44,7 +45,6 @@ struct coverage {
 MUSTCHECK enum errc coverage_read(const struct survey_options *options, struct coverage *ret,
                                   struct err *err);
 void coverage_fini(struct coverage *coverage);
-/* Returns the first finding with `is_current`, or NULL. */
 const struct finding *coverage_current(const struct coverage *coverage);
 
 #endif

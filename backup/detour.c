@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* A damaged layer spoils every backup that includes it, which is at most LIMIT_BACKUP_LAYERS. */
+/* One damaged layer can make up to LIMIT_BACKUP_LAYERS consecutive backups unusable. */
 enum { TRIES = LIMIT_BACKUP_LAYERS + 1 };
 
 struct way {

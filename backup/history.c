@@ -8,7 +8,8 @@
 
 enum { LOOKS = 8 }; /* how many entries are searched backwards for a date */
 
-/* A span is a sequence of consecutive backups whose manifests have the same `code` and `series`. */
+/* The result of reading one backup's manifest. Consecutive backups with the same `code` and
+ * `series` form a span. */
 struct point {
     enum errc code;
     char series[NUMBERED_NAME];
@@ -76,7 +77,8 @@ static void extend(struct history *history, int64_t date_ms, uint64_t term) {
     history->term = term > history->term ? term : history->term;
 }
 
-/* Extends the history to the last dated entry of a series. Nearly all entries have a date. */
+/* Raises the history's `last_ms` and `term` to those at the end of `series`. A few entries have no
+ * date, so the search may have to go back from the last entry. */
 static enum errc find_end(struct repository *repository, const char *series,
                           struct history *history, struct err *err) {
     struct last last = {.date_ms = 0};
@@ -99,7 +101,6 @@ static enum errc find_end(struct repository *repository, const char *series,
     return object_is_unreadable(code) ? OK : code;
 }
 
-/* Adds the span that begins with the backup at *at, and advances *at past the span. */
 static enum errc add_span(struct repository *repository, struct history *history, size_t *at,
                           struct err *err) {
     struct point first;

@@ -17,7 +17,6 @@ void inventory_fini(struct inventory *inventory) {
     *inventory = (struct inventory){.n = 0};
 }
 
-/* Returns the position of the first sorted object whose name is not less than `name`. */
 static size_t lower_bound(const struct inventory *inventory, const char *name) {
     size_t low = 0, high = inventory->sorted;
 
@@ -186,8 +185,8 @@ enum errc inventory_load(struct inventory *inventory, struct repository *reposit
         merge(inventory, &saved);
     }
     buf_fini(&saved);
-    /* Ignore other errors: `backup verify`, run by another user, may have saved a copy that this
-     * process has no permission to read. */
+    /* Ignore read errors other than ERR_UNAVAILABLE. For example, another user may have run `backup
+     * verify` and saved an inventory that this process has no permission to read. */
     return code == ERR_UNAVAILABLE ? code : inventory_sort(inventory, err);
 }
 
@@ -199,7 +198,8 @@ static void append_row(struct buf *out, const struct inventory_object *object, c
     }
     buf_append_u8(out, (uint8_t)shared);
     buf_append_u8(out, (uint8_t)strlen(object->name + shared));
-    /* The other states depend on the reader's keys and permissions, so they are not saved. */
+    /* States after OBJECT_DAMAGED depend on this process's keys and permissions, so they are saved
+     * as OBJECT_UNREAD. */
     buf_append_u8(out, (uint8_t)(object->state <= OBJECT_DAMAGED ? object->state : OBJECT_UNREAD));
     buf_append_u8(out, object->is_settled);
     buf_append_le64(out, (uint64_t)object->read_ms);

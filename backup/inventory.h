@@ -30,7 +30,7 @@ struct inventory_object {
     /* The remaining members describe the last survey, and are not saved. */
     bool is_listed, is_needed;
     bool is_recent; /* the newest backup needs the object */
-    bool is_fresh;  /* the survey has read the object */
+    bool is_fresh;  /* the last survey read the object */
     bool is_tail;   /* the segment is among the last few of the newest backup's series */
     uint64_t first; /* the index of a segment's first entry */
     uint64_t until; /* a listed segment's `needed_until` (series.h) */
@@ -64,8 +64,9 @@ struct inventory_object *inventory_find(const struct inventory *inventory, const
 struct inventory_object *inventory_next(const struct inventory *inventory, const char *prefix,
                                         const struct inventory_object *after);
 
-/* Merges the saved inventory into this one. An object about which the two disagree is marked to be
- * read again. A saved inventory that is missing or does not open is ignored. */
+/* Merges the inventory that is saved in the target into `inventory`. If the two disagree about an
+ * object, the object is marked to be read again. A saved inventory that is missing or cannot be
+ * decrypted is ignored. */
 MUSTCHECK enum errc inventory_load(struct inventory *inventory, struct repository *repository,
                                    struct err *err);
 /* Returns the errors of repository_put. */

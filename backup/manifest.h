@@ -6,7 +6,7 @@
 #include "backup/backup.pb-c.h"
 #include "backup/repository.h"
 
-/* A sorted list of numbered names (repository.h). */
+/* A sorted list of names in the format of numbered_name (repository.h). */
 struct name_list {
     char (*names)[NUMBERED_NAME]; /* owned */
     size_t n, room;
@@ -19,8 +19,8 @@ void name_list_free(struct name_list *list);
 uint64_t name_list_next(const struct name_list *list);
 /* Returns the position of `name`, or list->n if the list lacks it. */
 size_t name_list_find(const struct name_list *list, const char *name);
-/* Returns the position after the last name that is dated at or before `at_ms`. Names are ordered by
- * number, so a clock jump does not change their order. */
+/* Returns the position after the last name dated at or before `at_ms`, or 0. The list is sorted by
+ * sequence number, so its dates may be out of order after a clock jump. */
 size_t name_list_until(const struct name_list *list, int64_t at_ms);
 
 #define BACKUPS_FOLDER "backups/"
@@ -32,7 +32,6 @@ MUSTCHECK enum errc backup_write(struct repository *repository, const char *name
                                  const Redoubt__Backup *backup, struct err *err);
 /* Returns the size of all the backup's layers, including layers shared with earlier backups. */
 uint64_t backup_bytes(const Redoubt__Backup *backup);
-/* Writes the object name of a backup's manifest. */
 void backup_object(char out[TARGET_NAME], const char *name);
 
 #endif

@@ -23,8 +23,8 @@ struct rebuild_options {
     const char *region;
     const char *path; /* the folder for the new store, which must not exist yet */
     int64_t at_ms;    /* the point in time to restore, or REBUILD_LATEST */
-    /* Verification names the backup to start from and the last entry to apply. With NULL and 0,
-     * `at_ms` determines both. */
+    /* The backup to load, and the last log entry to apply. If they are NULL and 0, `at_ms`
+     * determines both. */
     const char *backup;
     uint64_t until_index;
     const atomic_bool *is_cancelled;   /* may be NULL */

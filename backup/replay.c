@@ -66,8 +66,9 @@ static size_t apply_part(void *arg, const struct series_part *part) {
     return n;
 }
 
-/* Handles a missing or unreadable segment. The gap is harmless if the entries already applied cover
- * the requested time. Otherwise the error names the last time that can be restored. */
+/* Decides whether a missing or unreadable segment makes the restore fail. Returns OK if the entries
+ * already applied cover the requested time. Otherwise the error names the last time that can be
+ * restored. */
 static enum errc judge_gap(const struct replay *replay, uint64_t next, enum errc code,
                            struct err *err) {
     const struct rebuild_options *options = replay->options;
@@ -119,8 +120,9 @@ enum { JUMP_MS = 60 * 1000 }; /* a larger step between dates may be a clock jump
 struct return_of_clock {
     int64_t at_ms;
     int64_t last_ms; /* the date of the last entry that was scanned; 0: there was none */
-    /* A corrected clock can show a date before `at_ms` only until the interval between the last
-     * applied entry and `at_ms` has really passed. This is the remainder of that interval. */
+    /* The scan ends when this time is used up. It starts as `at_ms` minus the date of the last
+     * applied entry: once that much time has elapsed, even a corrected clock is past `at_ms`.
+     * Elapsed time is estimated from the dates of consecutive entries. */
     int64_t left_ms;
     uint64_t index; /* the first scanned entry that is dated at or before `at_ms`, or 0 */
 };
@@ -141,7 +143,7 @@ static size_t find_return(void *arg, const struct series_part *part) {
             found->index = part->first + i;
             return i;
         }
-        if (found->last_ms != 0) { /* a longer step may be another jump, in either direction */
+        if (found->last_ms != 0) { /* a step beyond JUMP_MS may be a jump, not elapsed time */
             found->left_ms -= step_ms > JUMP_MS ? JUMP_MS : step_ms < -JUMP_MS ? 0 : step_ms;
         }
         if (found->left_ms < -JUMP_MS) {
@@ -152,8 +154,9 @@ static size_t find_return(void *arg, const struct series_part *part) {
     return part->n;
 }
 
-/* The replay has stopped at an entry dated after the requested time. If a later entry is dated
- * before that time, the clock had jumped ahead, so continue the replay through that entry. */
+/* The replay has stopped at an entry dated after the requested time. If a later entry is dated at
+ * or before the requested time, the leader's clock was temporarily ahead. In that case, continue
+ * the replay up to and including the later entry. */
 static enum errc pass_jumps(struct replay *replay, const char *series, struct err *err) {
     const int64_t at_ms = replay->options->at_ms;
     struct return_of_clock found = {.index = 1};

@@ -129,7 +129,6 @@ enum errc repository_end_sending(struct repository *repository, struct err *err)
     return carriers_end(repository->carriers, err);
 }
 
-/* Checks an object's header and gets the id of its root key. */
 static enum errc read_head(const struct buf *object, const char *name, uint8_t ret[KEYRING_ROOT_ID],
                            struct err *err) {
     if (object->len < OBJECT_HEAD + GCM_OVERHEAD ||
@@ -346,7 +345,7 @@ struct listing {
     void *arg;
 };
 
-/* Skips names that are too long for our buffers. Such names belong to other programs. */
+/* Skips names that are too long for our buffers, since Redoubt cannot have written them. */
 static bool pass_on(void *arg, const char *name) {
     const struct listing *listing = arg;
 

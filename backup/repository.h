@@ -37,7 +37,6 @@ const char *repository_region(const struct repository *repository);
 /* Encrypts with the current root key and writes. Returns ERR_SEALED or an error of target_put. */
 MUSTCHECK enum errc repository_put(struct repository *repository, const char *name,
                                    const struct buf *plain, struct err *err);
-/* Returns how often repository_put has retried a write. */
 uint64_t repository_put_retries(const struct repository *repository);
 /* Reads and decrypts an object, replacing the content of `ret`, whose cap limits the size. Returns
  * ERR_RESOURCE_NOT_FOUND, ERR_CRYPTO if the object's root key is unavailable, or ERR_CORRUPT if the
@@ -85,8 +84,8 @@ MUSTCHECK enum errc repository_is_current(struct repository *repository, const c
 MUSTCHECK enum errc repository_root(struct repository *repository, const char *name,
                                     uint8_t ret[KEYRING_ROOT_ID], struct err *err);
 
-/* Asks `need_root` for the root key that encrypts an object, so that later writes use the same key.
- * Returns the errors of repository_get. */
+/* Calls `need_root` to load the root key that encrypts the object `name`, so that later writes use
+ * the same key. Returns the errors of repository_get. */
 MUSTCHECK enum errc repository_follow_root(struct repository *repository, const char *name,
                                            struct err *err);
 

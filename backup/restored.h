@@ -1,4 +1,4 @@
-/* The result of restoring a whole region, including what the target knows about later events. */
+/* The result of restoring a whole region, and a summary of the later changes that were left out. */
 #ifndef BACKUP_RESTORED_H
 #define BACKUP_RESTORED_H
 

@@ -34,8 +34,8 @@ static void needs_fini(struct needs *needs) {
 /* Returns the position of the oldest backup to keep. That is the newest backup from before the
  * retention window, because restores to the start of the window need it.
  *
- * The search stops at the first backup inside the window, since a later backup with an older date
- * came from a slow clock. Backups dated in the future do not stop the search. */
+ * The search stops at the first backup inside the window. If a backup after that one has an older
+ * date, a slow clock dated it. Backups dated in the future do not stop the search. */
 static size_t find_first(const struct name_list *backups, int64_t keep_from_ms, int64_t now_ms) {
     size_t first = 0;
 
@@ -82,8 +82,8 @@ static enum errc read_kept(struct needs *needs, struct err *err) {
     while (code == OK && needs->kept[needs->first] == NULL && needs->first > 0) {
         const bool lacked_root = needs->first_lacks_root;
         code = read_backup(needs, --needs->first, err);
-        /* Two consecutive backups without their root key indicate a key change rather than damage.
-         * Such backups expire as usual. */
+        /* If two consecutive backups need an unavailable root key, the cause is a key change rather
+         * than damage. Stop going back, so that such backups still expire. */
         if (lacked_root && needs->first_lacks_root) {
             needs->first++;
             break;
@@ -111,8 +111,9 @@ static bool is_needed(const struct needs *needs, const char *layer) {
         !numbered_name_read(needs->backups.names[needs->first], &first, NULL)) {
         return true;
     }
-    /* A layer has the number of the backup that wrote it, and each backup builds on the previous
-     * backup. The numbers therefore show which layers an unreadable backup may need. */
+    /* Keep every layer that an unreadable backup may need. A layer has the same number as the
+     * backup that wrote it, and a backup uses only layers of the last LIMIT_BACKUP_LAYERS backups,
+     * including itself. */
     if (number <= needs->unknown && number + LIMIT_BACKUP_LAYERS > first) {
         return true;
     }
@@ -190,7 +191,7 @@ static uint64_t needed_from(const struct needs *needs, const char *series) {
 struct root_search {
     struct repository *repository;
     uint8_t root[KEYRING_ROOT_ID];
-    uint64_t first; /* first index of the first segment under `root`, or 0 */
+    uint64_t first; /* start index of the first segment encrypted with `root`, or 0 */
 };
 
 static bool find_root(void *arg, const struct series_segment *segment) {
@@ -205,10 +206,11 @@ static bool find_root(void *arg, const struct series_segment *segment) {
     return search->first == 0;
 }
 
-/* The oldest kept backup needs a former root key, so its log index cannot be read. However, all
- * segments from before that key came into use are older than the backup, and can be deleted.
- * Without this rule, a region that changes its root key more often than its backups expire would
- * keep its log for ever. */
+/* Trims the log when the oldest kept backup is encrypted with a root key that is no longer
+ * available. The backup's log index cannot be read, but the id of its key can. All segments before
+ * the first segment with that key are older than the backup, and are deleted. Without this rule, a
+ * region that changes its root key more often than its backups expire would keep its log for
+ * ever. */
 static enum errc trim_before_root(struct needs *needs, const struct name_list *series,
                                   struct err *err) {
     const char *backup = needs->backups.names[needs->first];
@@ -247,8 +249,8 @@ static enum errc trim_log(struct needs *needs, struct err *err) {
     /* If a kept backup is unreadable, its log position is unknown, so keep all entries. */
     for (size_t i = 0; code == OK && needs->unknown == 0 && i < series.n; i++) {
         const uint64_t from = needed_from(needs, series.names[i]);
-        /* A series without a kept backup may still be needed. The newest series may be waiting for
-         * its first backup, and a recent series may connect its predecessor to its successor. */
+        /* A series without a kept backup may still be needed. The newest series may not have its
+         * first backup yet, and a replay may pass through any recent series (successor.h). */
         const bool may_be_needed =
             i + 1 == series.n || numbered_name_ms(series.names[i]) >= first_ms - orphan_ms;
         if (from != UINT64_MAX || !may_be_needed) {

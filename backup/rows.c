@@ -78,7 +78,6 @@ enum errc row_writer_add(struct row_writer *writer, const struct row *row, struc
     return page->len >= page_soft[writer->kind] ? row_writer_end(writer, err) : OK;
 }
 
-/* A reader iterates over one layer. */
 struct reader {
     const char *layer;
     uint32_t pages, next_page;
@@ -101,7 +100,7 @@ static enum errc bad_page(const struct reader *reader, struct err *err) {
     return err_set(err, ERR_CORRUPT, "layer %s of the backup is malformed", reader->layer);
 }
 
-/* Only the first layer is prefetched, because it has nearly all the pages. */
+/* Only the oldest layer is prefetched: it is the full backup, and has nearly all the pages. */
 static enum errc reader_page(struct row_merge *merge, struct reader *reader, struct err *err) {
     char name[TARGET_NAME];
     enum errc code;

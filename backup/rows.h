@@ -51,7 +51,6 @@ MUSTCHECK enum errc row_merge_next(struct row_merge *merge, const struct row **r
                                    struct err *err);
 void row_merge_free(struct row_merge *merge);
 
-/* These functions write the name of a layer's folder, and the name of one of its pages. */
 void layer_folder(char out[TARGET_NAME], const char *layer);
 void layer_page(char out[TARGET_NAME], const char *layer, enum row_kind kind, uint32_t page);
 

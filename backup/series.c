@@ -57,7 +57,7 @@ static bool keep_segment(void *arg, const char *name) {
 
     first = strtoull(name, &end, 16);
     if (end - name != 16 || *end != '-') {
-        return true; /* not a segment's name */
+        return true;
     }
     writer = strtoull(end + 1, &end_of_all, 16);
     if (end_of_all - end != 9 || *end_of_all != '\0') {
@@ -203,9 +203,9 @@ static size_t count_begun(const struct segments *segments, uint64_t next) {
 
 /* Returns an unread segment that may hold the entry `next`, or NULL.
  *
- * While two leaders overlap, the last segment of one can extend beyond the segments of the other.
- * Such a segment is therefore tried although it is not needed. At the end of the series this is
- * done only for the newest few. */
+ * If two leaders briefly wrote at the same time, the last segment of one may hold entries that the
+ * other never sent. The search therefore uses `until` rather than `needed_until`. If no segment
+ * begins after `next`, only the last LOOK_BACK segments are searched. */
 static struct segment *find_segment(const struct segments *segments, uint64_t next) {
     const size_t begun = count_begun(segments, next);
     const size_t oldest = begun == segments->n && begun > LOOK_BACK ? begun - LOOK_BACK : 0;
@@ -221,7 +221,7 @@ static struct segment *find_segment(const struct segments *segments, uint64_t ne
 
 static enum errc report_bad(struct repository *repository, const struct segment *segment,
                             struct buf *content, struct err *err) {
-    /* The repository's own message names the root key that is missing, so fetch it again. */
+    /* Read the segment again to get repository_get's message, which names a missing root key. */
     if ((segment->code == ERR_CRYPTO || segment->code == ERR_LEVEL) &&
         repository_get(repository, segment->name, content, err) == segment->code) {
         return segment->code;
@@ -268,7 +268,7 @@ static enum errc read_segment(struct repository *repository, const struct segmen
     }
     segment->state = code == OK ? SEGMENT_READ : SEGMENT_BAD;
     segment->code = code;
-    /* The segment may not be needed, or another leader may have sent the same entries. */
+    /* An unreadable segment is not an error yet: another segment may hold the same entries. */
     return object_is_unreadable(code) ? OK : code;
 }
 
@@ -373,7 +373,7 @@ enum errc series_trim(struct repository *repository, const char *series, uint64_
 
     for (size_t i = 0; code == OK && i < segments.n; i++) {
         const struct segment *segment = &segments.items[i];
-        const bool is_last = i + 1 == segments.n; /* the next leader continues from this segment */
+        const bool is_last = i + 1 == segments.n; /* the next leader needs the last segment */
         if (from == UINT64_MAX ||
             (!is_last && segment->first < from && end_of(repository, segment) <= from)) {
             code = repository_remove(repository, segment->name, err);

@@ -1,7 +1,8 @@
-/* The target stores a region's log as series of segments. A series is one history without gaps.
- * Successive leaders continue the same series. Two leaders may overlap briefly, but each writes its
- * own segments and sends only committed entries, so their entries agree. A leader whose log cannot
- * continue the newest series begins a new series and takes a backup. */
+/* The target stores a region's log in objects called segments. A series is a sequence of segments
+ * that holds one timeline of the log without gaps. Successive leaders continue the same series. Two
+ * leaders may overlap briefly, but each writes its own segments and sends only committed entries,
+ * so their entries agree. A leader whose log does not match the end of the newest series begins a
+ * new series and takes a backup. */
 #ifndef BACKUP_SERIES_H
 #define BACKUP_SERIES_H
 
@@ -12,7 +13,6 @@
 
 #define SERIES_FOLDER "log/"
 
-/* Writes the object name of a segment. */
 void segment_object(char out[TARGET_NAME], const char *series, uint64_t first, uint32_t writer);
 void segment_begin(struct buf *segment, uint64_t first);
 /* The caller checks segment->failed afterwards. `date_ms` comes from entry_date_ms. */
@@ -31,19 +31,19 @@ struct series_part {
     size_t n;
 };
 typedef size_t series_fn(void *arg, const struct series_part *part);
-/* Reads the series from the entry `from` on. *ret_next is the first entry that was not consumed.
- * Returns ERR_RESOURCE_NOT_FOUND if that entry is missing although the series continues later.
- * Returns ERR_CORRUPT, ERR_CRYPTO or ERR_LEVEL only if a segment that this entry needs (see
- * series_needs) is unreadable. Other errors come from repository_get. */
+/* Passes the entries of the series to `each`, starting at index `from`. *ret_next is the first
+ * entry that was not consumed. Returns ERR_RESOURCE_NOT_FOUND if that entry is missing but later
+ * entries exist. Returns ERR_CORRUPT, ERR_CRYPTO or ERR_LEVEL only if a segment that should hold
+ * that entry is unreadable (see series_needs). Other errors come from repository_get. */
 MUSTCHECK enum errc series_read(struct repository *repository, const char *series, uint64_t from,
                                 series_fn *each, void *arg, uint64_t *ret_next, struct err *err);
 
 struct series_segment {
     const char *name; /* the object name; borrowed */
     uint64_t first;
-    /* The segment is needed for the entries before this index. Its writer's next segment begins
-     * there. After a writer's last segment, the next segment of any writer begins there, because a
-     * new leader continues from the end of the series. UINT64_MAX: no later segment exists. */
+    /* The segment is needed for the entries [first, needed_until). This is the first index of the
+     * same writer's next segment. If that writer wrote no more, it is the first index of the next
+     * segment of any writer, or UINT64_MAX if there is none. */
     uint64_t needed_until;
 };
 /* Borrows the segment. Returns false to stop. */
@@ -62,7 +62,7 @@ MUSTCHECK enum errc series_needs(struct repository *repository, const char *seri
 MUSTCHECK enum errc series_last(struct repository *repository, const char *series,
                                 struct buf *content, struct core_entry *ret, uint64_t *ret_index,
                                 struct err *err);
-/* Finds the index with which the last segment begins, or 0. It lists names, so it needs no key. */
+/* Gets the first index of the series' last segment, or 0. Only lists names, so it needs no key. */
 MUSTCHECK enum errc series_look(struct repository *repository, const char *series, uint64_t *ret,
                                 struct err *err);
 /* Deletes the segments that hold only entries before `from`, but keeps the last segment. If `from`

@@ -32,7 +32,7 @@ struct reading {
     size_t n, room;
     uint64_t place;
     int64_t after_ms;
-    bool is_later; /* the last dated entry was after `after_ms`; undated entries follow suit */
+    bool is_later; /* the most recent entry that has a date is later than `after_ms` */
     bool is_cut;
 };
 

@@ -1,5 +1,5 @@
 /* Finds the security-relevant changes that a point-in-time restore undoes, by reading the log after
- * that time. The comments on the kinds say what the restore's effect is. */
+ * the restored time. The comment on each `since_kind` describes the effect of the restore. */
 #ifndef BACKUP_SINCE_H
 #define BACKUP_SINCE_H
 

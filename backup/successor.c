@@ -46,8 +46,10 @@ static size_t compare(void *arg, const struct series_part *part) {
     return 0;
 }
 
-/* A series that is damaged after the shared entry counts as a successor, so that the replay reports
- * the damage. */
+/* Sets `junction->has_more` if `series` contains the junction's entry and continues after it.
+ *
+ * If the entry matches but the next segment is damaged, `has_more` is set too. The replay then
+ * switches to this series and fails on the damage, instead of silently ending early. */
 static enum errc look_at(struct repository *repository, const char *series, bool is_older,
                          struct junction *junction, struct err *err) {
     uint64_t next;
@@ -55,7 +57,7 @@ static enum errc look_at(struct repository *repository, const char *series, bool
 
     junction->is_same = junction->has_more = false;
     code = series_read(repository, series, junction->index, compare, junction, &next, err);
-    /* In an older series, an unknown version is a damaged header and not a newer release. */
+    /* In an older series, treat ERR_LEVEL as a damaged header, not as a newer release. */
     if (object_is_damaged(code) || (is_older && object_is_unreadable(code))) {
         junction->has_more = junction->is_same;
         return OK;

@@ -1,8 +1,8 @@
 /* Finds the series that continues the log where another series ends.
  *
- * A deposed leader may have begun a series, and taken the newest backup, while its successor wrote
- * to another series. Two series that contain the same entry have the same history up to that entry,
- * so a replay can switch between them. */
+ * A deposed leader may have begun a series and taken the newest backup, while the new leader wrote
+ * the later entries to another series. Two series that contain the same entry have the same history
+ * up to that entry, so a replay can switch from one to the other. */
 #ifndef BACKUP_SUCCESSOR_H
 #define BACKUP_SUCCESSOR_H
 

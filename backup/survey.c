@@ -41,7 +41,6 @@ static enum errc check_cancelled(const struct pass *pass, struct err *err) {
                : OK;
 }
 
-/* `code` is the result of reading the object. */
 static void note_read(struct pass *pass, struct inventory_object *object, enum errc code) {
     const enum object_state state = code == OK                       ? OBJECT_INTACT
                                     : code == ERR_RESOURCE_NOT_FOUND ? OBJECT_UNREAD
@@ -102,8 +101,9 @@ static enum errc read_manifest(struct pass *pass, size_t at, struct err *err) {
                : OK;
 }
 
-/* Retention deletes a backup only when a later backup is older than the retention window. Any other
- * backup that has disappeared was lost, and stays in the inventory to be reported. */
+/* Keeps the backups that were lost from the target in the inventory, so that they are reported. A
+ * backup that has disappeared counts as expired, not lost, if a later backup is already older than
+ * the retention window. */
 static void keep_lost_manifests(struct pass *pass) {
     const struct survey_options *options = pass->options;
     const struct name_list *names = &pass->survey->names;
@@ -310,7 +310,7 @@ static enum errc read_segment(struct pass *pass, struct inventory_object *object
     if (code != OK) {
         return code;
     }
-    /* A segment that is shorter than before was replaced by an earlier version of itself. */
+    /* Segments only grow, so one that is shorter than at the last read has lost entries. */
     if (!segment_extent(&pass->content, &end, &last_ms) || end < object->end) {
         return ERR_CORRUPT;
     }
@@ -345,7 +345,8 @@ static enum errc read_object(struct pass *pass, struct inventory_object *object,
                          : repository_get(repository, object->name, &pass->content, err);
 
     if (code == ERR_IO || code == ERR_ACCESS_DENIED) {
-        /* The error counts against this object only if the target itself still works. */
+        /* The error may affect the whole target. Blame this object only if the backups can still be
+         * listed, and the oldest is still there. */
         bool is_outdated = true;
         struct err ignored;
         if (survey_is_outdated(repository, pass->survey, &is_outdated, &ignored) != OK ||
@@ -396,7 +397,8 @@ static uint64_t rank_of(const struct pass *pass, const struct inventory_object *
                                                     : 1);
 }
 
-/* Reads the required objects or the others, as far as their budget allows. */
+/* Reads either the objects for which is_required holds or all others, until the budget for that
+ * group is used up. */
 static enum errc read_objects(struct pass *pass, bool required, struct err *err) {
     const struct read_budget *budget = required ? &pass->options->required : &pass->options->scrub;
     struct candidate *queue = calloc(pass->inventory->n + 1, sizeof(*queue));
@@ -435,8 +437,9 @@ static enum errc read_objects(struct pass *pass, bool required, struct err *err)
 static void count_objects(const struct inventory *inventory, struct survey *survey) {
     for (size_t i = 0; i < inventory->n; i++) {
         struct inventory_object *object = &inventory->objects[i];
-        /* A missing object must be read if it comes back. A segment whose end may be out of date
-         * must not be taken for the beginning of a gap. */
+        /* Mark a missing object as unread, so that it is read if it reappears. Do the same for a
+         * segment that may have grown since it was read: its stale `end` would look like a gap in
+         * the log. */
         if (!object->is_listed || (!object->is_fresh && may_have_grown(object))) {
             object->state = OBJECT_UNREAD;
         }

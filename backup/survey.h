@@ -26,7 +26,7 @@ struct survey_options {
     /* The budget for reading other objects again, to find damage since their last reading. */
     struct read_budget scrub;
     bool has_recovery_key; /* the sealed root keys are checked too */
-    bool awaits_key;       /* the newest backup's root key may not have been written yet */
+    bool awaits_key;       /* the newest backup's sealed root key may not be written yet */
     const struct recovery_written *written; /* the expected sealed root keys; may be NULL */
     /* If not NULL, a series to which the caller has sent all entries up to `sent`. */
     const char *series;
@@ -58,8 +58,8 @@ struct survey {
 MUSTCHECK enum errc survey_run(const struct survey_options *options, struct survey *ret,
                                struct err *err);
 void survey_fini(struct survey *survey);
-/* Sets *ret if the survey's oldest backup has disappeared since. Retention, or the loss of the
- * whole target, may then explain why the survey found objects missing. */
+/* Sets *ret if the oldest backup in the target has changed since the survey. Objects that the
+ * survey found missing may then have been deleted by retention, or the whole target may be gone. */
 MUSTCHECK enum errc survey_is_outdated(struct repository *repository, const struct survey *survey,
                                        bool *ret, struct err *err);
 

@@ -238,7 +238,7 @@ static enum errc write_manifest(struct take *take, struct err *err) {
     backup.index = take->ret->index;
     backup.rows = take->ret->rows;
     backup.secrets = take->ret->secrets;
-    /* Packing does not modify the string. */
+    /* The cast is safe, because protobuf-c only reads the string. */
     backup.series = (char *)(uintptr_t)take->options->series;
     backup.release = (char *)(uintptr_t)REDOUBT_VERSION;
     code = log_store_vote(take->options->engine, &backup.term, &voted_for, err);

@@ -123,7 +123,7 @@ static enum errc find_before(const struct verify *verify, const Redoubt__Backup 
     ret[0] = '\0';
     if (code == OK && at > 0 && at < list.n && backup->series != NULL) {
         code = backup_read(repository, list.names[at - 1], &before, err);
-        /* A backup under a former root key says nothing about the one that is being verified. */
+        /* If the previous backup needs a root key that is no longer available, ignore it. */
         code = code == ERR_CRYPTO ? OK : code;
         if (before != NULL && before->series != NULL &&
             strcmp(before->series, backup->series) == 0 && before->index < backup->index) {

@@ -20,8 +20,8 @@ enum account_status account_link_shown(const Redoubt__Secret *primary, const cha
         return account_link_status(link);
     }
     *ret_failure = "Replication failed: A replica of the primary secret was promoted in another "
-                   "region, which may have newer values. An administrator decides with `redoubt "
-                   "region rejoin`.";
+                   "region, which may have newer values. An administrator must resolve the "
+                   "conflict with `redoubt region rejoin`.";
     return ACCOUNT_FAILED;
 }
 

@@ -1,5 +1,6 @@
-/* Derives the replication status of a secret's copy in another account. The status comes from the
- * primary's link alone, so both accounts see the same status. Any thread. */
+/* Derives the replication status of a secret's copy in another account. The status is computed only
+ * from the AccountLink in the primary secret's record, so both accounts see the same status. Any
+ * thread. */
 #ifndef STORAGE_ACCOUNT_LINK_H
 #define STORAGE_ACCOUNT_LINK_H
 
@@ -13,12 +14,13 @@
     "Operation not permitted on a cross-account replica secret. Call must be made on its primary " \
     "secret."
 
-/* Returns how well the copy follows its primary. The state machine uses this status. */
+/* Returns the status as the link records it, ignoring promotions. The state machine uses it. */
 enum account_status account_link_status(const Redoubt__AccountLink *link);
 
 /* Returns the status that clients and administrators see for the copy of `primary`, which must have
- * a copy. If another region has promoted the secret, the copy may be stale even though it follows
- * `primary`, so the status is failed. *ret_failure is the borrowed reason, or NULL. */
+ * a copy. If another region has promoted its replica of `primary`, that region may have newer
+ * values, so even an up-to-date copy is shown as failed. *ret_failure is the borrowed reason, or
+ * NULL. */
 enum account_status account_link_shown(const Redoubt__Secret *primary, const char **ret_failure);
 
 /* Returns whether `primary` and `copy` are linked to each other. `copy` belongs to `account`, and

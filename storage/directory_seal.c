@@ -1,4 +1,4 @@
-/* Chooses the additional data that bind the secret of a directory entry (storage/FORMAT.md). */
+/* Chooses the AEAD associated data for the secret of a directory entry (storage/FORMAT.md). */
 #include "storage/directory_seal.h"
 
 #include "base/limits.h"

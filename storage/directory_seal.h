@@ -1,10 +1,10 @@
 /* Encrypts and decrypts the secrets of directory entries under the region's root key. Any thread.
  *
- * From LEVEL_OF_OWNED_KEYS on, the ciphertext of an access key is bound to its account and user, so
- * a key whose owner was changed in the store does not decrypt. Below that level the ciphertext is
- * bound to the key's id alone, because nodes of former releases must decrypt it. Both forms have
- * the same length and decrypt at every level. Each region encrypts the secrets that it receives in
- * the form of its own level. */
+ * From region level LEVEL_OF_OWNED_KEYS on, the associated data of an access key includes its
+ * account and user, so decryption fails if the owner was changed in the store. Below that level it
+ * has only the key's id, because nodes of former releases must decrypt the secret. Both forms have
+ * the same length and decrypt at every level. A region that receives a secret from another region
+ * encrypts it in the form that its own level requires. */
 #ifndef STORAGE_DIRECTORY_SEAL_H
 #define STORAGE_DIRECTORY_SEAL_H
 

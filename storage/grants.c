@@ -97,7 +97,8 @@ static bool add(struct key *key, const void *data, size_t len) {
     return true;
 }
 
-/* A grant's key is its KMS key's key with another prefix, followed by a zero byte and `begin`. */
+/* Builds the store key of a grant, or a prefix of it: the store key of the KMS key, but in
+ * KEY_SPACE_GRANT, followed by a zero byte and `begin`. */
 static bool key_grants(struct key *out, const char *account, const char *key_id,
                        const char *begin) {
     if (!key_kms(out, account, key_id)) {

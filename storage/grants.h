@@ -43,7 +43,6 @@ MUSTCHECK enum errc view_each_grant(const struct view *view, const char *account
                                     bool (*each)(void *arg, const Redoubt__Grant *grant),
                                     void *arg);
 
-/* Identifies one grant. */
 struct grant_place {
     char account[LIMIT_ACCOUNT + 1];
     char key_id[LIMIT_ALIAS + 1];

@@ -58,7 +58,8 @@ enum errc view_is_confirmed(const struct view *view, const char *region, bool *r
     unsigned level = 0;
     enum errc code = view_level(view, &level);
 
-    /* A new region reads level 0 here. Its first life begins before its first command anyway. */
+    /* Below LEVEL_OF_LIVES, no incarnations are recorded and all links count as confirmed. That
+     * includes a new region (level 0), which has applied no command yet. */
     if (code == OK && level < LEVEL_OF_LIVES) {
         *ret = true;
         return OK;
@@ -104,7 +105,7 @@ static Redoubt__Life *life_new(uint64_t id, uint64_t since) {
     return life;
 }
 
-/* A region that has no recorded life reports the single life 0. */
+/* Copies the incarnations into the header. If none is recorded, adds a single one with id 0. */
 static bool tell_lives(Redoubt__Standing *standing, const Redoubt__Lives *lives) {
     size_t n = lives == NULL ? 0 : lives->n_items;
 

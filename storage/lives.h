@@ -1,6 +1,7 @@
-/* Reads the lives (incarnations) of a region's state, and tells whether the links to a peer region
- * are confirmed in the current life. See "When a region goes back in time" in
- * replication/PROTOCOL.md. Only state/commands/contact.c writes these records. Any thread. */
+/* Reads the records of a region's incarnations, which the code calls lives. A new incarnation
+ * begins whenever the region's state may have gone back in time, as after a restore. See "When a
+ * region goes back in time" in replication/PROTOCOL.md. Only state/commands/contact.c writes these
+ * records. Any thread. */
 #ifndef STORAGE_LIVES_H
 #define STORAGE_LIVES_H
 
@@ -12,36 +13,39 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The first region level that records lives. */
+/* The first region level that records incarnations. */
 enum { LEVEL_OF_LIVES = 7 };
 
-/* A region remembers this many lives. A peer that knows none of them compares all links. */
+/* A region remembers this many incarnations. If a peer knows none of them, all replication links
+ * between the two regions are compared. */
 enum { LIVES_MAX = 16 };
 
-/* A secret may change in each remembered life before its replica hears of the first change. */
+/* Each remembered incarnation can add one gap to a secret's revisions (see view_gaps). */
 enum { GAPS_MAX = LIVES_MAX };
 
-/* The caller owns *ret. It is NULL if the region is in its first life (view_lives), or has never
- * been in contact with `region` (view_contact). */
+/* The caller owns *ret. It is NULL if the region is in its first incarnation (view_lives), or has
+ * never been in contact with `region` (view_contact). */
 MUSTCHECK enum errc view_lives(const struct view *view, Redoubt__Lives **ret);
 MUSTCHECK enum errc view_contact(const struct view *view, const char *region,
                                  Redoubt__Contact **ret);
 
-/* Gets the gaps in a secret's revisions. The caller owns *ret, which is NULL if there are none. */
+/* Gets the gaps of a secret: the ranges of revision numbers that it skipped when a new incarnation
+ * began. The caller owns *ret, which is NULL if there are none. */
 MUSTCHECK enum errc view_gaps(const struct view *view, const char *account, const char *name,
                               Redoubt__Gaps **ret);
 
-/* Returns whether `revision` lies inside one of the gaps. Pure. */
 bool gaps_have(Redoubt__Gap *const *gaps, size_t n, uint64_t revision);
 
-/* Returns the id of the current life. Accepts NULL. Pure. */
+/* Returns the id of the current incarnation, or 0 if `lives` is NULL. Pure. */
 uint64_t lives_present(const Redoubt__Lives *lives);
-/* Returns false if a state with these lives has lost the log position `moment` by going back in
- * time. A position that the current life has not reached yet is not lost. Pure. */
+/* Returns whether the log position `moment` is part of the history that `lives` describes, and so
+ * was not lost by going back in time. Any position in the current incarnation counts, even one that
+ * has not been reached yet. Pure. */
 bool lives_have(Redoubt__Life *const *lives, size_t n, const Redoubt__Moment *moment);
 
-/* Sets *ret if the links to `region` are known to describe its replicas correctly. *ret is false
- * while either region may have gone back in time and the differences are unknown. */
+/* Sets *ret if the replication links to `region` are confirmed, which means that they are known to
+ * match the replicas in that region. After either region may have gone back in time, *ret is false
+ * until the two regions have compared their states. */
 MUSTCHECK enum errc view_is_confirmed(const struct view *view, const char *region, bool *ret);
 
 /* Returns the status to report for a link. The status is never InSync while the link's region is
@@ -49,8 +53,8 @@ MUSTCHECK enum errc view_is_confirmed(const struct view *view, const char *regio
 enum link_status view_link_status(const struct view *view, const Redoubt__Secret *secret,
                                   const Redoubt__Link *link);
 
-/* Builds the header that this region sends to `region`. The caller owns *ret, which is NULL below
- * LEVEL_OF_LIVES. */
+/* Builds the incarnation header that accompanies replication messages to `region`. The caller owns
+ * *ret, which is NULL below LEVEL_OF_LIVES. */
 MUSTCHECK enum errc standing_load(const struct view *view, const char *region,
                                   Redoubt__Standing **ret);
 

@@ -22,10 +22,9 @@ struct core_bytes {
     size_t len;
 };
 
-/* The first entry of each term is a barrier, which says whether the state continues. A leader that
- * has not followed a running group since its process started cannot know that its state is the
- * newest that the group ever had, because the state may come from a backup. Such a leader starts a
- * new incarnation of the state. */
+/* The first entry of each term is a barrier, which may start a new incarnation of the state. A
+ * leader starts one if it has not been a follower of a running group since its process started. Its
+ * state may then come from a backup, and be older than a state that the group once had. */
 struct core_life {
     uint64_t id;      /* random, never 0 */
     int64_t began_ms; /* by the leader's wall clock */

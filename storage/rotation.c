@@ -34,7 +34,8 @@ enum errc rotation_check_paused(const Redoubt__Secret *secret, struct err *err) 
     return err_set(err, ERR_INVALID_REQUEST,
                    "Rotation is paused because a replica of this secret was promoted in %s. A "
                    "rotation could change a password that is in use there. An administrator "
-                   "decides with `redoubt region rejoin` in this region; --keep resumes rotation.",
+                   "must resolve the conflict with `redoubt region rejoin` in this region. Its "
+                   "--keep option resumes rotation.",
                    regions);
 }
 

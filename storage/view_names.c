@@ -88,7 +88,7 @@ view_each_copying(const struct view *view, bool has_failed, const struct name_pl
             scan.is_over = !each(arg, &place, (int64_t)get_le64(payload));
         }
     }
-    return scan_outcome(&scan, "reading which copies are behind");
+    return scan_outcome(&scan, "reading the list of outdated cross-account copies");
 }
 
 enum errc view_outbox_has_kind(const struct view *view, const char *region,

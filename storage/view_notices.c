@@ -1,5 +1,6 @@
-/* A bounded check for notices in an outbox (view.h). Each acknowledged notice leaves a tombstone
- * until the next compaction, and an exact check would have to step over all these tombstones. */
+/* Checks in bounded time whether a replication outbox may hold a notice of a deletion or promotion
+ * (view.h). Each acknowledged notice leaves a RocksDB tombstone until the next compaction, and an
+ * exact check would have to step over all these tombstones. */
 #include "base/limits.h"
 #include "storage/view.h"
 #include "storage/view_inner.h"

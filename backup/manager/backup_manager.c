@@ -104,14 +104,14 @@ static void collect(void *arg) {
 }
 
 void backup_manager_start(struct backup_manager *manager) {
-    if (manager->options.target != NULL) { /* lock order: the metrics' lock, then the manager's */
+    if (manager->options.target != NULL) { /* lock order: the metrics lock before manager->lock */
         metric_set(METRIC_BACKUP_INTERVAL, (int64_t)manager->options.interval_ms);
         metric_set(METRIC_BACKUP_VERIFY_INTERVAL, (int64_t)manager->options.verify_interval_ms);
         manager->is_shown = metrics_register_collector(collect, manager) == OK;
     }
     manager_lock(manager);
-    /* This thread runs even without a configured target, because an administrator may name a
-     * target. */
+    /* The backup thread runs even if no target is configured, because `backup create --to` can name
+     * one. */
     ticker_start(&manager->backups_ticker, "backups", 0, manager_keep_backups, manager);
     if (manager->options.target != NULL) {
         ticker_start(&manager->log_ticker, "backup-log", 0, manager_send_log, manager);

@@ -1,8 +1,8 @@
 /* Runs a server's backup work on two threads. On the leader, the log thread sends committed entries
  * to the target (archive.h). The backup thread takes the backups that are due, deletes expired
- * backups, verifies the newest backup, and checks and repairs the target. A follower only keeps
- * enough of its log to continue if it becomes the leader. Any node takes a backup that an
- * administrator requests. No client request waits for these threads.
+ * backups, verifies the newest backup, and checks and repairs the target. A follower only retains
+ * the log entries that it would have to send if it became the leader. Any node takes a backup that
+ * an administrator requests. No client request waits for these threads.
  *
  * Any thread may call these functions, except backup_manager_new, backup_manager_join and
  * backup_manager_free. */

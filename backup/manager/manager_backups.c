@@ -12,7 +12,7 @@ enum {
     IDLE_MS = 60 * 1000, /* used when the region has no target; a new job wakes the thread */
     /* A date that is further in the future than this came from a wrong clock. */
     AHEAD_MS = 10 * 60 * 1000,
-    GONE_PART = 4, /* one pass deletes at most a quarter of the backups */
+    GONE_PART = 4,
 };
 
 static const char shared[] =
@@ -54,8 +54,8 @@ static void rest_on(struct manager_backups *backups, const char *name,
     }
 }
 
-/* Returns whether `backup` belongs to another history of the region: this node's series has a
- * backup already, and `backup` names a different series. */
+/* Returns whether `backup` was written by another copy of the region. That is assumed if it belongs
+ * to a different log series although this node's series already has a backup. */
 static bool is_strange(struct backup_manager *manager, const Redoubt__Backup *backup) {
     const struct manager_backups *backups = &manager->backups;
     char series[NUMBERED_NAME];
@@ -78,7 +78,8 @@ static enum errc read_newest(struct backup_manager *manager, const char *name, s
         backup_object(object, name);
         code = repository_root(backups->repository, object, root, err);
     }
-    /* An unreadable or vanished backup is not an error. Another backup will be due. */
+    /* A missing or unreadable manifest is not an error. Its series is recorded as "", which makes
+     * is_due ask for a new backup. */
     if (object_is_unreadable(code)) {
         code = OK;
     }
@@ -92,9 +93,10 @@ static enum errc read_newest(struct backup_manager *manager, const char *name, s
     return code;
 }
 
-/* If a region is restored while its old nodes still run, two histories write to one target. Neither
- * side reacts to the other's backups by taking more. The error is logged only after a delay,
- * because a deposed leader also sees its successor's backup for a short time. */
+/* Detects another copy of the region that writes to the same target. This happens if a region is
+ * restored while its old nodes still run. Neither copy takes extra backups in response to the
+ * other's. The error is logged only after a delay, because a deposed leader also briefly sees
+ * backups that the new leader took. */
 static void look_at_strangers(struct backup_manager *manager, const char *newest) {
     struct manager_backups *backups = &manager->backups;
     const uint64_t now_ms = world_mono_ms(manager->options.world);
@@ -114,7 +116,7 @@ void manager_note_base(struct backup_manager *manager) {
 
     (void)snprintf(manager->base, sizeof(manager->base), "%s",
                    manager->status.backups > 0 && !backups->checks.has_hole ? backups->series : "");
-    if (backups->checks.has_hole) { /* older writes are not safe either */
+    if (backups->checks.has_hole) { /* writes that were already sent may not be restorable */
         manager->safe_ms = 0;
     }
 }
@@ -143,8 +145,8 @@ static void tell_lost(struct backup_manager *manager, const char *what) {
     manager_unlock(manager);
 }
 
-/* Returns the date of the oldest backup that one retention pass must keep. This limit prevents a
- * clock that is far ahead from expiring all backups at once. */
+/* Returns the date from which the next retention pass must keep all backups. One pass may delete
+ * only the oldest quarter, so a clock that is far ahead cannot expire all backups at once. */
 static int64_t find_horizon(const struct name_list *list) {
     const size_t gone = (list->n + GONE_PART - 1) / GONE_PART;
 
@@ -203,8 +205,9 @@ static bool read_series(struct backup_manager *manager, char ret[NUMBERED_NAME])
     return is_known;
 }
 
-/* Deletes expired backups. Deletion is irreversible, so it happens only when the region's clock
- * confirms the current time, and never beyond `horizon_ms`. */
+/* Deletes expired backups, except those taken at or after `horizon_ms` (see find_horizon). Deletes
+ * nothing while this node's clock is ahead of the region's clock, because backups would then expire
+ * too early. */
 static enum errc remove_old(struct backup_manager *manager, struct err *err) {
     const int64_t now_ms = manager_date_now(manager);
     int64_t from_ms = now_ms - (int64_t)manager->options.keep_ms;
@@ -253,7 +256,7 @@ static enum errc look_after(struct backup_manager *manager, struct err *err) {
         return code;
     }
     manager_check(manager);
-    if (!read_series(manager, series)) { /* the check has asked for a new series */
+    if (!read_series(manager, series)) { /* manager_check may have ended the series */
         return OK;
     }
     if (is_due(manager, series)) {

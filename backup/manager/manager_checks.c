@@ -1,5 +1,6 @@
-/* The leader checks its target regularly. It reports what is missing or damaged, and replaces what
- * the latest state needs. Points in time that depended on a lost object cannot be recovered. */
+/* The leader regularly checks its target and reports missing or damaged objects. If the latest
+ * state can no longer be restored, the leader takes a new backup or rewrites the sealed root keys.
+ * Earlier points in time that depended on a lost object cannot be recovered. */
 #include "backup/coverage.h"
 #include "backup/manager/manager_internal.h"
 #include "base/bytes.h"
@@ -126,8 +127,9 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
             now_ms + manager_pause(&checks->heal_pause_ms, FIRST_HEAL_PAUSE_MS, LAST_HEAL_PAUSE_MS);
         backups->is_bad = backups->is_bad || has_current(coverage, FINDING_BACKUP);
         manager_lock(manager);
-        /* A damaged backup ends its series too, so that no verification compares the new backup
-         * with the damaged one. If a new series has begun, a backup is due anyway. */
+        /* Begin a new series even if only the backup is damaged. Verification replays the log from
+         * the previous backup of the same series, and would fail on the damaged backup. If the
+         * current series has no backup yet, it is already new. */
         if (checks->has_hole && strcmp(backups->series, series) == 0) {
             manager->is_broken = true;
         }
@@ -140,8 +142,9 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
     checks->next_ms = checks->heal_ms < checks->next_ms ? checks->heal_ms : checks->next_ms;
 }
 
-/* A check is discarded if the log thread replaced a sealed root key meanwhile. The log thread
- * withdraws a key from `manager->keys` some time before replacing it, so comparing is enough. */
+/* Returns whether the log thread rewrote a sealed root key during the check, which makes the
+ * check's result invalid. Comparing `manager->keys` with its earlier value is enough, because the
+ * log thread removes a key from that list before it rewrites the key. */
 static bool have_keys_changed(struct backup_manager *manager,
                               const struct recovery_written *before) {
     bool has_changed;
@@ -206,8 +209,8 @@ static enum errc check(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* New findings and backups are saved promptly. Mere progress is saved rarely, because a versioned
- * bucket keeps every copy. */
+/* The inventory is saved promptly after a new finding or a new backup. Otherwise it is saved
+ * rarely, because a versioned bucket keeps every copy. */
 static bool is_save_due(const struct manager_checks *checks, uint64_t now_ms) {
     return checks->is_unsaved &&
            now_ms >= checks->saved_ms + (checks->inventory.has_changed ? LIMIT_TARGET_REWRITE_MS
@@ -237,7 +240,7 @@ void manager_check(struct backup_manager *manager) {
     struct err err;
     enum errc code = OK;
 
-    if (checks->saved_ms == 0) { /* the former leader may have just saved its inventory */
+    if (checks->saved_ms == 0) { /* delay the first save: the former leader may have just saved */
         checks->saved_ms = world_mono_ms(world);
     }
     if (is_due) {

@@ -42,9 +42,9 @@ struct manager_backups {
     uint64_t looked_ms;         /* when the backups were last listed; 0 forces a listing */
     char newest[NUMBERED_NAME]; /* "" if the target has no backup */
     int64_t horizon_ms;         /* retention keeps all backups taken from this date on */
-    /* These members track backups that another history of the region writes to the same target. */
-    char stranger[NUMBERED_NAME]; /* the last such backup that was seen */
-    uint64_t strange_ms;          /* since when the newest backup has been such a backup, or 0 */
+    /* A foreign backup is one that another copy of the region wrote to the same target. */
+    char stranger[NUMBERED_NAME]; /* the last foreign backup that was seen */
+    uint64_t strange_ms;          /* since when the newest backup has been foreign, or 0 */
     bool is_shared;               /* `strange_ms` is at least LIMIT_BACKUP_LOOK_MS ago */
     /* These members describe the newest backup. */
     char series[NUMBERED_NAME]; /* "" if the backup has no log */
@@ -54,7 +54,7 @@ struct manager_backups {
     bool is_bad;                   /* the backup is damaged, so the next backup must be full */
     struct manager_checks checks;
     /* Verification. */
-    bool is_proof_known; /* the object `proven` has been read into the status */
+    bool is_proof_known; /* `status.proven` and `status.proven_ms` were loaded from the target */
     uint64_t proof_pause_ms, proof_next_ms;
 };
 
@@ -87,7 +87,6 @@ struct backup_manager {
 
 void manager_lock(struct backup_manager *manager);
 void manager_unlock(struct backup_manager *manager);
-/* Copies the error's message for the status. */
 void manager_note(char out[BACKUP_ERROR], const struct err *err);
 /* Opens a repository at `target`. Stopping `ticker` cancels the repository's operations. */
 MUSTCHECK enum errc manager_open(struct backup_manager *manager, const char *target,
@@ -105,11 +104,13 @@ int64_t manager_date_now(const struct backup_manager *manager);
 bool manager_is_due(const struct backup_manager *manager, int64_t last_ms, uint64_t interval_ms);
 /* Runs the oldest queued job. Returns false if the queue is empty. */
 MUSTCHECK bool manager_run_job(struct backup_manager *manager, struct backup_job *ret);
-/* Sets `base` from the newest backup. Call on the backup thread, with the lock held. */
+/* Sets `manager->base` to the newest backup's series, or to "" if that backup cannot be restored.
+ * Call on the backup thread, with the lock held. */
 void manager_note_base(struct backup_manager *manager);
 /* Checks the target if a check is due. A failure shows in the status, but delays no backup. */
 void manager_check(struct backup_manager *manager);
-/* Exchanges the state of the sealed root keys with the checks. Call on the log thread. */
+/* Copies `log.recovery` to `keys`, for the backup thread. If that thread has set `has_bad_keys`,
+ * first schedules a rewrite of the sealed root keys. Call on the log thread. */
 void manager_share_keys(struct backup_manager *manager);
 /* Verifies the newest backup if a verification is due. */
 void manager_prove(struct backup_manager *manager);
@@ -120,7 +121,6 @@ MUSTCHECK enum errc manager_remove_proof(const struct backup_manager *manager, s
 
 /* Each function runs one iteration of its thread. */
 ticker_fn manager_send_log, manager_keep_backups;
-/* Closes the log thread's archive and repository. */
 void manager_forget_log(struct backup_manager *manager);
 
 #endif

@@ -70,7 +70,8 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
     return code == OK ? backup_take(&options, ret, err) : code;
 }
 
-/* Replaces the sealed root keys that a one-off target already had, once a rewrite is allowed. */
+/* Overwrites the sealed root keys that already existed in a target named with --to, in case they
+ * are damaged. First waits until the objects may be rewritten. */
 static enum errc renew_keys(struct backup_manager *manager, struct recovery *recovery,
                             struct err *err) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);
@@ -130,7 +131,7 @@ bool manager_run_job(struct backup_manager *manager, struct backup_job *ret) {
         tell(ret);
         if (is_own(manager, ret)) {
             manager->backups.is_bad = false;
-            manager->backups.looked_ms = 0; /* list the backups again */
+            manager->backups.looked_ms = 0;
         }
     } else if (!atomic_load(&manager->backups_ticker.is_stopping)) {
         LOG_WARN("backup.failed", F_STR("target", ret->target), F_STR("error", ret->error));

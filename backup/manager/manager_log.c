@@ -19,7 +19,6 @@ void manager_forget_log(struct backup_manager *manager) {
     log->repository = NULL;
 }
 
-/* `is_broken` means that the target has lost data, so a new series must begin. */
 static enum errc open_archive(struct backup_manager *manager, bool is_broken, struct err *err) {
     struct manager_log *log = &manager->log;
     enum errc code = OK;
@@ -38,8 +37,9 @@ static enum errc open_archive(struct backup_manager *manager, bool is_broken, st
     return code;
 }
 
-/* Records that all entries applied before `began_ms` are in the target. They can be restored only
- * once their series has a backup, which is not yet the case just after a restore, for example. */
+/* Records that all entries applied before `began_ms` are in the target. `safe_ms` advances only if
+ * their series has a backup, because a log cannot be restored without one. A new series, such as
+ * the first after a restore, has no backup yet. */
 static void note_sent(struct backup_manager *manager, uint64_t began_ms, bool was_broken) {
     const struct archive *archive = manager->log.archive;
     struct backup_status *status = &manager->status;
@@ -85,8 +85,9 @@ static uint64_t fail(struct backup_manager *manager, const struct err *err) {
     return manager_pause(&manager->log.pause_ms, TARGET_PAUSE_MS, LIMIT_BACKUP_RETRY_MS);
 }
 
-/* Makes a follower keep its log from the start of the target's last segment, so that it can
- * continue the series as the leader. If the target cannot be listed, the previous hold stays. */
+/* Stops a follower from compacting its log past the first entry of the target's last segment. The
+ * node needs these entries to continue the series if it becomes the leader. If the target cannot be
+ * listed, the previous limit remains. */
 static void hold_log(struct backup_manager *manager) {
     struct repository *repository = NULL;
     uint64_t last = 0;
@@ -109,8 +110,7 @@ static void hold_log(struct backup_manager *manager) {
     repository_close(repository);
 }
 
-/* Runs on a follower. Discards the leader's state, which is read from the target again if this node
- * becomes the leader. */
+/* Runs on a follower. Discards what this node knew about the target while it was the leader. */
 static void rest(struct backup_manager *manager) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);
 
@@ -179,8 +179,9 @@ static void keep_roots(struct backup_manager *manager) {
     }
 }
 
-/* The keyring follows a change of the root key within a second. Until then the log waits: later
- * entries must not be sealed under the former key, or the next backup would need both keys. */
+/* Returns whether the state names a new root key that the keyring does not use yet, which lasts up
+ * to a second. No entries are sent meanwhile. They would be encrypted with the former key, and a
+ * restore from the next backup would then need both keys. */
 static bool is_keyring_behind(const struct backup_manager *manager) {
     struct view *view = view_new(manager->options.engine);
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];

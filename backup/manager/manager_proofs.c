@@ -38,7 +38,7 @@ static enum errc read_proven(struct backup_manager *manager, struct err *err) {
                    proven != NULL && proven->backup != NULL ? proven->backup : "");
     manager_unlock(manager);
     redoubt__proven__free_unpacked(proven, NULL);
-    /* An unreadable record means that no backup counts as verified. */
+    /* If PROVEN_OBJECT is missing or unreadable, assume that no backup was verified. */
     return object_is_unreadable(code) ? OK : code;
 }
 
@@ -97,8 +97,9 @@ enum errc manager_remove_proof(const struct backup_manager *manager, struct err 
     return code == OK ? folder_remove(scratch, err) : code;
 }
 
-/* The child has a copy of the keys. If the root key changes meanwhile, new objects look damaged to
- * the child, so its failure does not count and the verification is repeated. */
+/* The child process gets a copy of the root keys when it starts. If the root key changes later, the
+ * child cannot decrypt new objects. The verification then counts as interrupted rather than failed,
+ * and is repeated. */
 static enum errc verify_in_child(struct backup_manager *manager,
                                  const struct verify_options *options, struct proof *ret,
                                  struct err *err) {
@@ -190,7 +191,8 @@ static void succeed(struct backup_manager *manager, struct proof *proof) {
              F_U64("values", proof->values));
     metric_add_at(METRIC_BACKUP_PROOFS, METRIC_OUTCOME_OK, 1);
     CRASHPOINT(BACKUP_PROVEN);
-    /* Only the leader writes the record. If the record is lost, the next leader verifies again. */
+    /* Only the leader records the result in the target. If that write fails, the next leader merely
+     * repeats the verification. */
     if (node_is_current_leader(manager->options.node) &&
         write_proven(manager, proof, now_ms, &err) != OK) {
         LOG_WARN("backup.proof_unnoted", F_STR("error", err.message));
@@ -229,7 +231,7 @@ void manager_prove(struct backup_manager *manager) {
             return;
         }
         backups->is_proof_known = true;
-        /* The former leader may have just written the record, so wait before replacing it. */
+        /* The former leader may have just written PROVEN_OBJECT, so wait before rewriting it. */
         if (manager->status.proven_ms != 0) {
             backups->proof_next_ms =
                 world_mono_ms(manager->options.world) + LIMIT_TARGET_REWRITE_MS;

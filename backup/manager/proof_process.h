@@ -12,10 +12,10 @@
 /* The hidden subcommand that calls proof_child_run. */
 #define PROOF_CHILD "proof-child"
 
-/* Runs backup_verify with the options `verify` in a child, which opens the target of `options`.
- * Returns the result of backup_verify, or ERR_UNAVAILABLE if the child was cancelled or did not
- * finish. That error says nothing about the backup, and the caller must then remove the scratch
- * folder. Borrows all arguments. Any thread. */
+/* Calls backup_verify(verify) in a child process, which opens the target named in `options`.
+ * Returns the result of that call, or ERR_UNAVAILABLE if the child was cancelled or did not finish.
+ * ERR_UNAVAILABLE does not mean that the backup is damaged, and the caller must then remove the
+ * scratch folder. Borrows all arguments. Any thread. */
 MUSTCHECK enum errc proof_process_run(const struct backup_manager_options *options,
                                       const struct verify_options *verify, struct proof *ret,
                                       struct err *err);

@@ -168,7 +168,6 @@ static void *run(void *arg) {
 
 /* --- the caller's side, whose static functions need the lock --- */
 
-/* Returns NULL if all carriers are busy. */
 static struct carrier *find_free(struct carriers *carriers) {
     for (size_t i = 0; i < ARRAY_LEN(carriers->each); i++) {
         struct carrier *carrier = &carriers->each[i];
@@ -209,7 +208,8 @@ static struct carrier *find_expected(struct carriers *carriers, const char *name
     return NULL;
 }
 
-/* One carrier is reserved for uploads, because a prefetched object may never be taken. */
+/* Prefetches must leave one carrier free for uploads. A carrier stays occupied until its object is
+ * collected with carriers_take, which may never happen. */
 static bool may_expect(const struct carriers *carriers) {
     size_t n_expected = 0;
 

@@ -198,8 +198,9 @@ static enum errc folder_list(struct target *target, const char *folder, target_l
     return code;
 }
 
-/* The server creates the region's folder and the target's, but not the folder above the target. So
- * the first of these three that exists must be writable. */
+/* Checks that the region's folder is writable or can be created. The server creates the region's
+ * folder and the target's folder if they are missing, but not the target's parent. The innermost of
+ * these three folders that exists must therefore be writable. */
 static enum errc folder_check(struct target *target, const char *folder, struct err *err) {
     char region[PATH_MAX], parent[PATH_MAX];
     const char *path = region;
@@ -243,8 +244,8 @@ static const struct target_kind folder_kind = {.put = folder_put,
                                                .check = folder_check,
                                                .close = folder_close};
 
-/* Refuses paths such as "~/backups" and "host:/backups". They would create a folder on the local
- * disk, and the backups would be lost together with the node. */
+/* Refuses paths such as "~/backups" and "host:/backups". Taken literally, they name a folder on the
+ * local disk, and the backups would be lost together with the node. */
 static enum errc check_parts(const char *path, struct err *err) {
     size_t len;
 

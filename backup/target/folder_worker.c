@@ -91,7 +91,8 @@ int folder_worker_run(const char *path) {
     if (folder_target_open(&options, &folder, &err) != OK) {
         return EXIT_FAILURE;
     }
-    /* systemd signals all processes of a stopping service, but the parent must end the worker. */
+    /* systemd sends SIGTERM to all processes of a stopping service. Ignore it, because the parent
+     * may still need the worker, and ends the worker itself. */
     (void)signal(SIGTERM, SIG_IGN);
     while (receive_all(&request, sizeof(request)) && serve(folder, &request)) {
     }
@@ -106,8 +107,8 @@ struct folder_worker {
     char path[PATH_MAX];
     const atomic_bool *is_cancelled; /* borrowed; may be NULL */
     struct child_service child;
-    /* The timeouts of the current operation count down only while it waits for the child, so a
-       process that was suspended does not blame the file system. */
+    /* The time left for the current operation, and the time left once it is cancelled. Both count
+     * down per poll rather than by the clock, so suspending this process causes no timeout. */
     int64_t timeout_ms, grace_ms;
 };
 
@@ -170,7 +171,8 @@ static enum errc start_child(struct folder_worker *worker, struct err *err) {
                          worker->path, why.message);
 }
 
-/* Returns an error only if the exchange itself fails. The operation's result is in `reply`. */
+/* Sends a request to the child and receives the reply. Returns an error only if that communication
+ * fails. The result of the file operation is in `reply`. */
 static enum errc exchange(struct folder_worker *worker, struct request *request, const void *object,
                           struct reply *reply, struct buf *out, struct err *err) {
     enum errc code = transfer(worker, POLLOUT, request, sizeof(*request), err);
@@ -209,7 +211,7 @@ static enum errc call(struct target *target, enum operation operation, const cha
     if (snprintf(request.name, sizeof(request.name), "%s", name) >= (int)sizeof(request.name)) {
         return err_set(err, ERR_INVALID_PARAMETER, "the name of the object is too long");
     }
-    /* A large object gets the time that it needs at the lowest speed that a bucket may have. */
+    /* Extend the timeout by the time that the object takes at the minimum transfer speed. */
     const size_t bytes = operation == OPERATION_GET ? request.reply_max : len;
     worker->timeout_ms = LIMIT_FOLDER_STALL_MS + (int64_t)(bytes / LIMIT_TARGET_BYTES_S) * 1000;
     worker->grace_ms = LIMIT_FOLDER_GRACE_MS;

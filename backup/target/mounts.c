@@ -9,7 +9,6 @@
 
 enum { MOUNT_LINE = 8192 };
 
-/* Returns whether `path` is `folder` or is inside `folder`. */
 static bool lies_in(const char *path, const char *folder) {
     const size_t len = strlen(folder);
 

@@ -149,8 +149,8 @@ static bool set_body(CURL *easy, const struct s3_call *call) {
            curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method) == CURLE_OK;
 }
 
-/* Sets all options for each attempt, because only the connection is reused. For a body over 1 MiB,
- * curl sends "Expect: 100-continue", so that a refusal arrives before the upload. */
+/* Sets the curl options, which are reset after every attempt. For a body over 1 MiB, curl sends
+ * "Expect: 100-continue", so the server can reject the request before the body is uploaded. */
 static bool set_call(struct attempt *attempt, const char *url) {
     struct s3_client *client = attempt->client;
     CURL *easy = client->easy;
@@ -204,7 +204,6 @@ static CURLcode perform(struct attempt *attempt, const struct aws_key *key) {
     return code;
 }
 
-/* Turns curl's error for an incomplete request into our error. */
 static enum errc explain(struct attempt *attempt, CURLcode code, const char *what,
                          struct err *err) {
     const char *error = attempt->client->error;
@@ -228,7 +227,6 @@ static enum errc explain(struct attempt *attempt, CURLcode code, const char *wha
                    error[0] != '\0' ? error : curl_easy_strerror(code));
 }
 
-/* Turns the status of a complete response into our error. */
 static enum errc judge(struct attempt *attempt, const char *what, struct err *err) {
     struct s3_refusal refusal;
 

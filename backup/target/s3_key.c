@@ -8,7 +8,8 @@
 
 enum { SHARED_MAX = 16 }; /* a server has one bucket, and a command has two at most */
 
-/* Entries stay for the life of the process, because targets are opened and closed all the time. */
+/* A cache of credentials. Entries are never removed, so that they outlive the targets, which are
+ * opened and closed frequently. */
 static struct {
     pthread_mutex_t lock;
     size_t n;

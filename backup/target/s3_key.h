@@ -1,9 +1,9 @@
-/* The key that signs calls to a bucket (net/aws/aws_credentials.h).
+/* Gets the access key that signs requests to a bucket (net/aws/aws_credentials.h).
  *
- * `path` names a private file in the format of AWS's credentials file, whose profile [default]
- * counts. With NULL or "", the key comes from where AWS's tools find it. A stored key is read again
- * for each call, so that it can be replaced. All clients of a bucket share a temporary key. Errors
- * never hold a part of a key. Any thread. */
+ * `path` names a private file in the format of AWS's credentials file. Only its [default] profile
+ * is used. If `path` is NULL or "", the key is looked up as AWS's tools do. A key in a file is read
+ * again for each request, so it can be replaced without a restart. Temporary keys are cached and
+ * shared by all clients of a bucket. Error messages never contain key material. Any thread. */
 #ifndef BACKUP_TARGET_S3_KEY_H
 #define BACKUP_TARGET_S3_KEY_H
 

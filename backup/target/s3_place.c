@@ -30,7 +30,7 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
     len -= bucket_len;
     while (len > 0) {
         size_t part_len;
-        text++; /* skip the '/' */
+        text++;
         len--;
         part_len = strcspn(text, "/?");
         if (part_len == 0 && len == 0) {
@@ -134,7 +134,7 @@ static enum errc read_parameter(const char *text, size_t len, struct addressing 
                    (int)len, text, ret->bucket, form);
 }
 
-/* Both values become header fields, so only their known forms are accepted. */
+/* `sse` and `sse_kms_key` are copied into HTTP headers, so they are validated strictly. */
 static enum errc check_encryption(struct s3_place *place, struct err *err) {
     static const char key_characters[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:/_-.";
@@ -171,8 +171,9 @@ static void find_aws(bool is_virtual, struct s3_place *ret) {
     (void)snprintf(ret->url, sizeof(ret->url), "https://%s", ret->host);
 }
 
-/* By default only AWS gets the bucket in the host name. A bucket with a '.' goes into the path even
- * for AWS, because the name would not match the certificate. */
+/* By default, the bucket name goes into the host name for AWS and into the path for other servers.
+ * A name with a '.' goes into the path even for AWS, because the host name would not match AWS's
+ * TLS certificate. */
 static enum errc write_url(const struct addressing *addressing, struct s3_place *ret,
                            struct err *err) {
     const bool is_aws = addressing->endpoint[0] == '\0';

@@ -7,7 +7,8 @@
 static const char elsewhere[] =
     "the bucket is in a different region: correct region=NAME in the target";
 
-/* Other error codes are classified by their HTTP status. `advice` is appended to S3's message. */
+/* The S3 error codes that get special handling. Any other code is classified by its HTTP status.
+ * `advice` is appended to S3's message. */
 static const struct known {
     const char *code;
     enum errc errc;

@@ -30,7 +30,6 @@ static bool add_fields(struct curl_slist **headers, const struct sigv4_field *fi
     return is_good;
 }
 
-/* Writes the body's MD5 in base64. Returns false if memory runs out. */
 static bool write_md5(const struct s3_signed_call *call, char out[MD5_TEXT]) {
     uint8_t md5[DIGEST_MD5_SIZE];
     struct buf text;
@@ -46,11 +45,12 @@ static bool write_md5(const struct s3_signed_call *call, char out[MD5_TEXT]) {
     return is_good;
 }
 
-/* A bucket with Object Lock refuses an upload without Content-MD5, and Ceph refuses a Content-Type
- * that is not signed. S3 refuses the headers of server-side encryption on anything but an upload.
+/* An upload needs Content-MD5 for buckets with Object Lock, and a signed Content-Type for Ceph. S3
+ * refuses the server-side encryption headers on any request other than an upload.
  *
- * Services other than S3 sign a path that is encoded twice and normalized, as crypto/sigv4 does.
- * Our paths have nothing to encode or normalize, so both methods give the same signature. */
+ * crypto/sigv4 normalizes the path and encodes it twice, which is the rule for every AWS service
+ * except S3. The signature is still correct, because our paths have nothing to normalize or
+ * encode. */
 bool s3_sign(const struct s3_signed_call *call, const struct aws_key *key, int64_t now_ms,
              struct curl_slist **headers) {
     const struct sigv4_signer signer = aws_key_signer(key);

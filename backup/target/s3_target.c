@@ -56,7 +56,8 @@ struct listing {
     char token[TOKEN]; /* the continuation token for the next page, or "" */
 };
 
-/* Adds a key to the listing, without its prefix and folder. Skips names of other programs. */
+/* Adds an S3 key to the listing, without its prefix and folder. Skips keys that are not valid
+ * object names, since Redoubt cannot have written them. */
 static void keep_name(struct listing *listing, const char *key) {
     const size_t begin = strlen(s3_client_prefix(listing->client)) + strlen(listing->folder);
     size_t len = strlen(key);
@@ -142,7 +143,6 @@ static enum errc read_page(struct listing *listing, struct buf *page, struct err
     return OK;
 }
 
-/* A folder's trailing '/' is ignored in the comparison. */
 static int by_name(const void *left, const void *right) {
     const char *a = *(const char *const *)left, *b = *(const char *const *)right;
 

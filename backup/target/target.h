@@ -52,11 +52,12 @@ typedef bool target_list_fn(void *arg, const char *name);
 MUSTCHECK enum errc target_list(struct target *target, const char *folder, target_list_fn *each,
                                 void *arg, struct err *err);
 
-/* Checks that objects could be stored in `folder`, a name with '/' at its end. A file system is not
- * changed. In a bucket, a small object is written, read and removed again. */
+/* Checks that objects can be stored in `folder`, which ends with '/'. For a folder target, the
+ * check writes nothing. For a bucket, it writes, reads and removes a small object. */
 MUSTCHECK enum errc target_check(struct target *target, const char *folder, struct err *err);
 
-/* Each kind of target implements these operations. Only backup/target/ uses the rest. */
+/* Each kind of target implements these operations. The rest of this header is private to
+ * backup/target/. */
 struct target_kind {
     enum errc (*put)(struct target *target, const char *name, const void *data, size_t len,
                      struct err *err);
@@ -75,7 +76,6 @@ enum errc folder_target_open(const struct target_options *options, struct target
                              struct err *err);
 enum errc s3_target_open(const struct target_options *options, struct target **ret,
                          struct err *err);
-/* Returns whether `part` is valid as one part of an object's name. */
 MUSTCHECK bool target_part_is_valid(const char *part, size_t len);
 
 #endif

@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* An abort is blamed on the disk if the disk cannot allocate this many bytes. */
+/* SIGABRT is attributed to a full disk if this many bytes cannot be allocated on the disk. */
 enum { EXHAUSTED_BYTES = 64 * 1024 };
 
 static _Atomic(full_disk_fn *) handler;
-static _Thread_local bool is_in_handler; /* an abort in the handler itself must not wait */
+static _Thread_local bool is_in_handler; /* avoids a deadlock if the handler itself aborts */
 
 /* All stores of a process are in its data folder, so the last opened store identifies the disk. */
 static struct {
@@ -55,7 +55,8 @@ void full_disk_give_up(const struct err *err) {
     }
 }
 
-/* abort() raises the signal on its own thread, so this handler interrupts no other call. */
+/* abort() delivers SIGABRT synchronously to the calling thread, so this handler may use functions
+ * that are not async-signal-safe. */
 static void on_abort(int number, siginfo_t *info, void *context) {
     struct err err;
 
@@ -71,7 +72,7 @@ static void on_abort(int number, siginfo_t *info, void *context) {
 }
 
 void full_disk_set_handler(full_disk_fn *new_handler) {
-    /* SA_NODEFER: a handler that runs the program again must not leave the signal blocked. */
+    /* SA_NODEFER: if the handler calls exec, the new program must not inherit a blocked SIGABRT. */
     const struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO | SA_NODEFER};
 
     atomic_store(&handler, new_handler);

@@ -1,10 +1,10 @@
-/* Handles a disk that fills while a store is open, so that the store cannot go on.
+/* Handles a disk that fills up while a store is open. Any thread.
  *
- * Most writes return ERR_DISK_FULL. Two kinds of failure cannot be returned. The state machine and
- * the log writer have no way to fail, and RocksDB cannot resume through its C interface. Debian's
- * RocksDB also fails an assertion when any thread touches a file after a failed write. In both
- * cases a handler of the program takes over, instead of an abort. The files are then as after a
- * crash, so nothing that was acknowledged is lost. Any thread. */
+ * Most writes simply return ERR_DISK_FULL, but two failures are fatal. First, the state machine and
+ * the log writer cannot return an error, and RocksDB's C interface cannot resume after a failed
+ * write. Second, Debian's RocksDB fails an assertion when any thread uses a file after a failed
+ * write. In both cases the handler set with full_disk_set_handler runs instead of an abort. The
+ * files are left as after a crash, so no acknowledged write is lost. */
 #ifndef STORAGE_ENGINE_FULL_DISK_H
 #define STORAGE_ENGINE_FULL_DISK_H
 

@@ -9,7 +9,7 @@
 
 enum {
     WAYS = 4,             /* rows in a bucket */
-    BYTES_A_BUCKET = 512, /* budget per bucket; small enough that most buckets never fill */
+    BYTES_A_BUCKET = 512, /* cache bytes per hash bucket; low, so that few buckets fill up */
     SHARE_MAX = 256,      /* a row larger than budget / SHARE_MAX is not cached */
     LOCKS = 64,
     CACHE_LINE = 64,
@@ -148,8 +148,8 @@ static void store(struct hot_records *hot, const struct place *place, const stru
     (void)atomic_fetch_add(&hot->bytes, size);
 }
 
-/* Prefers an empty way, and then a record without a recent hit. A scan over all secrets therefore
- * does not evict the rows that clients use. */
+/* Chooses the slot (way) of the bucket for a new row: an empty slot if possible, or else one
+ * without a recent hit. A scan over all secrets therefore does not evict frequently read rows. */
 static size_t free_way(const struct place *place) {
     size_t found = place->tag % WAYS;
 

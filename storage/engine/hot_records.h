@@ -2,8 +2,8 @@
  * storage/. Any thread.
  *
  * A view's epoch is the number of writes that had completed when the view began. Before the writer
- * changes a row, it marks the row's bucket with the next epoch. A view uses a bucket only if the
- * mark is not later than the view's epoch, so the cache always agrees with the view's snapshot.
+ * changes a row, it stores the next epoch in the row's hash bucket. A view ignores a bucket whose
+ * epoch is higher than its own, so the cache always agrees with the view's snapshot.
  *
  * Only reads add rows to the cache. The CLOCK algorithm evicts rows that were not used recently. */
 #ifndef STORAGE_ENGINE_HOT_RECORDS_H

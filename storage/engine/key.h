@@ -5,8 +5,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The first byte of every key. The comments show the rest of the key, and FORMAT.md has the
- * details. A new layout gets a new letter, and a letter is never reused. */
+/* The first byte of every key. Each comment lists the parts of the rest of the key, where 0 is a
+ * zero byte. FORMAT.md has the details. A new layout gets a new letter, and a letter is never
+ * reused. */
 enum key_space {
     KEY_SPACE_ALIAS = 'a',       /* account alias */
     KEY_SPACE_LIVES = 'b',       /* a single row */

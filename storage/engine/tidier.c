@@ -66,7 +66,8 @@ static bool has_room(const struct engine *engine, enum family family, struct row
            (uint64_t)disk.f_bavail * disk.f_frsize >= stays + ROOM;
 }
 
-/* Errors are ignored. They recur, and are counted, when RocksDB next writes a table by itself. */
+/* Errors are ignored here. A lasting error is counted when RocksDB's own next flush or compaction
+ * fails. */
 static void merge(struct engine *engine, enum family family) {
     enum { EVERY_TABLE_ONCE = 3 }; /* BottommostLevelCompaction::kForceOptimized */
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
