@@ -9,7 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* Shortens `path` to its parent. Returns false if it has no parent. */
+/* Removes the last component of `path`. Returns false if the path has no parent. */
 static bool go_up(char path[PATH_MAX]) {
     char *slash = strrchr(path, '/');
 

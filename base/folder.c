@@ -104,8 +104,8 @@ bool file_write_all(int fd, const void *data, size_t len) {
     return true;
 }
 
-/* Flushes one piece, then sleeps about as long as the flush took, so that other writers get a
- * turn. */
+/* Flushes a range of the file, then sleeps about as long as the flush took, so that other writers
+ * can use the disk. */
 static void give_way(int fd, size_t at, size_t len) {
     const uint64_t began_ms = world_mono_ms(world_system());
     uint64_t rest_ms;
@@ -152,7 +152,7 @@ enum errc folder_remove(const char *path, struct err *err) {
 static struct timespec started;
 
 void folder_note_start(void) {
-    CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &started) == 0); /* the clock of file timestamps */
+    CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &started) == 0); /* file timestamps use this clock */
 }
 
 static bool is_roots_and_new(const struct stat *status) {
@@ -163,7 +163,8 @@ static bool is_roots_and_new(const struct stat *status) {
             (written->tv_sec == started.tv_sec && written->tv_nsec >= started.tv_nsec));
 }
 
-/* Takes `fd`. Uses only descriptors, because the folder's owner could swap any path meanwhile. */
+/* Recursively gives root's new files under `fd` to `owner`, and closes `fd`. It uses descriptors
+ * instead of paths, because the folder's owner could replace a path during the walk. */
 static bool hand_over(int fd, const struct stat *owner, unsigned depth) {
     struct stat status;
     bool is_done = fstat(fd, &status) == 0;

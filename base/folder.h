@@ -1,4 +1,4 @@
-/* Folders and files on disk. Any thread. */
+/* Helpers for creating, syncing and removing folders and files. Any thread. */
 #ifndef BASE_FOLDER_H
 #define BASE_FOLDER_H
 
@@ -27,9 +27,9 @@ MUSTCHECK enum errc folder_remove(const char *path, struct err *err);
 
 /* Records the program's start time for folder_hand_over. Call it once. */
 void folder_note_start(void);
-/* If root runs the program in another user's folder, this gives that user the files that root has
- * written since the start. Symbolic links and files with several hard links are skipped. Does
- * nothing for other users. ERR_IO. */
+/* If the program runs as root and `path` belongs to another user, makes that user the owner of the
+ * files in it that root has written since folder_note_start. Symbolic links and files with several
+ * hard links are skipped. Does nothing unless the program runs as root. ERR_IO. */
 MUSTCHECK enum errc folder_hand_over(const char *path, struct err *err);
 
 #endif

@@ -8,7 +8,7 @@
 enum { DIGITS_MAX = 20, DECIMAL = 10, HEXADECIMAL = 16 };
 
 _Static_assert(sizeof(long) == sizeof(long long) && sizeof(long) == sizeof(size_t),
-               "one kind of long number");
+               "long, long long and size_t must have the same size");
 
 struct output {
     char *text;

@@ -1,6 +1,6 @@
-/* Reads configuration files with [section] headers, lines of the form key = value or key = "value",
- * and comments after ; or #. Lines may be indented, and every encoding of base/text_file.h
- * works. */
+/* Reads configuration files with `[section]` headers, `key = value` or `key = "value"` lines, and
+ * comments that start with `;` or `#`. Lines may be indented. The file may use any encoding that
+ * base/text_file.h supports. */
 #ifndef BASE_INI_FILE_H
 #define BASE_INI_FILE_H
 
@@ -15,9 +15,9 @@ struct ini_setting {
     const char *key;
     const char *value; /* the value without what looks like a trailing comment */
     const char *whole; /* the value including that comment; NULL if there is no comment */
-    bool is_comment;   /* the comment is unambiguous, because a space follows the ; or # */
+    bool is_comment;   /* the comment is unambiguous, e.g. because a space follows `;` or `#` */
 };
-/* Returns an error and fills `err` to refuse the setting. */
+/* Called for each setting. To reject the setting, fill `err` and return an error. */
 typedef enum errc ini_file_fn(void *arg, const struct ini_setting *setting, struct err *err);
 
 #define INI_FILE_UNCLEAR                                                                           \
@@ -26,22 +26,26 @@ typedef enum errc ini_file_fn(void *arg, const struct ini_setting *setting, stru
 /* Calls `take` for each setting, and stops at the first error. The message then begins with the
  * file and the line. ERR_IO: the file cannot be read. */
 MUSTCHECK enum errc ini_file_read(const char *path, ini_file_fn *take, void *arg, struct err *err);
-/* ini_file_read_all reports each refused line to this callback and continues. A malformed [section]
- * line still stops it, because the section of the following settings would be unknown. */
+/* ini_file_read_all reports each rejected line to this callback and continues. A malformed
+ * `[section]` line still ends the read, because the following settings would have no known
+ * section. */
 typedef void ini_file_refused_fn(void *arg, const struct err *err);
 MUSTCHECK enum errc ini_file_read_all(const char *path, ini_file_fn *take,
                                       ini_file_refused_fn *refused, void *arg, struct err *err);
 /* Prefixes the message in `err` with the path, for an error found after reading. Returns `code`. */
 enum errc ini_file_blame(const char *path, enum errc code, struct err *err);
-/* Returns the value of a setting whose text from offset `from` on is a path. A path may contain "
- * ;", so the reading that names an existing file wins. Returns NULL if the value is ambiguous;
- * report INI_FILE_UNCLEAR in that case. */
+/* Returns the value of a setting that contains a path, which starts at offset `from`. What looks
+ * like a trailing comment may be part of the file name, as in `key = a ;b`.
+ *
+ * Returns `setting->whole` if that names an existing file. Otherwise returns `setting->value` if
+ * the comment is absent or unambiguous, or if that value names an existing file. Otherwise returns
+ * NULL, and the caller should report INI_FILE_UNCLEAR. */
 const char *ini_file_path(const char *file, const struct ini_setting *setting, size_t from);
-/* If the whole value is quoted, optionally followed by a comment, cuts it at the closing quote and
- * returns the inside. Otherwise returns `value` unchanged. Readers of other formats use this. */
+/* If `value` is a quoted string, optionally followed by a comment, overwrites the closing quote
+ * with a NUL and returns the text inside the quotes. Otherwise returns `value` unchanged. */
 char *ini_file_unquote(char *value);
-/* Resolves `path` relative to the folder of `file`. Returns false if it is empty or does not
- * fit. */
+/* Resolves `path` relative to the folder that contains `file`. Returns false if `path` is empty or
+ * the result does not fit in `room` bytes. */
 MUSTCHECK bool ini_file_beside(const char *file, const char *path, char *out, size_t room);
 
 #endif

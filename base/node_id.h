@@ -28,7 +28,7 @@ MUSTCHECK static inline bool node_id_read(const char *text, uint64_t *ret) {
     return is_id;
 }
 
-/* A log field with a node id. The text is valid until the end of the enclosing block. */
+/* Builds a log field for a node id. Its text is valid until the end of the enclosing block. */
 #define F_NODE(k, v) F_STR((k), node_id_text((v), (char[NODE_ID_TEXT + 1]){0}))
 
 #endif

@@ -1,5 +1,5 @@
-/* Divides the process's limit of open files. The store and the node get fixed shares, and client
- * connections get the rest. Any thread. */
+/* Divides the process's limit on open files. The store and the rest of the node each get a fixed
+ * share, and client connections get the remainder. Any thread. */
 #ifndef BASE_OPEN_FILES_H
 #define BASE_OPEN_FILES_H
 

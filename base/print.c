@@ -44,7 +44,7 @@ bool print_is_hidden(uint32_t c) {
     return false;
 }
 
-/* Escapes hidden characters, except for the ASCII characters listed in `lines`. */
+/* Escapes the characters that print_is_hidden matches, except the ASCII characters in `lines`. */
 static void escape(struct buf *out, const char *text, size_t len, const char *lines) {
     const uint8_t *bytes = (const uint8_t *)text;
 
@@ -179,7 +179,7 @@ static void put_text(FILE *out, const struct spec *spec, const char *text) {
 }
 
 _Static_assert(sizeof(long) == sizeof(long long) && sizeof(long) == sizeof(size_t),
-               "one kind of long number");
+               "long, long long and size_t must have the same size");
 
 static void put_number(FILE *out, const struct spec *spec, va_list *args) {
     char text[64];

@@ -20,15 +20,14 @@ static uint32_t unit_at(const struct secret *text, size_t at, bool is_big) {
     return is_big ? __builtin_bswap16(unit) : unit;
 }
 
-/* Converts UTF-16 with a byte order mark to UTF-8. Returns false for bad input or without
- * memory. */
+/* Converts UTF-16 with a byte order mark to UTF-8. Fails on invalid input or if out of memory. */
 static bool from_utf16(struct secret *text, bool is_big) {
     struct buf out;
     uint8_t *data;
     size_t len;
     bool is_good = text->len % 2 == 0;
 
-    buf_init(&out, 2 * text->len + 1); /* two bytes become three at most */
+    buf_init(&out, 2 * text->len + 1); /* a UTF-16 code unit takes at most 3 bytes in UTF-8 */
     for (size_t at = 2; is_good && at < text->len; at += 2) {
         uint32_t c = unit_at(text, at, is_big);
         if (c >= 0xd800 && c < 0xe000) {

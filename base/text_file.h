@@ -14,7 +14,8 @@
  * trailing Ctrl-Z that some Windows programs write. Appends a NUL that `len` does not count.
  * Returns ERR_MALFORMED if the input is not text; the caller still owns it. */
 MUSTCHECK enum errc text_decode(struct secret *text, struct err *err);
-/* The two steps of text_decode, for formats in which a line end may be part of a value. */
+/* text_decode calls the next two functions. Call them separately for formats in which a line ending
+ * can be part of a value. */
 MUSTCHECK enum errc text_decode_characters(struct secret *text, struct err *err);
 void text_unify_lines(struct secret *text);
 /* Replaces no-break spaces with ordinary spaces and removes zero-width characters, in decoded text.

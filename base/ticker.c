@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/world.h"
 
-/* Sleeps until the next turn. Returns false if the ticker is stopping. */
+/* Sleeps until the next callback is due. Returns false if the ticker is stopping. */
 static bool rest(struct ticker *ticker) {
     const struct timespec until = world_deadline(ticker->rest_ms);
     int code = 0;

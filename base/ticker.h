@@ -8,12 +8,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Runs one turn on the ticker's thread. Returns the milliseconds to sleep before the next turn. */
+/* Each call is one "turn" on the ticker's thread. Returns the milliseconds until the next turn. */
 typedef uint64_t ticker_fn(void *arg);
 
 /* The struct is public only so that it can be embedded. */
 struct ticker {
-    atomic_bool is_stopping; /* a long turn should check this */
+    atomic_bool is_stopping; /* a long-running callback should poll this flag */
     bool is_there;
     bool is_woken; /* guarded by `lock` */
     ticker_fn *turn;

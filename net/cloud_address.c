@@ -14,8 +14,8 @@ enum {
     INTERVAL_MOST_S = 24 * 3600,
     LAG_OF_AWS_S = 5 * 60, /* the delay that AWS documents for ListSecrets */
     LAG_MOST_S = 3600,
-    /* AWS charges about ten cents for this many calls. Polling once a minute uses less than a
-     * tenth. */
+    /* The default daily budget of API calls, for which AWS charges about ten cents. Polling once a
+     * minute uses less than a tenth of it. */
     CALLS_USUAL = 20000,
     CALLS_LEAST = 100,
 };
@@ -95,9 +95,8 @@ static enum errc take_word(struct cloud_address *address, const char *word, cons
     } else if (strcmp(word, "policies") == 0) {
         address->is_without_policies = true;
         if (strcmp(value, "no") != 0) {
-            code =
-                err_set(err, ERR_INVALID_PARAMETER,
-                        "policies must be no. Omit the parameter to replicate resource policies");
+            code = err_set(err, ERR_INVALID_PARAMETER,
+                           "policies must be no or absent. Omit it to replicate resource policies");
         }
     } else if (strcmp(word, "calls") == 0) {
         code = read_number(word, value, CALLS_LEAST, CALLS_MOST, &number, err);

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 enum { CLOUD_NAMES = 64 };
-/* Nodes of earlier levels cannot read an address with the word `policies`. */
+/* The lowest region level at which all nodes can parse the `policies` parameter. */
 enum { LEVEL_OF_POLICY_CHOICE = 8 };
 
 struct cloud_address {
@@ -22,7 +22,7 @@ struct cloud_address {
     const char *endpoint;                /* NULL: AWS's endpoint for the region */
     /* Each member holds the parameter of the same name, or NULL if that parameter is absent. */
     const char *region;             /* the service's region name; default: the peer's name */
-    const char *account;            /* local account that holds the secrets; default: the same id */
+    const char *account;            /* local account for the secrets; default: same id as in AWS */
     const char *profile;            /* profile in AWS's files */
     const char *credentials;        /* path of a credentials file */
     const char *role;               /* ARN of a role to assume */

@@ -42,8 +42,8 @@ MUSTCHECK enum errc curl_library_trust_only_file(CURL *easy, const char *path, s
 MUSTCHECK bool curl_library_split_place(const char *place, char host[LIMIT_ADDRESS + 1],
                                         unsigned *ret_port);
 /* Sets the addresses for `host` and `port`, so that libcurl does no lookup. libcurl's own lookup
- * cannot be cancelled, because it joins its resolver thread at the end of a call. This function
- * frees and replaces *list. The caller frees the last list after the handle. */
+ * cannot be cancelled, because libcurl joins its resolver thread at the end of a call. This
+ * function frees and replaces *list. The caller frees *list after it has freed the handle. */
 MUSTCHECK bool curl_library_set_addresses(CURL *easy, const char *host, unsigned port,
                                           const struct resolved *addresses,
                                           struct curl_slist **list);

@@ -150,9 +150,10 @@ struct calling {
     struct http_answer *answer;
     const struct proxy *proxy;     /* NULL: no proxy */
     struct curl_slist *connect_to; /* owned */
-    bool is_own_address;           /* the URL names its address, so the address is not checked */
-    bool is_refused;               /* an address was refused */
-    size_t came;                   /* bytes of the response body received so far */
+    /* Set if the host is numeric or the URL is trusted. Any address is then allowed. */
+    bool is_own_address;
+    bool is_refused; /* an address was refused */
+    size_t came;     /* bytes of the response body received so far */
 };
 
 /* Refuses addresses that may not be called. libcurl then tries the host's next address. */
@@ -221,8 +222,9 @@ static struct curl_slist *make_headers(const char *const *headers) {
     return all;
 }
 
-/* libcurl takes the name for TLS from the URL. So the URL gets that name, while the connection and
- * the Host header keep the real host. `headers` is not empty, so appending does not move it. */
+/* Applies `tls->server_name`. libcurl takes the TLS server name from the URL, so this puts the name
+ * into the URL, and keeps the real host for the connection and the Host header. `headers` is not
+ * empty, so appending to it does not change the head of the list. */
 static bool set_server_name(CURL *easy, struct calling *calling, const struct http_url *url,
                             struct curl_slist *headers) {
     char host[LIMIT_ADDRESS + 1], line[LIMIT_ADDRESS + 16];
@@ -264,7 +266,8 @@ static bool set_tls(CURL *easy, struct calling *calling, const struct http_url *
              curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L) == CURLE_OK));
 }
 
-/* The socket goes to the proxy, so open_socket cannot check the server's address. */
+/* Checks the server's address for a call through a proxy. open_socket cannot do that, because it
+ * sees only the proxy's address. */
 static bool is_refused_before_proxy(const struct calling *calling) {
     const struct http_call *call = calling->call;
     const char *networks = call->networks != NULL ? call->networks : "";

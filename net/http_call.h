@@ -16,7 +16,6 @@
 
 enum { HTTP_PATH = 1024 };
 
-/* The parts of a URL. */
 struct http_url {
     bool is_https;
     bool is_address;  /* the host is a numeric address or localhost */
@@ -35,7 +34,7 @@ struct http_connections *http_connections_new(void);
 /* Accepts NULL. */
 void http_connections_free(struct http_connections *connections);
 
-/* TLS settings beyond a file of authorities. The buffers hold PEM. Empty members are not used. */
+/* Optional TLS settings. The buffers hold PEM text. Empty members are ignored. */
 struct http_tls {
     struct buf authorities; /* replace the system's CAs */
     struct buf cert, key;   /* the client's certificate and key */
@@ -51,9 +50,11 @@ struct http_call {
     const char *method; /* NULL: POST */
     const char *url;
     const char *const *headers; /* NULL-terminated list of "Name: value"; may be NULL */
-    const void *body;           /* with len 0, only the default method sends a body */
+    /* If `len` is 0, an empty body is sent only when `method` is NULL. */
+    const void *body;
     size_t len;
-    /* Networks that may be called in addition to public addresses and a numeric host in the URL. */
+    /* Non-public networks that may be called. Public addresses are always allowed, and so is a
+     * numeric address in the URL itself. */
     const char *networks;
     const char *ca; /* file of trusted CA certificates; NULL: the system's CAs */
     unsigned timeout_ms;

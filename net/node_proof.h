@@ -1,11 +1,11 @@
-/* The proof that a node has its region's root key. A certificate only shows that a node was let
- * into the region, and a join token is enough to get one. So each call to another node of the
- * region carries this proof in a header, unless the caller is sealed.
+/* The proof that a node has its region's root key. A certificate shows only that a node was
+ * admitted to the region, and anyone with a join token can get a certificate. So each call to
+ * another node of the region carries this proof in a header, unless the caller is sealed.
  *
  * The proof is the id of a root key and an HMAC under a key derived from it, in hexadecimal digits.
- * The HMAC covers the caller's node id, the target and the body. The receiver takes the node id
- * from the caller's certificate, so a node cannot use a proof that another node sent to it. Former
- * releases ignore the header. Any thread. */
+ * The HMAC covers the caller's node id, the request target and the body. The receiver takes the
+ * node id from the caller's certificate, so a node cannot replay a proof that another node sent to
+ * it. Earlier releases ignore the header. Any thread. */
 #ifndef NET_NODE_PROOF_H
 #define NET_NODE_PROOF_H
 

@@ -74,7 +74,7 @@ static void read_variable(const char *name, struct proxy *ret) {
 
 void proxy_follow_environment(void) {
     const char *exceptions = getenv(choose_variable("no_proxy", "NO_PROXY"));
-    /* In a CGI program, a client sets HTTP_PROXY by its header "Proxy" (CVE-2016-5385). */
+    /* In CGI, a remote client can set HTTP_PROXY with a "Proxy" header (CVE-2016-5385). */
     const bool is_cgi = getenv("REQUEST_METHOD") != NULL;
 
     read_variable(choose_variable("https_proxy", "HTTPS_PROXY"), &chosen.https);
@@ -91,8 +91,8 @@ const char *proxy_check_setting(const char *setting) {
         return NULL;
     }
     if (strchr(setting, '@') != NULL) {
-        return "must not hold a password: put the URL into HTTPS_PROXY, and set this to "
-               "environment";
+        return "must not hold a password. Put the URL in the variable HTTPS_PROXY, and set "
+               "proxy = environment";
     }
     proxy_read(setting, "", &proxy);
     return proxy.url[0] != '\0' && strstr(setting, "://") != NULL

@@ -25,13 +25,13 @@ struct proxy {
 /* Reads "[http[s]://][USER:PASSWORD@]HOST[:PORT]". `origin` names the variable that held `text`. */
 void proxy_read(const char *text, const char *origin, struct proxy *ret);
 
-/* Follows https_proxy, http_proxy and no_proxy as AWS's CLI does: a variable in lower case
- * overrides the one in upper case, even if it is empty. */
+/* Takes the proxy from https_proxy, http_proxy and no_proxy, as AWS's CLI does. A lower-case
+ * variable overrides its upper-case form, even if the lower-case variable is empty. */
 void proxy_follow_environment(void);
 /* Returns NULL for a valid value of [outbound] proxy, or else a static error message. */
 const char *proxy_check_setting(const char *setting);
-/* Follows [outbound] proxy and no_proxy, and nothing else. An empty `setting` means no proxy.
- * Copies both. */
+/* Takes the proxy only from the settings `[outbound] proxy` and `no_proxy`, and copies both
+ * strings. An empty `setting` means no proxy. */
 void proxy_follow_settings(const char *setting, const char *no_proxy);
 /* The arguments of the last proxy_follow_settings, which the server passes to its child
  * processes. */
@@ -40,8 +40,8 @@ struct proxy_settings {
     char no_proxy[PROXY_URL];
 };
 const struct proxy_settings *proxy_settings(void);
-/* Follows the settings unless the process already has a proxy. Commands that access a node's backup
- * bucket use this. */
+/* Calls proxy_follow_settings unless the process already has a proxy. This is for commands that
+ * access a node's backup bucket. */
 void proxy_fall_back_to_settings(const char *setting, const char *no_proxy);
 
 /* Returns the proxy for `url`, in static memory, or NULL for a direct call. */

@@ -12,7 +12,8 @@
 #include <string.h>
 #include <strings.h>
 
-_Static_assert(LIMIT_RESOLVER_LOOKUPS < LIMIT_RESOLVER_NAMES, "there is a place for a new name");
+_Static_assert(LIMIT_RESOLVER_LOOKUPS < LIMIT_RESOLVER_NAMES,
+               "running lookups must not fill the cache");
 
 struct name {
     char host[LIMIT_ADDRESS + 1]; /* "": the slot is free */
@@ -174,8 +175,8 @@ static struct name *find(const char *host) {
     return oldest;
 }
 
-/* A name that no longer exists keeps its addresses only briefly, because service discovery removes
- * and restores names as health checks fail and pass. */
+/* If a name server says that a name no longer exists, its cached addresses stay usable for a short
+ * time, because service discovery removes and restores names as health checks fail and pass. */
 static bool has_addresses(const struct name *name, uint64_t age_ms) {
     return name->addresses.n > 0 &&
            age_ms < (name->is_denied ? LIMIT_RESOLVER_RECENT_MS : LIMIT_RESOLVER_KEPT_MS);

@@ -33,9 +33,9 @@ struct resolved {
 };
 
 /* Resolves without blocking. `host` is a name or a numeric address; brackets around an IPv6 address
- * are optional. ERR_BUSY: the lookup has run for less than `patience_ms` or waits for a thread;
- * call again when the watchers are notified. ERR_UNAVAILABLE: the name has no address, or no name
- * server responded in time. `err` says which, and does not name the host. */
+ * are optional. ERR_BUSY: the lookup is waiting for a thread or has run for less than
+ * `patience_ms`; call again after a resolver_watcher callback. ERR_UNAVAILABLE: the name has no
+ * address, or no name server responded in time. `err` says which, and does not name the host. */
 MUSTCHECK enum errc resolver_ask(const char *host, unsigned patience_ms, struct resolved *ret,
                                  struct err *err);
 /* The blocking form of resolver_ask. It waits for at most `patience_ms`, or until `is_cancelled`

@@ -48,8 +48,9 @@ static bool set_up(CURL *easy, struct fetching *fetching, char *error) {
              curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L) == CURLE_OK));
 }
 
-/* An API caller chose the host, so the proxy must not resolve it: the result could be a private
- * address. The proxy is given the address that this function has checked. The caller frees *ret. */
+/* An API client chose this host, so the proxy must not resolve it: the result could be a private
+ * address. This resolves and checks the address, and passes it to the proxy. The caller frees
+ * *ret. */
 static enum errc pin_public_address(CURL *easy, const char *url, const atomic_bool *is_cancelled,
                                     struct curl_slist **ret, struct err *err) {
     char host[LIMIT_ADDRESS + 1], address[OUTBOUND_TEXT], line[OUTBOUND_TEXT + 8];

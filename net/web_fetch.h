@@ -17,8 +17,8 @@ struct web_place {
      * certificate, a certificate in its chain with one of these hashes is trusted instead. */
     char *const *thumbprints;
     size_t n_thumbprints;
-    /* Sent as "Authorization: Bearer" unless NULL. It must not be combined with thumbprints,
-     * because API users choose those. */
+    /* Sent as "Authorization: Bearer" unless NULL. Never combine it with `thumbprints`, because
+     * API users choose the thumbprints and would then control which server is trusted. */
     const char *bearer_token;
     bool is_public; /* refuse addresses that are not public (outbound.h) */
 };

@@ -1,6 +1,9 @@
-/* One state machine serves all peer regions. It computes the digest of a range of links, sends it
- * to the peer, evaluates the response, and proposes repairs. Then it continues with the region that
- * is due next. A round is one pass over all links to a region. */
+/* Periodically compares this region's secrets with their replicas in other regions. A link is the
+ * replication of one secret to one region, and a round is one pass over all links to a region.
+ *
+ * One state machine serves all peer regions. It computes the digest of a range of links, sends it
+ * to the peer, evaluates the response, and proposes repairs. Then it turns to the next due
+ * region. */
 #include "replication/anti_entropy.h"
 
 #include "base/limits.h"
@@ -22,9 +25,9 @@ enum {
     AGAIN_MS = 10 * 1000,   /* first retry delay if a region is busy or silent */
     REGIONS_MS = 10 * 1000, /* interval for refreshing the list of peer regions */
     CONTACTS_MS = 250,      /* interval for checking whether a region was restored */
-    TOLD = 100,             /* most differences per round that are logged individually */
+    TOLD = 100,             /* at most this many differences per round are logged */
     REQUEST_MS = 1000,      /* minimum time between rounds that `redoubt status` requests */
-    REQUEST_REST = 10,      /* plus this multiple of the last round's duration */
+    REQUEST_REST = 10,      /* REQUEST_MS is extended by this many times the last round's time */
 };
 
 enum state {
@@ -45,12 +48,12 @@ struct round {
     uint64_t again_ms; /* current retry delay; 0 after a success */
     unsigned n_found;
     unsigned n_open;          /* differences that need an operator's decision */
-    uint64_t compare;         /* Contact.compare if a restore requires this round, otherwise 0 */
+    uint64_t compare;         /* nonzero (Contact.compare) if a restore triggered this round */
     bool has_result;          /* a round has ended since this node became leader */
     bool has_open;            /* the last round found differences that need a decision */
     bool is_requested;        /* `redoubt status` wants a new result */
     bool is_repeat;           /* this round only checks whether known differences remain */
-    uint64_t request_from_ms; /* no request starts a round before this time */
+    uint64_t request_from_ms; /* earliest time at which `is_requested` may start a round */
 };
 
 struct anti_entropy {
@@ -98,7 +101,7 @@ static void add_round(void *arg, const struct peer_region *region) {
                            ? anti_entropy->options.interval_ms
                            : LIMIT_COMPARE_FIRST_MS;
 
-    /* A region that is AWS Secrets Manager is compared by transfer/region/. */
+    /* Skip AWS Secrets Manager regions, which the code in transfer/region/ compares. */
     if (!peer_region_is_peer(region) || peer_region_is_cloud(region) ||
         anti_entropy->n_rounds == LIMIT_PEERS || find_round(anti_entropy, region->name) != NULL) {
         return;
@@ -128,8 +131,8 @@ static void look_at_regions(struct anti_entropy *anti_entropy) {
     }
 }
 
-/* If this region or the peer was restored from an older copy, restarts the round immediately. No
- * link to the peer is InSync until that round ends. */
+/* Restarts the comparison immediately if this region or the peer was restored from an older copy.
+ * No replica in the peer region has the status InSync until that comparison ends. */
 static void look_at_contact(struct anti_entropy *anti_entropy, const struct view *view,
                             struct round *round) {
     Redoubt__Contact *contact = NULL;
@@ -277,7 +280,7 @@ static void count(struct anti_entropy *anti_entropy) {
         bool is_cured = difference_is_curable(difference->kind);
         round->n_open += is_cured ? 0 : 1;
         if (round->is_repeat && !is_cured) {
-            continue; /* an open console must not fill the log with known differences */
+            continue; /* the web console requests repeats, which would flood the log */
         }
         if (round->n_found++ < TOLD) {
             tell(round, difference, is_cured);
@@ -394,7 +397,7 @@ static enum errc hand_over(struct anti_entropy *anti_entropy, struct node *node,
 
     anti_entropy->proposal->done_cb = proposal_done;
     anti_entropy->proposal->arg = anti_entropy;
-    /* first, because the proposal may complete before the call returns */
+    /* Set the state first, because the proposal may complete before node_propose returns. */
     anti_entropy->state = state;
     code = node_propose(node, anti_entropy->proposal);
     if (code != OK) {
@@ -430,8 +433,9 @@ static enum errc propose(struct anti_entropy *anti_entropy, struct node *node) {
     return hand_over(anti_entropy, node, PROPOSED);
 }
 
-/* Proposes REGION_COMPARED, which fails the links whose replicas have changes that this region
- * lost. After the last range, it also lets the other links become InSync again. */
+/* Proposes REGION_COMPARED, which marks a link as failed if its replica has changes that this
+ * region lost in a restore. After the last range, the command lets the other links be InSync
+ * again. */
 static enum errc propose_conclusion(struct anti_entropy *anti_entropy, struct node *node) {
     struct renewal *renewal = malloc(sizeof(*renewal));
     Redoubt__RegionCompared command = REDOUBT__REGION_COMPARED__INIT;
@@ -461,7 +465,7 @@ static enum errc propose_conclusion(struct anti_entropy *anti_entropy, struct no
                                           : hand_over(anti_entropy, node, CONCLUDED);
 }
 
-/* Finishes the range. A round that follows a restore first records its findings in the state. */
+/* Finishes the range. After a restore, the findings are first committed through Raft. */
 static void conclude(struct anti_entropy *anti_entropy, struct node *node) {
     enum errc code = OK;
 
@@ -505,7 +509,7 @@ static void take_answer(struct anti_entropy *anti_entropy, struct node *node) {
     if (call->status != 200) {
         peer_call_refusal(call, reason, sizeof(reason));
         if (call->status >= 400 && call->status < 500) {
-            /* Probably an older release, so wait a whole interval before retrying. */
+            /* The peer probably runs an older release, so wait a whole interval before retrying. */
             anti_entropy->round->again_ms = anti_entropy->options.interval_ms;
         }
         question_fail(anti_entropy, reason);
@@ -633,7 +637,7 @@ struct anti_entropy *anti_entropy_new(const struct anti_entropy_options *options
     }
     anti_entropy->options = *options;
     ship_board_set_compares(options->board, options->interval_ms != 0);
-    anti_entropy->recorded = mailbox_new(1); /* replies do not count against the capacity */
+    anti_entropy->recorded = mailbox_new(1); /* mailbox_push_reply ignores the capacity */
     if (anti_entropy->recorded == NULL) {
         free(anti_entropy);
         return NULL;

@@ -57,7 +57,7 @@ static const struct json_member page_members[] = {
      .of = &difference_json},
 };
 const struct json_struct compare_page_json = JSON_STRUCT(page_members);
-/* The members "from" and "to", which each difference repeats. */
+/* Only "from" and "to", the first two JSON members. Each difference repeats them. */
 static const struct json_struct ends_json = {sizeof(SELF), page_members, 2};
 /* All members except the differences. */
 static const struct json_struct head_json = {sizeof(SELF), page_members,

@@ -7,7 +7,7 @@
 #include "replication/compare.h"
 #include "replication/failover_report.h"
 
-/* The words of the request member "how", which are separated by spaces. */
+/* The request's "how" member is a space-separated list of these words. */
 #define COMPARE_VALUES  "values"  /* decrypt and compare the values too */
 #define COMPARE_HEAL    "heal"    /* replicate again where that repairs a difference */
 #define COMPARE_ORPHANS "orphans" /* with "heal": remove replicas that have no primary */
@@ -32,7 +32,7 @@ struct compare_page {
     bool has_next;
     char after[FAILOVER_NEXT_TEXT + 1];
 };
-/* The table alone neither validates names nor converts the cursor. Use the functions below. */
+/* Prefer the functions below: this JSON table does not validate names or convert the cursor. */
 extern const struct json_struct compare_page_json;
 /* Appends an object. The caller checks out->failed. */
 void compare_page_write(struct buf *out, const struct compare_page *page);

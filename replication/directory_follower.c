@@ -1,10 +1,12 @@
-/* A state machine on the leader that copies the identity directory from its home region. Each step
- * reads the state, then queries a region or proposes a command, and then sleeps.
+/* A state machine on the leader that copies the identity directory (users, keys, roles and
+ * policies) from its home, the region that manages it. Each step reads the replicated state, then
+ * queries a region or proposes a command, and then sleeps.
  *
- * The setting [identity] home names the home. Two rules apply if regions disagree. First, a region
- * takes over only if the former home is unreachable, or has stepped down and its changes have been
- * copied. Second, a home that finds another home with a later epoch steps down: it loses the
- * changes that only it has, and does not take over again under the same settings. */
+ * The setting `[identity] home` names the home, and each takeover starts a new epoch. Two rules
+ * apply if regions disagree. First, a region takes over only if the former home is unreachable, or
+ * has stepped down and its changes have been copied. Second, a home that finds another home with a
+ * later epoch steps down. It loses the changes that no other region has copied, and does not take
+ * over again under the same settings. */
 #include "replication/directory_follower.h"
 
 #include "base/limits.h"
@@ -34,7 +36,7 @@ struct directory_follower {
     struct directory_follower_options options;
     enum state state;
     uint64_t due_ms; /* time of the next step; all times are monotonic */
-    unsigned level;  /* this region's level */
+    unsigned level;  /* this region's feature level */
     bool is_leading;
     char asked[LIMIT_REGION_NAME + 1]; /* the queried region, in ASKED and ANSWERED */
     struct peer_call *call;            /* owned, except while the state is ASKED */
@@ -52,7 +54,6 @@ static uint64_t now_ms(const struct directory_follower *follower) {
     return world_mono_ms(follower->options.world);
 }
 
-/* Returns the home that the configuration names. */
 static const char *wanted_home(const struct directory_follower *follower) {
     return follower->options.home != NULL ? follower->options.home : follower->options.region;
 }
@@ -89,7 +90,7 @@ static void proposal_done(struct proposal *proposal) {
     mailbox_push_reply(follower->recorded, &proposal->message);
 }
 
-/* Takes the proposal, which is NULL if its allocation failed. */
+/* Takes ownership of the proposal, which is NULL if its allocation failed. */
 static void propose(struct directory_follower *follower, struct node *node,
                     struct proposal *proposal) {
     follower->proposal = proposal;
@@ -99,7 +100,7 @@ static void propose(struct directory_follower *follower, struct node *node,
     }
     proposal->done_cb = proposal_done;
     proposal->arg = follower;
-    /* first, because the proposal may complete before the call returns */
+    /* Set the state first, because the proposal may complete before node_propose returns. */
     follower->state = PROPOSED;
     if (node_propose(node, proposal) != OK) {
         follower->state = RESTING;
@@ -199,7 +200,8 @@ static void watch(struct directory_follower *follower) {
     char next[LIMIT_REGION_NAME + 1] = "";
 
     if (follower->options.regions != NULL && follower->options.home != NULL) {
-        /* An isolated region is not asked: it could claim to have taken over. */
+        /* Skip regions that are isolated from our identities, so that they cannot claim a
+         * takeover. */
         do {
             peer_regions_next(follower->options.regions, follower->watched, next);
             memcpy(follower->watched, next, sizeof(next));
@@ -220,12 +222,13 @@ enum rivalry {
     RIVAL_STANDS, /* both regions remain homes until an operator decides */
 };
 
-/* Decides between two homes. The later epoch wins. Within one epoch, the region whose name sorts
- * first wins. Two homes in epoch 1 have unrelated directories, so neither wins. */
+/* Decides between two regions that both claim to be the home. The later epoch wins. Within one
+ * epoch, the name that sorts first wins. In epoch 1 the directories are unrelated, so neither
+ * wins. */
 static enum rivalry rivalry_with(const Redoubt__Directory *head,
                                  const Redoubt__DirectoryPage *page) {
     if (page->epoch != head->epoch) {
-        /* an older rival steps down itself */
+        /* A rival with an earlier epoch steps down by itself. */
         return page->epoch > head->epoch ? RIVAL_WINS : NO_RIVAL;
     }
     if (head->epoch == 1) {
@@ -240,7 +243,8 @@ static void take_watched(struct directory_follower *follower, struct node *node,
     const enum rivalry rivalry = is_home ? rivalry_with(head, page) : NO_RIVAL;
 
     peer_regions_note_level(follower->options.regions, follower->asked, directory_page_level(page));
-    /* The peer handed over to this region in a later epoch, so copy from the peer first. */
+    /* The peer names this region as the home, but has a later epoch. Follow the peer until its
+     * changes have been copied. */
     if (is_own(follower, page->home) && page->to != NULL && page->epoch > head->epoch) {
         propose_home(follower, node, head, follower->asked, false);
         return;
@@ -252,7 +256,7 @@ static void take_watched(struct directory_follower *follower, struct node *node,
         propose_home(follower, node, head, page->home, true);
         return;
     }
-    /* a new region is briefly its own home */
+    /* Do not warn during the first pass over the peers: a new region is briefly its own home. */
     if (rivalry == RIVAL_STANDS && follower->has_watched) {
         complain(follower, "both regions are configured as the home, so each has its own users. "
                            "Set [identity] home to the same region in both");
@@ -266,9 +270,9 @@ static bool may_take_over(const struct directory_follower *follower) {
     return is_own(follower, wanted_home(follower));
 }
 
-/* A home's revision only rises, even across a restore. A home whose revision is below this region's
- * cursor has a new store, or was restored below LEVEL_OF_LIVES. Copying from that home would delete
- * the entries that it has lost. */
+/* Returns true if the home's revision is lower than the revision that this region has copied.
+ * Revisions normally rise even across a restore, so the home has a new store, or was restored at a
+ * level below LEVEL_OF_LIVES. Copying from it would delete the entries that it has lost. */
 static bool has_lost_changes(const Redoubt__Directory *head, const Redoubt__DirectoryPage *page) {
     return head->place != NULL && page->epoch == head->place->epoch &&
            page->revision < head->place->revision;
@@ -286,9 +290,9 @@ static enum errc take(const struct directory_follower *follower, const struct di
     return directory_answer_take(eyes, head, answer, ret);
 }
 
-/* The queried region says that it is not the home. If this region is configured as the home, it
- * copies the remaining changes and then takes over. If this region had stepped down in favour of
- * the queried region, it follows the home that the response names. */
+/* Handles a response in which the queried region says that it is not the home. If this region had
+ * stepped down in favour of the queried region, it follows the home that the response names.
+ * Otherwise, if it is configured as the home, it copies the remaining changes and takes over. */
 static void take_refusal(struct directory_follower *follower, struct node *node,
                          const struct directory_eyes *eyes, const Redoubt__Directory *head,
                          struct directory_answer *answer) {
@@ -330,14 +334,15 @@ static void take_page(struct directory_follower *follower, struct node *node,
     enum errc code;
 
     if (page->epoch < head->epoch) {
-        complain(follower, "the home region's identities are older than this region's, which a "
-                           "later home has changed. The home region must copy those changes first");
+        complain(follower,
+                 "this region has newer identities than the home region, because another "
+                 "region was the home in between. The home must copy those changes first");
         rest(follower, IDLE_MS);
         return;
     }
     if (has_lost_changes(head, page)) {
         complain(follower, "the home region has lost changes that this region has, so nothing is "
-                           "copied from it. Make a region that has the changes the home");
+                           "copied from it. Set [identity] home to a region that has the changes");
         rest(follower, IDLE_MS);
         return;
     }
@@ -418,7 +423,7 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
     const bool is_home = is_own(follower, head->home);
 
     metric_set(METRIC_DIRECTORY_HOME, is_home ? 1 : 0);
-    if (is_home) { /* the age applies only to a copy */
+    if (is_home) { /* the age metric applies only to regions that copy the directory */
         follower->current_ms = 0;
         metric_unset(METRIC_DIRECTORY_AGE);
     }
@@ -438,8 +443,7 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
     }
 }
 
-/* Each step reads the state again, because another leader may have changed it since the last
- * step. */
+/* Rereads the replicated state in each step, because another leader may have changed it. */
 static void look(struct directory_follower *follower, struct node *node) {
     struct view *view = view_new(follower->options.engine);
     const struct directory_eyes eyes = {
@@ -516,7 +520,7 @@ directory_follower_new(const struct directory_follower_options *options) {
         return NULL;
     }
     follower->options = *options;
-    follower->recorded = mailbox_new(1); /* replies do not count against the capacity */
+    follower->recorded = mailbox_new(1); /* mailbox_push_reply ignores the capacity */
     if (follower->recorded == NULL) {
         free(follower);
         return NULL;

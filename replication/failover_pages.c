@@ -23,14 +23,15 @@ struct walk {
     char account[LIMIT_ACCOUNT + 1];
     uint64_t seq;
     unsigned looked_at;
-    uint64_t effort; /* the remaining budget of view_list */
+    uint64_t effort; /* how much more scanning view_list may do for this page */
     bool is_full;
     enum errc code;
 };
 
 /* ---- one secret ---- */
 
-/* A primary that is scheduled for deletion needs no decision. RestoreSecret lists it again. */
+/* A primary that is scheduled for deletion is not listed, because the operator has nothing left to
+ * decide about it. It reappears in the list after RestoreSecret. */
 static bool is_listed(enum failover_list list, const char *region, const Redoubt__Secret *secret) {
     switch (list) {
     case FAILOVER_REPLICAS:
@@ -46,7 +47,7 @@ static bool is_listed(enum failover_list list, const char *region, const Redoubt
     return false;
 }
 
-/* Writes as many region names as fit, and counts the rest. */
+/* Writes as many region names as fit, followed by "and N more" for the rest. */
 static void list_regions(const struct view_links *links, char out[FAILOVER_TEXT]) {
     enum { MORE = 24 };
     size_t len = 0;
@@ -61,7 +62,7 @@ static void list_regions(const struct view_links *links, char out[FAILOVER_TEXT]
     }
 }
 
-/* Counts the secret's changes after revision `since`. Skipped revisions do not count. */
+/* Counts the secret's changes after revision `since`, excluding revision numbers never used. */
 static enum errc count_changes(const struct walk *walk, const Redoubt__Secret *secret,
                                uint64_t since, uint64_t *ret) {
     Redoubt__Gaps *gaps = NULL;
@@ -94,7 +95,7 @@ static enum errc add_successor(const struct walk *walk, const Redoubt__Secret *s
     return code;
 }
 
-/* Adds the status of the secret's replication back to its former region. */
+/* Adds the status of the replication back to the region that held the primary before. */
 static enum errc add_link(const struct walk *walk, const Redoubt__Secret *secret,
                           struct failover_row *row) {
     Redoubt__Link *link = NULL;
@@ -124,7 +125,7 @@ static struct failover_row *add_row(struct walk *walk, const Redoubt__Secret *se
     return row;
 }
 
-/* A former primary has a row for each successor. In the other lists a secret has one row. */
+/* FAILOVER_STALE has a row for each region that promoted the secret. Other lists have one row. */
 static enum errc add_rows(struct walk *walk, const Redoubt__Secret *secret) {
     enum errc code = OK;
 
@@ -143,7 +144,7 @@ static enum errc add_rows(struct walk *walk, const Redoubt__Secret *secret) {
 
 static bool look_at(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
-    /* A page ends between two secrets, so it needs room for all rows of the next one. */
+    /* A secret's rows are never split across pages, so reserve room for the next secret's rows. */
     const size_t next_rows = walk->list == FAILOVER_STALE ? SUCCESSORS_MAX : 1;
 
     walk->seq = secret->created_seq;
@@ -196,7 +197,7 @@ static enum errc add_change(struct changes_walk *walk, const struct name_place *
     return OK;
 }
 
-/* A page ends between two secrets. */
+/* The page ends only where the secret changes, so that a secret's rows stay on one page. */
 static bool look_at_link(void *arg, const struct name_place *place, const Redoubt__Link *link) {
     struct changes_walk *walk = arg;
 

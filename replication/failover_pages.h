@@ -11,10 +11,10 @@
 
 enum failover_list {
     FAILOVER_REPLICAS, /* replicas whose primary is in `region` */
-    FAILOVER_STALE,    /* former primaries, with a row for each successor; ignores `region` */
-    FAILOVER_PROMOTED, /* secrets promoted from `region` that are not replicas again */
-    /* Secrets whose replica in `region` was changed or removed during a period that this region has
-       lost. Only failover_row_find takes this list. */
+    FAILOVER_STALE,    /* former primaries, one row per promoting region; ignores `region` */
+    FAILOVER_PROMOTED, /* promoted from `region`, and still primaries */
+    /* Secrets whose replica in `region` has a change or removal that this region has lost, for
+     * example in a restore. Only failover_row_find accepts this list. */
     FAILOVER_CHANGED,
 };
 
@@ -22,12 +22,12 @@ enum failover_list {
 MUSTCHECK enum errc failover_page_load(const struct view *view, enum failover_list list,
                                        const char *region, const char *after,
                                        struct failover_page *ret);
-/* Loads a page of the remote replicas that were changed or removed during a period that this region
- * has lost. Each row's `reason` tells the operator what to do. */
+/* Loads a page of the remote replicas that have a change or removal that this region has lost, for
+ * example in a restore. Each row's `reason` tells the operator what to do. */
 MUSTCHECK enum errc lost_changes_load(const struct view *view, const char *after,
                                       struct failover_page *ret);
-/* Sets *ret if the row's secret is in the list now. For FAILOVER_STALE, it also sets the row's
- * region to the first successor. */
+/* Sets *ret to whether the row's secret is currently in the list. For FAILOVER_STALE, it also sets
+ * `row->region` to the first region that promoted the secret. */
 MUSTCHECK enum errc failover_row_find(const struct view *view, enum failover_list list,
                                       const char *region, struct failover_row *row, bool *ret);
 /* Fills the page's members that describe the last report from `region`. */

@@ -20,7 +20,7 @@ enum {
     FAILOVER_TEXT = 1024,
 };
 
-/* Identifies a secret. The suffix tells it from an earlier secret with the same name. */
+/* Identifies a secret. The ARN suffix distinguishes it from an earlier secret of the same name. */
 struct failover_ref {
     char account[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
@@ -29,18 +29,20 @@ struct failover_ref {
 
 struct failover_row {
     struct failover_ref ref;
-    uint64_t revision; /* the local revision; a replica has the one last received */
+    uint64_t revision; /* the local revision; for a replica, the last revision received */
     int64_t changed_ms;
     /* These members describe the secret's counterpart in another region, if there is one. */
     char region[LIMIT_REGION_NAME + 1];
     bool is_told;            /* `revision_there` and `missed` are known */
     uint64_t revision_there; /* the counterpart's revision when it was promoted */
-    uint64_t missed;         /* local changes after that revision; revisions can have gaps */
+    uint64_t missed;         /* number of local changes after `revision_there` */
     int64_t promoted_ms;     /* 0 if unknown */
-    bool is_given;           /* AWS's secret will take the name before the recovery window ends */
-    char lost[16];           /* the lost event: a "change" or the replica's "removal" */
+    /* The deletion releases the name to the secret in AWS without waiting for the recovery
+     * window. */
+    bool is_given;
+    char lost[16];                /* the event that this region lost: "change" or "removal" */
     char replicas[FAILOVER_TEXT]; /* the regions that still have a replica */
-    char status[16];              /* the status of a return, such as "InSync" */
+    char status[16];              /* replication status to the former primary, e.g. "InSync" */
     char reason[FAILOVER_TEXT];   /* why the replication or the action has failed */
 };
 
@@ -48,20 +50,20 @@ struct failover_page {
     struct failover_row rows[LIMIT_BATCH_ITEMS];
     size_t n;
     char next[FAILOVER_NEXT_TEXT + 1]; /* the next page's cursor; "" on the last page */
-    /* The first page of replicas describes the region that is said to be lost. */
+    /* The next members describe the lost region. Only the first page of replicas sets them. */
     bool answers;        /* the region still accepts writes */
     bool is_aws;         /* the region is AWS Secrets Manager */
     int64_t heard_ms;    /* the time of its last report, by the local clock; 0 if never */
-    int64_t complete_ms; /* its changes up to this time, by its own clock, have arrived */
+    int64_t complete_ms; /* all changes that it made before this time (its clock) have arrived */
     bool was_heard;
     uint64_t waiting;                  /* unsent changes in its last report */
     struct ship_unreadable unreadable; /* AWS secrets whose replica is missing or outdated */
-    /* If the region did not answer, the other peers were asked whether they reach it. */
-    char reached_by[LIMIT_REGION_NAME + 1];      /* a peer that finds it alive */
-    char unknown_witness[LIMIT_REGION_NAME + 1]; /* the first peer that could not say */
-    uint64_t unknown_witnesses;                  /* how many could not say */
-    /* Set on pages of former primaries if the region's level records only one promotion of a
-     * secret, although several peers may have promoted it. */
+    /* If the region did not answer, the other peers were asked whether they can reach it. */
+    char reached_by[LIMIT_REGION_NAME + 1];      /* a peer that can reach the region */
+    char unknown_witness[LIMIT_REGION_NAME + 1]; /* the first peer that gave no clear answer */
+    uint64_t unknown_witnesses;                  /* the number of such peers */
+    /* Set if the list of former primaries may omit promoting regions. Below LEVEL_OF_SUCCESSORS,
+     * only one promotion per secret is recorded, although several peers may have promoted it. */
     bool may_omit_regions;
 };
 

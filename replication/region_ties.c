@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 enum {
-    PAGE_SCAN = 2000, /* secrets; reading them takes a worker about 20 ms */
+    PAGE_SCAN = 2000, /* secrets scanned per page, which takes about 20 ms */
     NOTICES_MAX = 100 * 1000,
 };
 
@@ -66,7 +66,7 @@ static bool scan_account(void *arg, const char *account) {
     return scan->code == OK && scan->page->next[0] == '\0';
 }
 
-/* Notices sort before all other entries of an outbox. */
+/* Removal and promotion notices sort first in the outbox, so the scan stops at any other kind. */
 static bool count_notice(void *arg, const struct outbox_key *key, const Redoubt__Outbox *entry) {
     struct ties_page *page = arg;
 
@@ -84,7 +84,8 @@ enum errc region_ties_read(const struct view *view, const char *region, const ch
     if (after[0] != '\0' && !failover_place_read(after, account, &scan.after)) {
         return ERR_MALFORMED;
     }
-    const bool is_first = after[0] == '\0'; /* `after` may point into *ret */
+    /* Test `after` before clearing *ret, because it may point into *ret. */
+    const bool is_first = after[0] == '\0';
     *ret = (struct ties_page){.links = 0};
     if (is_first) {
         code = view_each_outbox(view, region, NULL, count_notice, ret);

@@ -1,5 +1,5 @@
-/* Counts the links, replicas and notices that tie this region to another region, a page at a time.
- * Any thread. */
+/* Counts what still connects this region to another region, a page at a time: secrets replicated in
+ * either direction, and undelivered notices of removals and promotions. Any thread. */
 #ifndef REPLICATION_REGION_TIES_H
 #define REPLICATION_REGION_TIES_H
 
@@ -16,14 +16,13 @@ struct ties_page {
     uint64_t replicas; /* replicas in this region of the other region's primaries */
     uint64_t notices;  /* removals and promotions that have not reached the other region */
     char next[FAILOVER_PLACE_TEXT + 1]; /* "" on the last page */
-    Redoubt__SecretRef
-        *refs[LIMIT_BATCH_ITEMS]; /* the secrets with links, if they were asked for */
+    /* The secrets counted in `links`. Set only if an arena is given. */
+    Redoubt__SecretRef *refs[LIMIT_BATCH_ITEMS];
     size_t n_refs;
 };
 
-/* Reads the page after a cursor. Only the page after "" counts notices. With an arena, the function
- * also lists the secrets that have links. Returns ERR_MALFORMED for a cursor that cannot be read.
- */
+/* Reads the page after the cursor `after`. Notices are counted only if `after` is "". If `arena` is
+ * not NULL, this also fills `refs`. Returns ERR_MALFORMED if the cursor is invalid. */
 MUSTCHECK enum errc region_ties_read(const struct view *view, const char *region, const char *after,
                                      struct arena *arena, struct ties_page *ret);
 

@@ -7,7 +7,9 @@
 #include <string.h>
 
 enum errc standing_write(const struct view *view, const char *to, struct buf *out) {
-    Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT; /* protobuf merges concatenated messages */
+    /* Appending a second WireBatch adds its fields, because protobuf merges concatenated
+     * messages. */
+    Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT;
     enum errc code = standing_load(view, to, &part.standing);
 
     if (code != OK || part.standing == NULL) {

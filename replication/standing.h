@@ -18,9 +18,9 @@ MUSTCHECK enum errc standing_write(const struct view *view, const char *to, stru
 /* Returns an owned copy, or NULL without memory. A NULL `standing` yields an empty header. */
 Redoubt__Standing *standing_copy(const Redoubt__Standing *standing);
 
-/* Returns an owned command that records the header in a response (an encoded WireVerdicts) from the
- * region `from`. Returns NULL if the header has nothing new, or without memory; the next response
- * repeats the header. */
+/* `answer` is an encoded WireVerdicts response from the region `from`. Returns a command that
+ * records the response's header; the caller owns it. Returns NULL if the header has nothing new, or
+ * if out of memory. The latter is harmless, because the next response repeats the header. */
 struct proposal *standing_heard(const struct view *view, const char *from, const uint8_t *answer,
                                 size_t len, int64_t now_ms);
 

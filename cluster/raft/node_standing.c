@@ -2,9 +2,10 @@
  * member has acknowledged, whether a second process uses its identity, and whether it is sealed.
  *
  * Members report to each other several times per election timeout. A node becomes outdated when it
- * learns that its store is older than its promises, or that its identity is duplicated. It records
- * that on disk and leaves Raft, because neither its votes nor its acknowledgements may count. The
- * server then rebuilds the node as a learner (server/node/node_rebuild.c). */
+ * learns that its store lacks a term or entries that it had acknowledged (transport/promises.h), or
+ * that its identity is duplicated. It records that on disk and leaves Raft, because its votes and
+ * acknowledgements can no longer be trusted. The server then rebuilds the node as a learner
+ * (server/node/node_rebuild.c). */
 #include "cluster/raft/node_internal.h"
 
 #include "base/log.h"
@@ -16,7 +17,7 @@ enum {
     REPORT_MS = 100,
     REPORT_LOST_MS = 1000,
     CALM_MS = 3000, /* a rebuild waits this long after the last report of a duplicate identity */
-    SYNC_MS = 1000, /* the state is synced this long after the last applied entry */
+    SYNC_MS = 1000, /* delay from the last applied entry to the sync in sync_applied */
     PATIENCE_ELECTIONS = 20, /* election timeouts to wait for a node that has newer entries */
 };
 
@@ -36,7 +37,7 @@ bool node_is_outdated(const struct node *node) {
     return atomic_load(&node->standing.is_outdated);
 }
 
-/* The mark is written to disk, so that the node is still outdated after a restart. */
+/* Marks this node as outdated. The flag is written to disk, so that it survives a restart. */
 static void stand_aside(struct node *node) {
     log_batch_origin(log_writer_open(node->writer), LOG_ORIGIN_OUTDATED);
     log_writer_submit(node->writer, 0, false);
@@ -148,9 +149,9 @@ static bool majority_is_heard(struct node *node) {
     return heard > voters / 2;
 }
 
-/* Another node has reported committed entries that this node lacks. That node should become the
- * leader or pass the entries on. If no leader appears in time, the region continues without
- * them. */
+/* Handles the case that another node has reported committed entries that this node lacks. Normally
+ * that node becomes the leader or passes the entries on. If no leader is elected in time, this node
+ * stops waiting, and the region continues without those entries. */
 static void look_at_past(struct node *node) {
     struct node_standing *standing = &node->standing;
     const uint64_t patience_ms = (uint64_t)PATIENCE_ELECTIONS * node->election_ms;
@@ -179,7 +180,8 @@ void node_standing_parted(struct node *node, uint64_t leader) {
 
 /* ---- reports ---- */
 
-/* A member that started with an empty log has joined anew, so its earlier promises are void. */
+/* Forgets what a member acknowledged before its current process started. This is for a member that
+ * started with an empty log: it has joined as a new member, so it need not have those entries. */
 static void forget_former_runs(struct node_peer *peer) {
     const struct promises promises = peer->promises;
 
@@ -215,8 +217,8 @@ void node_standing_report(struct node *node, uint64_t from, const struct frame_r
     }
 }
 
-/* Only the leader knows each member's match index. It shares them, so that the knowledge survives
- * the loss of the leader. */
+/* Adds each member's match index to the report. Only the leader knows these indexes, so it sends
+ * them to the other members, which keep them if the leader fails. */
 static void write_promises(struct node *node, struct frame_report *report) {
     for (unsigned i = 0; i < core_members_count(node->core); i++) {
         const struct node_peer *peer;

@@ -2,7 +2,7 @@
 
 enum {
     MS_US = 1000,
-    /* The clock counts milliseconds and a commit may take less, so commit times are averaged. */
+    /* The clock has millisecond resolution and a commit may be faster, so samples are averaged. */
     AVERAGE_OF = 16,
 };
 
@@ -20,7 +20,7 @@ void pace_note_commit(struct pace *pace, uint64_t took_ms) {
     pace->commit_us = (pace->commit_us * (AVERAGE_OF - 1) + us) / AVERAGE_OF;
 }
 
-/* The fraction of a millisecond that is rounded off stays in `until_us` and counts later. */
+/* Rounds down to milliseconds. The remainder stays in `until_us` and delays a later piece. */
 unsigned pace_wait_ms(const struct pace *pace, const struct paced *work, uint64_t now_ms) {
     const uint64_t allowed_us = now_ms * MS_US + pace->burst * gap_us(pace);
 

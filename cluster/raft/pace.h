@@ -10,13 +10,13 @@
 #include <stdint.h>
 
 struct pace {
-    unsigned commits;    /* the gap between two pieces, in commit times; 0: no limit */
+    unsigned commits;    /* gap between two pieces, as a multiple of `commit_us`; 0: no gap */
     unsigned gap_max_ms; /* upper bound of the gap */
     unsigned burst;      /* extra pieces that may start at once after an idle period */
     uint64_t commit_us;  /* moving average of the commit time; initially 0 */
 };
 
-/* One sequence of pieces. Several sequences may share a pace. A zeroed struct is idle. */
+/* The state of one rate-limited job. Several jobs may share a pace. A zeroed struct is idle. */
 struct paced {
     uint64_t until_us; /* the time at which the gaps of all started pieces have elapsed */
 };

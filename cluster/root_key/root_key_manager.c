@@ -15,7 +15,7 @@
 
 enum {
     ASKS = 16,
-    TURN_MS = 1000, /* interval at which the state's root key id is checked */
+    TURN_MS = 1000, /* interval for checking which root key the region uses */
     ID_TEXT = 2 * KEYRING_ROOT_ID + 1,
 };
 
@@ -79,7 +79,7 @@ static bool try_key(void *arg, const char *account, const Redoubt__Key *key) {
     return false;
 }
 
-/* The state names no root key yet, so this finds the root key that decrypts a stored KMS key. */
+/* Finds the root key that decrypts a stored KMS key. Used until the region has a Root record. */
 static enum errc find_by_use(const struct root_key_manager *manager, const struct view *view,
                              const struct root_keys *keys, size_t *ret, struct err *err) {
     struct sample sample = {.options = &manager->options, .keys = keys};
@@ -144,7 +144,7 @@ static enum errc unseal_with(const struct root_key_manager *manager, const struc
     return code;
 }
 
-/* Returns true if the keyring is unsealed with the root key that the state names. */
+/* Returns true if the keyring is unsealed with the key that the region's Root record names. */
 static bool is_in_order(const struct root_key_manager *manager) {
     struct view *view = view_new(manager->options.engine);
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];
@@ -216,8 +216,8 @@ static uint64_t count_behind(const struct root_key_manager *manager) {
     return status.behind;
 }
 
-/* Keeps a root key that was removed from the source as long as it still wraps keys. If the keyring
- * has no room for both that key and a new root key, the new key is ignored for now. */
+/* Adds a cached root key back to `keys` if the source has dropped it but it still wraps other keys.
+ * If there is no room for both that key and a new root key, the new key is ignored for now. */
 static void keep_needed(const struct root_key_manager *manager, struct root_keys *keys) {
     const struct root_keys *held = &manager->options.cache->keys;
     uint64_t behind = has_all(keys, held) ? 0 : count_behind(manager);
@@ -307,7 +307,8 @@ static void put_in_order(struct root_key_manager *manager) {
 
 /* --- requests --- */
 
-/* The cached root keys are kept, because during a root key change the operator enters two keys. */
+/* Adds the entered key to the cached root keys instead of replacing them, because during a root key
+ * change the operator enters both the old and the new key. */
 static enum errc unseal(struct root_key_manager *manager, const char *typed, struct err *err) {
     struct root_key_cache *cache = manager->options.cache;
     const struct secret text = {.data = (uint8_t *)(uintptr_t)typed, .len = strlen(typed)};
@@ -407,7 +408,8 @@ static void answer(struct root_key_manager *manager, struct root_ask *ask) {
     } else if (ask->kind == ROOT_SEAL) {
         seal(manager);
     } else {
-        (void)use_held(manager); /* the source may take seconds, and new KMS keys would wait */
+        /* Try the cache first: the source may take seconds, which would delay new KMS keys. */
+        (void)use_held(manager);
         look_again(manager);
     }
     put_in_order(manager);

@@ -1,12 +1,13 @@
 /* Fetches this node's root key, seals and unseals the node, and follows root key changes.
  *
- * A thread queries the source (crypto/root_key/root_source.h), retrying on failure, and unseals the
- * keyring with the region's root key. The state names that key (Root in record.proto). If the state
- * has no such record yet, the root key must decrypt a stored KMS key.
+ * A thread queries the key source (crypto/root_key/root_source.h), retrying on failure, and unseals
+ * the keyring with the region's root key. The Root record (record.proto) in the replicated state
+ * identifies that key. Until the record exists, a root key is accepted if it decrypts a stored KMS
+ * key.
  *
- * On the leader, the thread also writes the first Root record, and rewraps KMS keys and directory
- * secrets in batches after a root key change. A sealed leader hands its leadership to an unsealed
- * voter. */
+ * On the leader, the thread also writes the first Root record. After a root key change, it rewraps
+ * the KMS keys and the identity directory's secrets in batches. A sealed leader transfers the
+ * leadership to an unsealed voter. */
 #ifndef CLUSTER_ROOT_KEY_ROOT_KEY_MANAGER_H
 #define CLUSTER_ROOT_KEY_ROOT_KEY_MANAGER_H
 
@@ -26,7 +27,7 @@
 struct root_key_manager;
 
 /* Holds a node's root keys for the lifetime of the process, so that nobody has to enter them again
- * when the server restarts within the process. */
+ * when the server reinitializes itself without exiting. */
 struct root_key_cache;
 struct root_key_cache *root_key_cache_new(void); /* NULL without memory */
 void root_key_cache_free(struct root_key_cache *cache);
@@ -61,15 +62,16 @@ struct root_key_status {
     char why[ROOT_WHY]; /* the last error, or "" */
     size_t n_roots;     /* number of root keys that this node holds */
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];
-    bool is_named; /* the state names a root key, and `in_force` is its id */
+    bool is_named; /* the region has a Root record, and `in_force` is the key id in it */
     uint8_t in_force[KEYRING_ROOT_ID];
     uint64_t keys;   /* number of KMS keys. The next two counts are set only on an unsealed node. */
     uint64_t behind; /* KMS keys and directory secrets that a previous root key wraps */
     uint64_t lost;   /* KMS keys and directory secrets that no held root key decrypts */
 };
 
-/* Fills `is_named`, `in_force`, `keys`, `behind` and `lost` from the store and the keyring. Needs
- * no running server: it uses only the options region, keyring, engine and world. */
+/* Fills `is_named`, `in_force`, `keys`, `behind` and `lost` from the store and the keyring. It
+ * needs no running server, because it uses only `region`, `keyring`, `engine` and `world` of
+ * `options`. */
 void root_key_look(const struct root_key_manager_options *options, struct root_key_status *ret);
 
 enum root_ask_kind {
@@ -89,9 +91,12 @@ struct root_ask {
     /* Filled before done_cb. */
     enum errc code;
     struct root_key_status status;
-    struct buf sealed[KEYRING_ROOTS]; /* ROOT_RECOVERY: ordered like status.ids; the caller frees */
+    /* ROOT_RECOVERY: the encrypted root keys, in the order of `status.ids`. The caller frees
+     * them. */
+    struct buf sealed[KEYRING_ROOTS];
 };
-/* Takes the request on OK. Errors: ERR_BUSY, or ERR_UNAVAILABLE while stopping. Any thread. */
+/* Queues `ask`. After OK, the manager owns it until `done_cb`. Errors: ERR_BUSY, or ERR_UNAVAILABLE
+ * while the manager is stopping. Any thread. */
 MUSTCHECK enum errc root_key_manager_ask(struct root_key_manager *manager, struct root_ask *ask);
 
 #endif

@@ -95,7 +95,7 @@ static void begin_form(struct buf *form, const char *action, const struct aws_ro
                   "&RoleSessionName=", role->session_name != NULL ? role->session_name : "redoubt");
     write_escaped(form, "&ExternalId=", role->external_id);
     write_escaped(form, "&SerialNumber=", role->mfa_serial);
-    /* botocore ignores a duration that is not a number. */
+    /* Like botocore, ignore a duration that is not a number. */
     if (seconds != NULL && seconds[strspn(seconds, "0123456789")] == '\0') {
         write_escaped(form, "&DurationSeconds=", seconds);
     }
@@ -132,7 +132,7 @@ static enum errc post(const struct sts_place *sts, const char *endpoint, const s
     return http_call(&call, answer, err);
 }
 
-/* Takes `form`. Exactly one of `own` and `web_token` is set. */
+/* Frees `form`. Exactly one of `own` and `web_token` is set. */
 static enum errc exchange(const struct sts_place *sts, const struct aws_role *role,
                           const struct aws_key *own, const char *web_token, struct buf *form,
                           struct aws_key *ret, struct err *err) {

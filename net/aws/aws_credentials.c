@@ -8,7 +8,7 @@
 
 enum {
     RENEW_BEFORE_MS = 15 * 60 * 1000, /* the value that botocore uses */
-    RENEW_PAUSE_MS = 1000,            /* minimum interval, in case new keys are about to expire */
+    RENEW_PAUSE_MS = 1000,            /* least time between renewals, even for short-lived keys */
     RETRY_MS = 10 * 1000,             /* delay after a failed renewal */
     UNDATED_MS = 5 * 60 * 1000,
     OPTIONS_MEMORY_MAX = 64 * 1024,
@@ -21,8 +21,8 @@ struct aws_credentials {
     pthread_mutex_t fetch_lock; /* lets one thread fetch at a time; taken before `lock` */
     pthread_mutex_t lock;       /* guards the members below, and is never held during a wait */
     struct aws_key key;
-    /* Wall-clock times, since a key also ages while the machine sleeps. Both are 0 without a key.
-     */
+    /* These are wall-clock times, because a key also ages while the machine is suspended. Both are
+     * 0 if there is no key. */
     int64_t renew_ms;  /* a new key is fetched from this time on */
     int64_t usable_ms; /* if renewal fails, the key is used until this time */
 };

@@ -14,10 +14,10 @@
 
 struct aws_credentials;
 
-/* Copies `options`, and reads nothing yet. With `follows_changes`, a key from a file or a variable
- * is read again for each use, and a helper's key without an expiration is fetched every five
- * minutes. Otherwise such keys are kept until aws_credentials_renew. Returns owned; NULL without
- * memory. */
+/* Copies `options`, and fetches no key yet. If `follows_changes` is set, a key from a file or an
+ * environment variable is read again for each use, and a credential_process key that has no
+ * expiration is fetched again every five minutes. Otherwise such keys are kept until
+ * aws_credentials_renew. The caller owns the result, which is NULL if out of memory. */
 struct aws_credentials *aws_credentials_new(const struct credential_options *options,
                                             bool follows_changes);
 /* Accepts NULL. */

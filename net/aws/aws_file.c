@@ -96,7 +96,8 @@ static bool add(struct parser *parser, const char *parent, const char *key, char
 static bool read_header(struct parser *parser, char *line) {
     char *end = strchr(line, ']');
 
-    /* A name may contain "]", and so may a comment after the header. */
+    /* Both the section name and a trailing comment may contain "]". Use the first "]" if only a
+     * comment or nothing follows it, and otherwise the last. */
     if (strchr(";#", end[1 + strspn(end + 1, blanks)]) == NULL) {
         end = strrchr(line, ']');
     }
@@ -123,8 +124,8 @@ static bool is_command(const struct aws_entry *entry) {
     return strcmp(entry->key, "credential_process") == 0;
 }
 
-/* Only credential_process may span lines freely. Below any other value, an indented line that looks
- * like a setting is treated as a new setting. */
+/* Returns true if an indented line continues the previous value. After credential_process it always
+ * does. After any other key, a line that looks like a setting or a section header does not. */
 static bool continues_value(const struct parser *parser, const char *line) {
     const size_t key_len = strcspn(line, "=: \t");
     const char *const after_key = line + key_len + strspn(line + key_len, blanks);
@@ -132,7 +133,8 @@ static bool continues_value(const struct parser *parser, const char *line) {
     return is_command(parser->setting) || (*line != '[' && *after_key != '=' && *after_key != ':');
 }
 
-/* The line follows the value in the same buffer, so moving the line overwrites nothing else. */
+/* Appends `line` to the current value in place. This is safe because the line comes after the value
+ * in the same buffer. */
 static void continue_value(struct parser *parser, const char *line) {
     const size_t len = strlen(line);
 
@@ -177,8 +179,7 @@ static bool read_line(struct parser *parser, char *whole) {
     return true;
 }
 
-/* Removes the quotes around values, except for credential_process, which is split into words
- * later. */
+/* Removes the quotes around values. credential_process keeps its quotes for aws_split_words. */
 static void unquote_values(struct aws_file *file) {
     for (struct aws_entry *entry = file->last; entry != NULL; entry = entry->previous) {
         if (entry->key != NULL && !is_command(entry)) {

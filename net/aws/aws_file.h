@@ -27,12 +27,12 @@ struct aws_file {
 MUSTCHECK enum errc aws_file_read(const char *path, bool is_own_file, struct arena *arena,
                                   struct aws_file *ret, struct err *err);
 
-/* Finds the last section [KIND NAME], in which the name may be quoted as for a shell; with `kind`
- * NULL, the section [NAME]. [default] counts as [profile default]. Returns the section's whole name
- * or NULL. */
+/* Finds the last section `[KIND NAME]`, or `[NAME]` if `kind` is NULL. The name may be quoted as in
+ * a shell. `[default]` also matches `[profile default]`. Returns the text between the brackets, or
+ * NULL if there is no such section. */
 const char *aws_file_section(const struct aws_file *file, const char *kind, const char *name);
 /* Returns the value, or NULL if it is missing or empty or `section` is NULL. `parent` names a
- * nested section, or is NULL. Both keys are in lower case. */
+ * nested section, or is NULL. `parent` and `key` must be in lower case. */
 const char *aws_file_get(const struct aws_file *file, const char *section, const char *parent,
                          const char *key);
 

@@ -19,8 +19,7 @@ enum errc aws_key_set(struct aws_key *ret, const char *id, const char *secret, c
             "%s: the access key id or the session token is too long, or has a line break", origin);
     }
     memcpy(ret->id, id, strlen(id) + 1);
-    /* A key with an unreadable expiration is still usable. It is renewed when a service refuses
-     * it. */
+    /* A key whose expiration cannot be parsed is used until a service refuses it. */
     if (expiration == NULL || !iso_time_read(expiration, &ret->expires_ms)) {
         ret->expires_ms = 0;
     }

@@ -16,7 +16,7 @@ struct aws_key {
 };
 
 /* Copies the parts into *ret, which must be empty. `token` and `expiration` (ISO 8601) may be NULL.
- * ERR_INVALID_PARAMETER names `origin`, and quotes no part of the key. */
+ * On ERR_INVALID_PARAMETER, the message names `origin` and contains no part of the key. */
 MUSTCHECK enum errc aws_key_set(struct aws_key *ret, const char *id, const char *secret,
                                 const char *token, const char *expiration, const char *origin,
                                 struct err *err);

@@ -35,8 +35,9 @@ static const char *expand_one(const char *path, const char *at, size_t *ret_len)
     return getenv(name);
 }
 
-/* Services and containers set `variable` without a shell, so its value is expanded here, as
- * botocore does. */
+/* Reads the file that the environment variable names, or `usual` if it is unset. Like botocore,
+ * this expands `~` and `$NAME` in the path, because services and containers have no shell to do
+ * it. */
 static enum errc read_usual_file(const char *variable, const char *usual, struct arena *arena,
                                  struct aws_file *ret, struct err *err) {
     const char *const path = aws_variable(variable) != NULL ? aws_variable(variable) : usual;
@@ -139,7 +140,7 @@ static const char *endpoint_of(const struct aws_files *files, const struct aws_s
                : NULL;
 }
 
-/* Copies the first non-NULL text to `out`, cut at the first character that is in `ends`. */
+/* Copies the first non-NULL element of `texts` to `out`, stopping at any character in `ends`. */
 static bool keep_first(const char *const *texts, size_t n, const char *ends, char *out,
                        size_t size) {
     for (size_t i = 0; i < n; i++) {
@@ -178,8 +179,8 @@ enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
                               sizeof(ret->sts_endpoint))
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,
-                         "the region, an endpoint or ca_bundle of the profile %s or of the "
-                         "environment is too long",
+                         "a region, endpoint or ca_bundle value is too long, in the profile "
+                         "%s or in the environment",
                          files->name);
 }
 

@@ -50,7 +50,7 @@ struct aws_sections {
 bool aws_sections_find(const struct aws_files *files, const char *name, struct aws_sections *ret);
 /* The next three functions return NULL for a missing or empty value. */
 const char *aws_section_get(const struct aws_section *section, const char *key);
-/* The credentials file overrides the config file. The misnamed section does not count. */
+/* The credentials file overrides the config file. `sections->misnamed` is not searched. */
 const char *aws_sections_get(const struct aws_sections *sections, const char *key);
 const char *aws_variable(const char *name);
 

@@ -77,10 +77,10 @@ static enum errc take_web_identity(struct credential_chain *chain,
                          chain->token_file);
 }
 
-/* botocore prefers single sign-on (SSO) to keys, but Redoubt does not support SSO. Some tools write
- * the SSO session's key or a credential_process into such a profile, and both are safe to use. A
- * long-term key is refused, because it would be a different identity from the one that AWS's CLI
- * uses. */
+/* Redoubt does not support single sign-on (SSO), which botocore prefers to the keys in a profile.
+ * Some tools write a temporary key or a credential_process for the SSO session into the profile,
+ * and Redoubt uses those. It refuses a long-term key in such a profile, because it would then act
+ * as a different identity than AWS's CLI does. */
 static enum errc check_sign_on(const struct credential_chain *chain, const char *name,
                                const struct aws_sections *sections, struct err *err) {
     static const char *const keys[] = {"sso_account_id", "sso_role_name", "sso_session",
@@ -192,8 +192,9 @@ static enum errc take_credential_source(struct credential_chain *chain, const ch
                          name, source);
 }
 
-/* Follows source_profile. The chosen profile's role overrides its keys, but in a source profile the
- * keys override the role. That lets a profile be its own source. */
+/* Follows the chain of source_profile settings. If a profile has both a role and keys, the role is
+ * used in the chosen profile, but the keys are used in a source profile. A profile can therefore
+ * name itself as its source_profile. */
 static enum errc follow_roles(struct credential_chain *chain, struct aws_sections sections,
                               struct err *err) {
     const char *name = chain->files.name;

@@ -21,12 +21,12 @@ enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
  * the environment. */
 struct credential_chain {
     struct aws_files files;
-    bool has_files; /* false if the environment has a key, so that no file was read */
+    bool has_files; /* false if the key came from the environment and no file was read */
     struct aws_key key;
     const char *command;
     const char *token_file;
     struct aws_role web_role; /* the role to assume with the token in `token_file` */
-    /* The roles to assume with these credentials, from the last of the array to the first. */
+    /* The roles to assume in turn, starting with the last element of the array. */
     struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];
     size_t n_roles;
 };

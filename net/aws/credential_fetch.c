@@ -104,8 +104,9 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
     fetching->sts.ca = first_of(options->ca, unless_empty(profile->ca), NULL);
     fetching->service = is_aws(options->endpoint) ? NULL : options->endpoint;
     fetching->configured = unless_empty(profile->sts_endpoint);
-    /* A shell that is set up for Redoubt points all services, including STS, at Redoubt. That
-     * setting is ignored when the key is for AWS, because Redoubt cannot issue such keys. */
+    /* An environment that is set up for Redoubt often has one endpoint for all services, including
+     * STS. Ignore that STS endpoint when the key is for AWS, because Redoubt cannot issue AWS
+     * keys. */
     if (fetching->service == NULL && strcmp(profile->sts_endpoint, profile->endpoint) == 0 &&
         !is_aws(fetching->configured)) {
         fetching->configured = NULL;
@@ -185,9 +186,9 @@ enum errc credential_fetch_check(const struct credential_options *options, struc
     return code;
 }
 
-/* A server other than AWS usually offers all services at one endpoint. So a profile's role is
- * assumed at the profile's STS endpoint, or else at the service's endpoint. For options->role, the
- * order is reversed. options->role_endpoint overrides both. */
+/* The STS endpoint for AssumeRole is `options->role_endpoint` if that is set. Otherwise a profile's
+ * role prefers the configured STS endpoint to the service's endpoint, and `options->role` prefers
+ * the service's endpoint. Servers other than AWS usually offer STS at the service's endpoint. */
 enum errc credential_fetch(const struct credential_options *options,
                            const atomic_bool *is_cancelled, struct aws_key *ret,
                            bool *ret_is_stored, struct err *err) {

@@ -82,7 +82,7 @@ static enum errc run_words(struct child_run run, const char *command, char *room
     size_t n;
 
     if (!aws_split_words(command, room, words, CHILD_ARGUMENTS_MAX, &n) || n == 0) {
-        return err_set(err, ERR_IO, "a quote is not closed, or it has more than %d words",
+        return err_set(err, ERR_IO, "the command has an unclosed quote or more than %d words",
                        CHILD_ARGUMENTS_MAX);
     }
     if (!find_program(words[0], path)) {
@@ -109,7 +109,7 @@ enum errc credential_process_run(const char *command, bool may_prompt,
         return err_default(err, ERR_NO_MEMORY);
     }
     code = run_words(run, command, room, ret, &why);
-    /* A shell also starts what execve cannot: built-in commands, and scripts without "#!". */
+    /* Retry with a shell, which can also run built-in commands and scripts without "#!". */
     if (code == ERR_IO || (code == ERR_INVALID_REQUEST && strpbrk(command, "$`|&;<>~*#") != NULL)) {
         memcpy(room, command, strlen(command) + 1);
         const char *const arguments[] = {"-c", ini_file_unquote(room), NULL};

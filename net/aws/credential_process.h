@@ -6,12 +6,14 @@
 
 #include <stdatomic.h>
 
-/* Splits `command` into words and runs it without a shell, as botocore does. Earlier releases used
- * a shell, so a command that fails that way and contains shell syntax is run again by /bin/sh.
+/* Splits `command` into words and runs it without a shell, as botocore does. If the program cannot
+ * be started, or it fails and the command contains shell syntax, the command is run again by
+ * /bin/sh, because earlier releases always used a shell.
  *
- * With `may_prompt`, the program has the terminal, standard input and standard error, and enough
- * time for a person to answer. `is_cancelled` may be NULL. *ret must be empty, and is owned by the
- * caller after OK. ERR_INVALID_PARAMETER quotes neither the program's arguments nor its output. */
+ * If `may_prompt` is set, the program inherits the terminal, standard input and standard error, and
+ * gets enough time for a person to answer. `is_cancelled` may be NULL. *ret must be empty, and the
+ * caller owns it after OK. Error messages contain neither the program's arguments nor its
+ * output. */
 MUSTCHECK enum errc credential_process_run(const char *command, bool may_prompt,
                                            const atomic_bool *is_cancelled, struct aws_key *ret,
                                            struct err *err);

@@ -49,8 +49,8 @@ static struct {
 #undef X
 } my;
 
-/* The library's built-in socket plugin is declared here, because its own declaration needs a header
- * that Debian does not ship. */
+/* Redeclares the struct of the library's built-in socket plugin, because the original declaration
+ * needs a header that Debian does not ship. */
 enum { PVIO_PLUGIN = 101, PVIO_PLUGIN_VERSION = 0x0100 };
 struct pvio_plugin {
     MYSQL_CLIENT_PLUGIN_HEADER
@@ -271,7 +271,7 @@ static enum database_outcome outcome_of_login(unsigned error) {
     switch (error) {
     case ER_ACCESS_DENIED_ERROR:
     case ER_ACCESS_DENIED_NO_PASSWORD_ERROR:
-    case ER_PLUGIN_IS_NOT_LOADED: /* MySQL may demand any plugin from an unknown user */
+    case ER_PLUGIN_IS_NOT_LOADED: /* MySQL may request an arbitrary plugin for an unknown user */
     case CR_PLUGIN_NOT_ALLOWED:
         return DATABASE_LOGIN_REFUSED;
     case ER_HOST_IS_BLOCKED:

@@ -1,4 +1,4 @@
-/* Passwords that do not qualify are discarded whole, so that all others are equally likely. */
+/* Uses rejection sampling, so that all passwords that meet the rules are equally likely. */
 #include "rotation/database/database_password.h"
 
 #include "model/password.h"

@@ -7,12 +7,12 @@
 
 enum { DATABASE_PASSWORD_LENGTH = 32 };
 
-/* Writes a password and its NUL into memory that the caller wipes.
+/* Writes a NUL-terminated password, which the caller must wipe.
  *
  * The password needs no quoting in a URL, a connection string, .pgpass, an option file or a shell:
- * it begins with a letter, and its only punctuation is '-', '_' and '.'. It has at least four
- * characters of each type, because a rotation retries with the same password and would never get
- * past a password policy that refused it by chance. */
+ * it begins with a letter, and its only punctuation is '-', '_' and '.'. It has at least four each
+ * of upper-case letters, lower-case letters, digits and punctuation, to satisfy password policies.
+ * A rotation retries with the same password, so it would never recover if a policy refused it. */
 MUSTCHECK enum errc database_password_make(const struct world *world,
                                            char ret[DATABASE_PASSWORD_LENGTH + 1], struct err *err);
 

@@ -89,8 +89,9 @@ static void session_close(struct database_session *session) {
     session->connection = NULL;
 }
 
-/* Keeps the next message if it is AuthenticationSASLContinue, which names the salt of the stored
- * verifier. `undo` needs that salt, and libpq does not report it. The message stays unread. */
+/* Peeks at the server's next message without consuming it, and saves it if it is
+ * AuthenticationSASLContinue. That message has the salt of the stored SCRAM verifier, which `undo`
+ * needs and libpq does not expose. */
 static void note_challenge(struct database_session *session) {
     enum { TYPE_AND_LENGTH = 5, HEADER = 9 };
     char message[HEADER + DATABASE_CHALLENGE_MAX];
@@ -111,8 +112,8 @@ static void note_challenge(struct database_session *session) {
     }
 }
 
-/* Drives the connection until the login completes. Without `with_login`, a TLS connection stops
- * just before it sends the user's name. Returns false after a failure or a timeout. */
+/* Polls the connection until the login completes. If `with_login` is false, a TLS connection stops
+ * just before it sends the user name. Returns false after a failure or a timeout. */
 static bool go_on(struct database_session *session, bool with_login) {
     const uint64_t until_ms = world_mono_ms(world_system()) + DATABASE_WAIT_S * 1000;
     PGconn *connection = session->connection;
@@ -281,7 +282,7 @@ static enum database_outcome commit_password(struct database_session *session, c
     return is_done ? DATABASE_DONE : DATABASE_CHANGE_REFUSED;
 }
 
-/* A login without a password is refused, because the new password could not be tested. */
+/* Refuses a server that did not ask for a password, because a login could not test the new one. */
 static enum database_outcome session_begin(struct database_session *session) {
     char user[DATABASE_TEXT_MAX + 1];
 
@@ -332,8 +333,8 @@ static enum database_outcome session_open(const struct database_task *task,
     return outcome == DATABASE_DONE ? session_begin(session) : outcome;
 }
 
-/* Logs in without sending a statement, because a pool may have no second server connection for the
- * user. */
+/* Logs in without running a statement. A statement would need a second server connection for this
+ * user, which a pooler may not have. */
 static enum database_outcome session_log_in(const struct database_task *task,
                                             struct database_session *session) {
     if (session->connection != NULL && go_on(session, true)) {
@@ -343,7 +344,7 @@ static enum database_outcome session_log_in(const struct database_task *task,
     return authenticate(task, session);
 }
 
-/* Drops the user's default role, because a user may change its password only as itself. */
+/* Drops the user's default role, because that role may not change the user's password. */
 static bool be_session_user(struct database_session *session) {
     return postgres_execute(session, "SET LOCAL ROLE NONE");
 }
@@ -353,8 +354,9 @@ static enum database_outcome change(struct database_session *session, const char
                                     : DATABASE_CHANGE_REFUSED;
 }
 
-/* Restores the identical verifier if the login revealed its salt. A pooler that keeps the verifier
- * in a file cannot log in to the server if the salt differs, even with the same password. */
+/* Restores the former password, with its original SCRAM salt if the login revealed it. A pooler
+ * that keeps the verifier in a file cannot log in if the salt differs, even with the same
+ * password. */
 static bool undo(struct database_session *session, const char *changed_to) {
     const struct database_secret *login = session->login;
     struct buf verifier;
@@ -384,8 +386,9 @@ static bool describe(struct database_session *session) {
                        sizeof(session->own_database));
 }
 
-/* Uses one transaction, so that the role is never visible without its password or privileges. The
- * master keeps its default role only if that role has more power over roles than the master. */
+/* Prepares the role of `next` and sets its password in one transaction, so that the role is never
+ * visible half configured. The master user first drops its default role, unless that role ranks
+ * higher by SUPERUSER and then by CREATEROLE. */
 static enum database_outcome give(struct database_session *master,
                                   const struct database_secret *next,
                                   const struct database_session *current) {

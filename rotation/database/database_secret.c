@@ -194,7 +194,8 @@ enum errc database_other_name(const struct database_secret *secret, char **ret, 
 
     if (secret->engine == DATABASE_POSTGRES && other > POSTGRES_NAME_MAX) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the username is too long to append " CLONE_TAIL " for the second user");
+                       "the username is too long: the second user's name adds " CLONE_TAIL
+                       " to it");
     }
     name = wipe_malloc(other + 1);
     if (name == NULL) {

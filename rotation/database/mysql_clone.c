@@ -13,7 +13,8 @@
 
 enum {
     GRANTS_BYTES_MAX = 16 * 1024 * 1024,
-    /* Revoking one grant can remove a part of another, which the next round grants again. */
+    /* Revoking one grant can also remove part of a wanted grant, so copy_grants repeats its
+     * work. */
     GRANT_ROUNDS = 3,
 };
 
@@ -108,8 +109,8 @@ static bool grant_missing(struct pair *pair, const struct buf *wanted, const str
     return true;
 }
 
-/* Errors are ignored, because one REVOKE may leave nothing for the next. The caller reads the
- * grants again. */
+/* Errors are ignored, because one REVOKE may already have removed what a later one names. The
+ * caller verifies the result by reading the grants again. */
 static void revoke_surplus(struct pair *pair, const struct buf *wanted, const struct buf *actual) {
     struct buf undo;
 
@@ -125,8 +126,8 @@ static void revoke_surplus(struct pair *pair, const struct buf *wanted, const st
     buf_fini(&undo);
 }
 
-/* Grants are added before others are revoked, so that the second user's open connections do not
- * briefly lose a privilege when the first user has only gained privileges. */
+/* Adds missing grants before it revokes surplus grants. If the original user has only gained
+ * privileges, the clone's open connections then never lose a privilege, even briefly. */
 static bool copy_grants(struct pair *pair) {
     const char *name = pair->next->username;
     struct buf wanted;
@@ -192,7 +193,8 @@ static bool copy_term(struct pair *pair, const struct term *term) {
     return is_done;
 }
 
-/* The clauses from DEFAULT ROLE on exist only in MySQL. MariaDB lists that role as a grant. */
+/* DEFAULT ROLE and all later entries in `terms` exist only in MySQL. MariaDB reports the default
+ * role in SHOW GRANTS instead. */
 static bool copy_terms(struct pair *pair) {
     static const struct term terms[] = {
         {"REQUIRE", NULL, "REQUIRE NONE"},
@@ -237,8 +239,8 @@ static bool has_plugins_of(const struct pair *pair, const char *create) {
     return is_so;
 }
 
-/* Plugins such as unix_socket and pam find an identity outside the database by the user's name.
- * Copying them would let in whoever is called NAME_clone there. */
+/* Plugins such as unix_socket and pam authenticate an external account that has the user's name.
+ * Copying such a plugin would admit anyone who has an external account called NAME_clone. */
 static bool has_outside_plugin(const char *create) {
     struct mysql_methods methods;
 
@@ -246,9 +248,9 @@ static bool has_outside_plugin(const char *create) {
     return methods.others > 0;
 }
 
-/* Runs CREATE USER or ALTER USER (`verb`) with the plugins that `create` names. A server that
- * checks passwords demands one even for a locked account, so the account gets one that is never
- * used. Being both locked and expired marks the account as unfinished. */
+/* Runs CREATE USER or ALTER USER (`verb`) with the plugins that `create` names. The account is left
+ * both locked and expired, which marks it as unfinished. It gets a random password that is never
+ * used, because a server that validates passwords requires one even for a locked account. */
 static bool lock_with_plugins(struct pair *pair, const char *verb, const char *create) {
     char unused[DATABASE_PASSWORD_LENGTH + 1];
     char plain[sizeof(unused) + sizeof("PASSWORD('')")];

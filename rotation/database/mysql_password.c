@@ -1,6 +1,6 @@
-/* MariaDB has two ways to set a password. SET PASSWORD needs no privilege and reaches the binary
- * log as a hash, but changes only the first password of an account. ALTER USER changes all of them,
- * and reaches the binary log as it was written, so it never gets a real password in plain text. */
+/* MariaDB has two ways to set a password. SET PASSWORD needs no privilege and is written to the
+ * binary log as a hash, but it changes only an account's first password. ALTER USER changes all of
+ * them, but is logged verbatim, so we never put a real plaintext password into ALTER USER. */
 #include "rotation/database/mysql_password.h"
 
 #include "base/bytes.h"
@@ -100,8 +100,8 @@ static bool fetch_pad(struct database_session *session, uint8_t *ret, size_t len
     return is_done;
 }
 
-/* The statement holds the password encrypted with the pad. The server decrypts it inside a compound
- * statement, whose inner statements it does not log. */
+/* Sends the password XORed with the one-time pad from fetch_pad. The server decrypts it inside a
+ * compound statement, whose inner statements it does not log. */
 static enum database_outcome set_padded(struct database_session *session, const char *beginning,
                                         const char *password, const uint8_t *pad) {
     enum database_outcome outcome;
@@ -203,8 +203,8 @@ static enum database_outcome set_all(struct database_session *session, const cha
                : mysql_password_failure(session);
 }
 
-/* A session whose password has expired cannot read its plugin, so this tries each hash. The server
- * refuses a hash of another plugin by its length. */
+/* A session whose password has expired cannot query which plugin its account uses, so this tries
+ * each kind of hash. The server rejects a hash for the wrong plugin, because its length differs. */
 static enum database_outcome set_only(struct database_session *session, const char *password) {
     struct hashes hashes;
 
@@ -325,8 +325,8 @@ bool mysql_password_add(struct database_session *session, const char *password) 
                                               " RETAIN CURRENT PASSWORD");
 }
 
-/* It is not an error if the user could never have two passwords. MySQL then refuses the statement,
- * and MariaDB shows a single password. */
+/* Discards the former password. This also succeeds for a user that cannot have two passwords: MySQL
+ * then refuses the statement, and MariaDB shows only one password. */
 bool mysql_password_end_former(struct database_session *session) {
     struct mysql_methods methods;
     struct buf create;

@@ -27,7 +27,7 @@ MUSTCHECK bool mysql_password_append(struct database_session *session, const cha
  * it. `account` is quoted, or NULL for the session's own account. Clears the expiry too. */
 enum database_outcome mysql_password_set_checked(struct database_session *session,
                                                  const char *account, const char *password);
-/* Returns the outcome for the error of a statement that was to set a password. */
+/* Maps the error of a failed password change to an outcome. */
 enum database_outcome mysql_password_failure(const struct database_session *session);
 
 #endif

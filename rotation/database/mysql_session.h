@@ -12,9 +12,9 @@ enum { SQL_STATEMENT_MAX = 64 * 1024 };
 bool sql_execute(struct database_session *session, const char *statement);
 /* Executes the statement in the buffer, and frees the buffer. */
 bool sql_execute_built(struct database_session *session, struct buf *statement);
-/* Appends the first column, each row with a NUL after it. An empty row follows the last one. */
+/* Appends the first column of each row to `ret` as a NUL-terminated string, then an empty one. */
 MUSTCHECK bool sql_query(struct database_session *session, const char *statement, struct buf *ret);
-/* Queries SHOW `what` for an account; `what` ends with a space. */
+/* Runs SHOW `what` for name@host. `what` must end with a space, as in "GRANTS FOR ". */
 MUSTCHECK bool sql_show(struct database_session *session, const char *what, const char *name,
                         const char *host, struct buf *ret);
 

@@ -194,7 +194,7 @@ enum method_kind { NATIVE, ED25519, UNHASHED, OTHER };
 struct method {
     enum method_kind kind;
     struct token plugin;
-    size_t len; /* from the plugin's name to the end of its USING */
+    size_t len; /* length of the text from the plugin's name through its USING clause */
 };
 
 static enum method_kind kind_of(const struct token *plugin) {
@@ -219,7 +219,8 @@ static const char *after_identified(const char *create) {
     return word != NULL ? word + strlen("IDENTIFIED") : "";
 }
 
-/* Reads the next of "BY PASSWORD '*...'", or of "VIA plugin USING '...' OR plugin ...". */
+/* Parses the next authentication method after IDENTIFIED. The text has one of the forms
+ * `BY PASSWORD '*...'` or `VIA plugin USING '...' OR plugin ...`. */
 static bool next_method(const char **text, struct method *ret) {
     static const char native[] = "mysql_native_password";
     struct token token;
@@ -289,7 +290,7 @@ void mysql_plugin_write(const char *create, struct buf *out) {
     }
 }
 
-/* WITH introduces the resource limits, but in MySQL also a quoted plugin name. */
+/* Returns true for MySQL's `WITH 'plugin'`. Any other WITH introduces the resource limits. */
 static bool is_plugin_with(const struct token *token, const char *rest) {
     struct token next;
 

@@ -28,7 +28,7 @@ struct mysql_methods {
 };
 void mysql_methods_read(const char *create, struct mysql_methods *ret);
 
-/* The SQL that follows USING, for each kind of plugin with a password. */
+/* The SQL expression to put after USING, for each kind of plugin that takes a password. */
 struct mysql_passwords {
     const char *native;
     const char *ed25519;

@@ -1,6 +1,7 @@
-/* Each kind of right has a query that compares the two roles and returns the statements that remove
- * the difference. Roles that are already equal need no statement, so the master needs no privilege
- * for them. The server quotes all names and values with format(). */
+/* Attributes, memberships and settings each have a query (a "plan") that compares the two roles and
+ * returns the statements that make them equal. If they are already equal, nothing is run, so the
+ * master user needs no privilege to change them. The server quotes names and values with
+ * format(). */
 #include "rotation/database/postgres_clone.h"
 
 #include "rotation/database/postgres_session.h"
@@ -20,9 +21,10 @@ enum { PLAN_MAX = 1024 * 1024 };
     "  EXISTS (SELECT FROM pg_auth_members WHERE member = p.oid AND roleid = n.oid),"              \
     "  EXISTS (SELECT FROM pg_auth_members WHERE member = n.oid AND roleid = p.oid) FROM p, n)"
 
-/* A user who can create the role "admin_clone" must not get the password of "admin". The rotation
- * therefore switches to a more privileged role only if the current role is a member of it, or if it
- * is the current role's own clone, which then loses the extra privileges. */
+/* Classifies the next role as the 'first' (original) or the 'second' (copy) of the pair, or as
+ * 'stronger', which is refused. Otherwise a user who can create the role "admin_clone" could obtain
+ * the password of "admin". A more privileged next role is accepted only if the current role is a
+ * member of it, or if it is the current role's own clone, which then loses the extra privileges. */
 static const char relation[] =
     ROLES " SELECT CASE"
           " WHEN p_in_n THEN 'first'"
@@ -63,9 +65,9 @@ static const char plan_memberships[] =
           "  AND (NOT pg_has_role(p.oid, roleid, 'USAGE') OR (admin_option"
           "   AND NOT pg_has_role(p.oid, roleid, 'MEMBER WITH ADMIN OPTION')))";
 
-/* The catalog stores some lists with their elements quoted as identifiers, and SET needs each of
- * those elements as a literal of its own. The second role may keep "role = FIRST", which only makes
- * it more like the first. */
+/* The catalog stores some list settings, such as search_path, with their elements quoted as
+ * identifiers, but SET needs each element as a separate literal. The second role may keep a `role`
+ * setting that names the first role, because that setting only makes the two roles more alike. */
 static const char plan_settings[] = ROLES
     ", stored (roleid, db, name, value) AS ("
     "  SELECT setrole, coalesce(datname::text, ''), split_part(item, '=', 1),"

@@ -1,5 +1,5 @@
-/* PostgreSQL may translate its messages, so their text only refines the error code. PgBouncer
- * reports nearly everything as 08P01 but never translates, so its text identifies the cause. */
+/* PostgreSQL may localize its messages, so we rely on the SQLSTATE and use the text only to refine
+ * it. PgBouncer reports nearly every error as 08P01 but never localizes, so we rely on its text. */
 #include "rotation/database/postgres_error.h"
 
 #include <stdio.h>
@@ -25,8 +25,8 @@ static const struct {
     {"28", "", DATABASE_LOGIN_REFUSED},
 };
 
-/* A server's error reads "... FATAL:  28P01: text". Copies the code and returns its position, or
- * returns NULL. */
+/* Finds the SQLSTATE in a message such as "... FATAL: 28P01: text", and copies it to `ret`. Returns
+ * its position in the message, or NULL if there is none. */
 static const char *find_code(const char *message, char ret[DATABASE_CODE + 1]) {
     static const char before[] = ":  ";
 
@@ -46,7 +46,7 @@ enum database_outcome postgres_login_error(const char *message, bool was_asked,
                                            char ret_code[DATABASE_CODE + 1]) {
     const char *code = find_code(message, ret_code);
 
-    if (code == NULL) { /* the library's own error */
+    if (code == NULL) { /* the error comes from libpq, not from the server */
         return strstr(message, "SSL") != NULL || strstr(message, "certificate") != NULL
                    ? DATABASE_NO_TLS
                    : DATABASE_UNREACHABLE;

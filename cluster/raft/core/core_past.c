@@ -37,7 +37,7 @@ void core_hear_past(struct core *core, uint64_t peer, const struct core_past *pa
         return;
     }
     slot->has_told = true;
-    /* The report is not needed while this node knows a leader. An implausible term is ignored. */
+    /* Ignore the peer's report if this node knows a leader, or if the term is implausibly high. */
     if (core->leader_id != 0 || past->term > raft_current_term(&core->raft) + CORE_LEAP_MAX) {
         return;
     }
@@ -59,8 +59,9 @@ void core_forget_past(struct core *core) {
     core->past.index = 0;
 }
 
-/* Returns true if this node has followed a leader, all voters have reported, or the wait for their
- * reports is over. After a full restart, the node with the newest log may be the last to start. */
+/* Returns true once this node has followed a leader, has received every voter's commit index, or
+ * has timed out waiting for them. Until then it does not vote or stand, because after a restart
+ * of all nodes the node with the newest log may be the last to start. */
 static bool is_complete(const struct core *core) {
     const struct raft_configuration *members = &core->raft.configuration;
 
@@ -77,8 +78,9 @@ static bool is_complete(const struct core *core) {
     return true;
 }
 
-/* This node may have voted in any term up to past.term and lost that vote in a disk restore. It
- * therefore grants no vote in those terms. */
+/* `core->past.term` is the highest term that a peer has reported. This node may have voted in that
+ * term or an earlier one, and lost the vote in a disk restore. So it grants no vote in those
+ * terms. */
 bool core_may_vote(const struct core *core, const struct raft_request_vote *request) {
     const bool is_behind = is_newer(core->past.index_term, core->past.index, request->last_log_term,
                                     request->last_log_index);

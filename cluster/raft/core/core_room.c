@@ -1,11 +1,12 @@
 /* Handles members whose disk is full: which entries they still accept, and what the leader knows
  * about them. See core.h.
  *
- * A follower without room stores only commands that free space. A log has no gaps, so an ordinary
- * command that the follower has refused blocks every later deletion. That is harmless while the
- * other voters form a majority. Once they do not, the leader accepts no more ordinary commands, and
- * asks the follower to store its backlog in its disk reserve. The leader bounds that backlog, and
- * the follower stops when its reserve is used up (core_set_let_in). */
+ * A follower with a full disk stores only commands that free space, such as deletions. A log cannot
+ * have gaps, so once the follower refuses an ordinary command, it cannot store later deletions
+ * either. That is harmless while the other voters form a majority. When they do not, the leader
+ * stops accepting ordinary commands, and asks the follower to use its reserved disk space for the
+ * entries that it lacks (its backlog). The leader limits the size of that backlog, and the follower
+ * stops when its reserve is used up (core_set_let_in). */
 #include "cluster/raft/core/core_internal.h"
 
 void core_set_room(struct core *core, bool has_room) {
@@ -74,9 +75,10 @@ static bool backlog_only_makes_room(const struct core *core, uint64_t match) {
     return true;
 }
 
-/* Whether a follower without room can get to the end of this leader's log, where a new deletion
- * would be. It cannot if it needs a snapshot, or lacks too many committed entries. A follower of
- * release 0.2.0 does not store a backlog. */
+/* Returns true if a follower with a full disk can catch up with this leader's log, which it must do
+ * before it can store a new deletion. It cannot if it needs a snapshot or lacks too many committed
+ * entries. A follower on release 0.2.0 can catch up only if none of its missing entries needs
+ * space. */
 static bool can_catch_up(const struct core *core, const struct core_peer *peer) {
     raft_index match = 0;
     if (!peer->lets_in || raft_match_index(&core->raft, peer->id, &match) != 0 ||
@@ -103,8 +105,8 @@ static bool member_refuses(const struct core *core, uint64_t id, bool makes_room
     return core_peer_lacks_room(core, id) && !(makes_room && can_catch_up(core, peer));
 }
 
-/* Returns true if full disks prevent a majority. If voters are only unreachable, the result is
- * false, because that is an ordinary loss of quorum. */
+/* Returns true if full disks keep a majority from storing a command. Returns false if voters are
+ * merely unreachable, because that is an ordinary loss of quorum. */
 static bool majority_refuses(const struct core *core, bool makes_room) {
     const struct raft_configuration *configuration = &core->raft.configuration;
     unsigned lacking = 0;

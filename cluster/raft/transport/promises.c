@@ -41,7 +41,8 @@ struct promise promises_before(const struct promises *promises, uint64_t run) {
 }
 
 /* The offsets follow the layouts in core_message.h. A sender persists its term before it sends a
- * message in that term. Pre-votes are the exception: their term may never begin. */
+ * message in that term, so the message proves that the term is on its disk. Pre-votes are the
+ * exception, because they name a future term that may never begin. */
 bool promise_of_message(struct core_bytes message, struct promise *ret) {
     enum { TYPE = 1, FLAGS = 3, TERM = 4, REJECTED = 12, LAST = 20, PRE_VOTE = 2 };
     const uint8_t *data = message.data;

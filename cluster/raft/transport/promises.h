@@ -1,10 +1,11 @@
 /* A promise is the state that a member is known to have persisted: its newest term, and the last
  * log index that it acknowledged in that term.
  *
- * A member whose store was replaced by an older copy has broken its promises and cannot detect that
- * alone. So the other members remember the promises and send them in the hello of every stream
- * (transport_frame.h). Promises are kept per run, which is one lifetime of the member's process. If
- * a run starts with less than an earlier run promised, its store is an older copy.
+ * A member whose store was replaced by an older copy has broken its promises, and cannot detect
+ * that by itself. So the other members remember the promises and send them in the hello frame of
+ * every stream (transport_frame.h). Promises are kept per run, which is one lifetime of the
+ * member's process. If a run starts with a lower term or index than an earlier run promised, its
+ * store is an older copy.
  *
  * Promises are kept only in memory. After a restart of all nodes, core_past.c protects the
  * committed entries instead. Pure. */
@@ -22,8 +23,7 @@ struct promise {
     uint64_t index;
 };
 
-/* The number of runs that are tracked separately. Promises of earlier runs are merged in
- * `older`. */
+/* The number of recent runs that are tracked separately. Earlier runs are merged into `older`. */
 enum { PROMISE_RUNS = 2 };
 
 struct promises {

@@ -16,8 +16,8 @@ enum {
     HELLO_MOST =
         HELLO_TEXTS + 1 + LIMIT_REGION_NAME + 2 + LIMIT_ADDRESS + HELLO_MEMORY + 2 + LIMIT_ADDRESS
 };
-_Static_assert(PROMISE_RUNS == 2, "on the wire: for ever");
-_Static_assert((int)HELLO_MOST <= (int)FRAME_HELLO_MAX, "a hello fits");
+_Static_assert(PROMISE_RUNS == 2, "PROMISE_RUNS is part of the wire format and must not change");
+_Static_assert((int)HELLO_MOST <= (int)FRAME_HELLO_MAX, "the largest hello must fit in a frame");
 _Static_assert(LIMIT_REGION_NAME <= 255, "its length is a byte");
 
 void frame_header_encode(enum frame_kind kind, size_t payload_len, uint8_t out[FRAME_HEADER]) {

@@ -12,9 +12,9 @@
 enum {
     UNDERWAY_MS = 300, /* time for frames that were in flight on the old stream to arrive */
     TALK_MS = 250,     /* two frames that arrive this far apart show that the sender is alive */
-    /* the old stream is closed after this time; a live member reports ten times in it */
+    /* The old stream is closed after this time. A live member sends ten reports in that time. */
     WATCH_MS = 1000,
-    FORGET_MS = 5000 /* twins are forgotten after only one of them was connected for this long */
+    FORGET_MS = 5000 /* a twin is forgotten after it has been disconnected for this long */
 };
 
 /* Returns the node's index in transport->twins, or TRANSPORT_TWINS if it has no known twin. */
@@ -51,8 +51,8 @@ static void tell(const struct twins *twins) {
                              "you stop one of them"));
 }
 
-/* Records the twins and closes both streams. Each process learns of the other when it
- * reconnects. */
+/* Records that two processes share a node id, and closes both of their streams. Each process learns
+ * about the other when it reconnects. */
 static void note(struct stream *older, struct stream *newer) {
     struct transport *transport = older->transport;
     const struct stream *const streams[] = {older, newer};
@@ -132,7 +132,8 @@ void twins_tick(struct stream *stream) {
         transport->twins[place].seen_ms = now;
     } else if (place < TRANSPORT_TWINS && now - transport->twins[place].seen_ms >= FORGET_MS) {
         transport->twins[place].node = 0;
-        /* The remaining process reconnects, and the hello tells it what its twin has promised. */
+        /* Force a reconnect, so that our hello tells the remaining process which term and index the
+         * other process had acknowledged. */
         stream_close(stream, "the other process with this node's identity is gone");
     }
 }
