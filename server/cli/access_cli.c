@@ -4,7 +4,7 @@
 #include "server/cli/default_account.h"
 #include "server/command/colour.h"
 
-/* Adds the service to an action that has none. */
+/* Sets "action" in the request, and adds a prefix such as "kms:" if the user typed none. */
 static enum errc set_action(struct cli *cli, struct err *err) {
     static const struct {
         enum aws_service_id service;
@@ -36,7 +36,7 @@ static enum errc explain_for(struct cli *cli, const char *arn, json_t **ret, str
     return server_call(&cli->server, "ExplainAccess", cli->request, ret, err);
 }
 
-/* A plain name means a user, or a role if the account has no such user. */
+/* A principal without "/" or ":" is looked up as a user first, and then as a role. */
 static enum errc explain(struct cli *cli, json_t **ret, struct err *err) {
     const char *name = arg_text(cli, "principal");
     const bool has_kind = strchr(name, '/') != NULL;
@@ -88,7 +88,7 @@ static void print_explanation(struct cli *cli, const json_t *response) {
                                              {"resource", "the secret's resource policy"},
                                              {NULL, "{policy}"}};
     const bool is_allowed = member_bool(response, "allowed");
-    /* Administrative actions have further rules, which only the server's reason explains. */
+    /* Policies are not the only rules for "redoubt:" actions, so the server's reason is shown. */
     const bool is_administrative = strncmp(member_text(response, "action"), "redoubt:", 8) == 0;
     const json_t *statement;
     size_t i;

@@ -1,5 +1,4 @@
-/* `redoubt apply`: sends a document of identities in one request, or in parts if it is too large.
- */
+/* `redoubt apply`: sends a document of identities to the server, in parts if it is too large. */
 #include "api/iam/apply/identity_parts.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
@@ -11,11 +10,11 @@ enum { FILE_MAX = 256 * 1024 * 1024 };
 struct progress {
     bool is_dry;
     json_t *changes;
-    json_t *seen; /* Each change is also a key of `seen`, because in a dry run several parts can
-                     report one change. */
+    /* a set that filters duplicates: in a dry run, several parts can report the same change */
+    json_t *seen;
 };
 
-/* Returns the "how" of a request, in static memory. `prune_word` is added for --prune. */
+/* Returns a request's "how" member in a static buffer. With --prune it includes `prune_word`. */
 static const char *how_of(const struct cli *cli, bool is_dry, const char *prune_word) {
     static char how[32];
 
@@ -39,7 +38,7 @@ static void add_changes(struct progress *progress, const json_t *changes) {
     }
 }
 
-/* Takes `parts`, which is NULL if memory ran out. */
+/* Takes ownership of `parts`. NULL is reported as ERR_NO_MEMORY. */
 static enum errc send_parts(struct cli *cli, json_t *parts, struct progress *progress,
                             struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
@@ -68,7 +67,8 @@ static enum errc apply_account(struct cli *cli, const char *account, json_t *wan
     if (code != OK) {
         return code;
     }
-    /* The server cannot check removals in a dry run, because they depend on the earlier parts. */
+    /* A dry run lists the removals locally and does not send them. The server could not check them,
+     * because they depend on earlier parts, which a dry run does not commit. */
     removals =
         identity_parts_remove(account, wanted, json_object_get(existing, account),
                               arg_on(cli, "prune"), progress->is_dry ? progress->changes : NULL);
@@ -76,7 +76,7 @@ static enum errc apply_account(struct cli *cli, const char *account, json_t *wan
     return send_parts(cli, removals, progress, err);
 }
 
-/* Returns the changes in *ret in the form of a response, even after a failure. */
+/* Even after a failure, *ret lists the changes so far, in the form of a server's response. */
 static enum errc apply_parts(struct cli *cli, json_t *document, bool is_dry, json_t **ret,
                              struct err *err) {
     AUTO(json_text_release) json_t *seen = json_object();

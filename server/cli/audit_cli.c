@@ -1,5 +1,5 @@
 /* `redoubt audit`: reads the audit trail from files, from a node's data folder, or from all nodes
- * of a region. Only the last needs a running server. */
+ * of a region. Only a search of the whole region needs a running server. */
 #include "audit/files.h"
 #include "audit/search.h"
 #include "audit/verify.h"
@@ -182,8 +182,8 @@ struct search {
     struct search_terms terms;
     bool is_table;
     struct text_table table;
-    json_t *gaps;          /* maps the id of each node whose records are missing to the reason */
-    bool is_from_old_node; /* a node of release 0.2.0 answered, which does not report gaps */
+    json_t *gaps;          /* node id -> why that node's records are missing */
+    bool is_from_old_node; /* the node runs release 0.2.0, which does not report missing records */
     char after[LIMIT_ADMIN_CURSOR + 1];
 };
 
@@ -215,7 +215,7 @@ static enum errc show_page(struct cli *cli, struct pager *pager, json_t *page, s
         pager->is_stopped = !show_line(
             search, &(struct audit_line){.file = "", .text = record, .len = strlen(record)});
     }
-    /* The first page that names a node has the most exact reason. */
+    /* If several pages report a node as missing, keep the first reason: it is the most specific. */
     for (size_t i = 0; i < json_array_size(missing); i++) {
         const json_t *gap = json_array_get(missing, i);
         if (json_object_get(search->gaps, member_text(gap, "node")) == NULL) {
@@ -225,7 +225,8 @@ static enum errc show_page(struct cli *cli, struct pager *pager, json_t *page, s
     }
     if (missing == NULL) {
         search->is_from_old_node = true;
-        /* On a large trail, the cursor of release 0.2.0 can move backwards and never end. */
+        /* On a large trail, release 0.2.0 can return a cursor that does not advance. Stop then,
+         * because the search would never end. */
         pager->is_stopped =
             pager->is_stopped || (search->after[0] != '\0' && strcmp(next, search->after) >= 0);
     }
@@ -233,7 +234,7 @@ static enum errc show_page(struct cli *cli, struct pager *pager, json_t *page, s
     return OK;
 }
 
-/* Returns whether the result is complete. */
+/* Warns about missing records. Returns true if there was nothing to warn about. */
 static bool print_gaps(const struct search *search) {
     const char *node;
     json_t *why;
@@ -315,7 +316,8 @@ static enum errc run_search(struct cli *cli, struct err *err) {
     if (code == OK && !print_gaps(&search)) {
         cli->status = EXIT_FAILURE;
     }
-    /* The notice would break programs that read JSON from `redoubt audit search 2>&1`. */
+    /* Warn that other nodes have their own records, unless the warning would end up in the JSON
+     * output, as with `redoubt audit search 2>&1`. */
     if (code == OK && !is_region && cli->server.config != NULL &&
         (search.is_table || !are_outputs_merged())) {
         print_other_nodes(cli);

@@ -33,7 +33,7 @@ static enum errc set_target(struct cli *cli, struct err *err) {
     return OK;
 }
 
-/* Polls until the backup has ended, which may take hours. The pauses grow. */
+/* Polls at growing intervals until the backup has ended, which may take hours. */
 static enum errc wait_for_job(struct cli *cli, const json_t *begun, struct backup_job *job,
                               struct err *err) {
     AUTO(json_text_release)
@@ -114,7 +114,7 @@ static void print_log(const struct backup_status *status) {
     }
 }
 
-/* A leader that runs release 0.2.0 does not check its target, and reports none of these members. */
+/* Prints the result of the leader's check for damaged backups. Release 0.2.0 has no such check. */
 static void print_check(const struct backup_status *status) {
     char count[COUNT_TEXT], time[ISO_TIME];
 

@@ -1,4 +1,5 @@
-/* `redoubt backup list`, `inspect` and `verify`, which read a target and need no server. */
+/* `redoubt backup list`, `inspect` and `verify`, which read the backups without a running
+ * server. */
 #include "backup/choice.h"
 #include "backup/coverage.h"
 #include "backup/verify.h"
@@ -16,8 +17,8 @@
 
 /* --- the check of the target --- */
 
-/* The inventory is encrypted under the newest backup's root key, which may be the only root key
- * that the server has. */
+/* Saves the inventory of checked objects. It is encrypted under the same root key as the newest
+ * backup, because the server must read the inventory and may have no other root key. */
 static enum errc save(struct inventory *inventory, struct repository *repository,
                       const struct name_list *backups, struct err *err) {
     char newest[TARGET_NAME];
@@ -28,8 +29,8 @@ static enum errc save(struct inventory *inventory, struct repository *repository
     return code == OK || code == ERR_CORRUPT ? inventory_save(inventory, repository, err) : code;
 }
 
-/* Checks the target. Unless `reads_all` is set, only a limited number of objects is read, and the
- * saved inventory stands in for the others. */
+/* Checks the backup target for damage. Unless `reads_all` is set, only a limited number of objects
+ * is read. For the other objects, the saved results of earlier checks (the inventory) are used. */
 static enum errc read_coverage(struct backup_source *source, bool reads_all, struct coverage *ret,
                                struct err *err) {
     static const struct read_budget all = {UINT64_MAX, UINT64_MAX};
@@ -55,8 +56,8 @@ static enum errc read_coverage(struct backup_source *source, bool reads_all, str
         code = coverage_read(&options, ret, err);
     }
     progress_clear();
-    /* The inventory is saved only if it has new findings, or more new objects than `backup list`
-     * reads by itself. */
+    /* Save the inventory only if an object turned out damaged or repaired, or if the check covered
+     * more new objects than one run of `backup list` would read anyway. */
     if (code == OK && reads_all && ret->survey.names.n > 0 &&
         (inventory.has_changed || inventory.n > known + LIMIT_BACKUP_LIST_OBJECTS) &&
         save(&inventory, source->repository, &ret->survey.names, &why) != OK) {
@@ -222,7 +223,7 @@ static enum errc run_list(struct cli *cli, struct err *err) {
 
 /* --- inspect --- */
 
-/* Finds the newest backup if `name` is NULL. */
+/* Writes the backup's name to `ret`. A `name` of NULL selects the newest backup. */
 static enum errc find_backup(const struct backup_source *source, const char *name,
                              char ret[NUMBERED_NAME], struct err *err) {
     bool is_there = false;
@@ -367,8 +368,7 @@ static enum errc run_verify(struct cli *cli, struct err *err) {
     struct proof proof;
     enum errc code = backup_source_open(&source, err);
 
-    /* The objects are checked first, so that damage is recorded even if it makes the restore fail.
-     */
+    /* Check the objects first, so that damage is recorded even if the test restore then fails. */
     if (code == OK) {
         progress_show("steps: reading every object", 1, 2);
         code = read_coverage(&source, true, &coverage, err);

@@ -28,10 +28,10 @@ struct restore {
     struct root_source root; /* from [keys] root_key */
     struct restored result;
     struct settled settled;
-    uint64_t lost; /* KMS keys and secrets whose root key is not available */
+    uint64_t lost; /* the number of KMS keys and secrets whose root key is not available */
 };
 
-/* Refuses a node that has run, so that a backup never replaces live data. */
+/* Opens the node's store. Fails if the node has ever run, so that no live data is replaced. */
 static enum errc open_present(struct restore *restore, struct err *err) {
     const char *data = restore->node.config->data;
     bool never_ran = false;
@@ -80,7 +80,8 @@ static enum errc prepare(struct restore *restore, struct err *err) {
     return code == OK ? folder_path(restore->place, incoming, "restored", NULL, err) : code;
 }
 
-/* With --recovery-key the root key's file may be lost, so the recovered keys are written to it. */
+/* Loads the root keys of the restored state. With --recovery-key they are also written to the file
+ * that [keys] root_key names, because the original file may have been lost. */
 static enum errc keep_roots(struct restore *restore, struct err *err) {
     struct root_keys *keys = locked_new(sizeof(*keys));
     enum errc code = keys != NULL ? OK : err_default(err, ERR_NO_MEMORY);
@@ -96,8 +97,8 @@ static enum errc keep_roots(struct restore *restore, struct err *err) {
     return code;
 }
 
-/* Makes this node the only member of the rebuilt state. The new Raft term exceeds every term in the
- * target, because the old log may continue past the restored point. */
+/* Makes this node the only Raft member in the rebuilt state. The new term exceeds every term in the
+ * backups, because the backed-up log may have entries after the restored point. */
 static enum errc finish_store(struct restore *restore, struct err *err) {
     struct rebuilt *rebuilt = &restore->result.rebuilt;
     const struct restored_state state = {.index = rebuilt->index,
@@ -115,8 +116,8 @@ static enum errc finish_store(struct restore *restore, struct err *err) {
     return code == OK ? folder_sync(restore->place, err) : code;
 }
 
-/* A crash between the removal and the rename leaves the node without a store. The restore can then
- * be repeated. */
+/* Replaces the node's empty store with the rebuilt store. A crash in between leaves the node
+ * without a store, which is safe because the restore can be repeated. */
 static enum errc put_in_place(struct restore *restore, struct err *err) {
     char store[PATH_MAX];
     enum errc code = local_node_store_path(&restore->node, store, err);

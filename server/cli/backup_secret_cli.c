@@ -1,5 +1,5 @@
-/* `redoubt backup restore-secret`. This process rebuilds the past state in a temporary folder
- * inside the node's data folder, which keeps that work out of the server. */
+/* `redoubt backup restore-secret`. To keep the load off the server, the command itself rebuilds the
+ * region's past state, in a temporary folder inside the node's data folder. */
 #include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/print.h"
@@ -22,15 +22,15 @@ enum { MIB = 1024 * 1024 };
 struct past {
     struct backup_source source;
     char folder[PATH_MAX];
-    int lock; /* the locked folder, or -1 */
+    int lock; /* the descriptor that holds the flock on `folder`, or -1 */
     struct rebuilt rebuilt;
     struct detour detour;
     struct view *view;
     const atomic_bool *is_cancelled;
 };
 
-/* The lock lets only one command use the folder, so whatever a killed command left in the folder
- * can be removed. */
+/* Creates and locks the temporary folder. While the lock is held, any files already in the folder
+ * are leftovers of a killed command, and can be removed. */
 static enum errc take_folder(struct past *past, struct err *err) {
     struct stat opened, there;
     enum errc code = folder_path(past->folder, past->source.config->data, "past", NULL, err);
@@ -73,9 +73,9 @@ static void leave_folder(struct past *past) {
     (void)close(past->lock);
 }
 
-/* The server shares this disk, and stops accepting writes when the disk is full. The state is
- * estimated to be as large as the newest backup, and compaction briefly needs the same space again.
- */
+/* Checks for free space, because the server shares this disk and refuses writes when it is full.
+ * The estimate is twice the size of the newest backup, since compaction briefly copies the
+ * state. */
 static enum errc check_room(struct past *past, struct err *err) {
     Redoubt__Backup *backup = NULL;
     struct name_list names;
@@ -191,7 +191,7 @@ static enum errc restore_secrets(struct cli *cli, const struct past *past,
 }
 
 static enum errc run_restore_secret(struct cli *cli, struct err *err) {
-    /* Signals are caught so that the temporary folder is removed. */
+    /* Catch signals, so that an interrupted command still removes its temporary folder. */
     struct past past = {
         .source = BACKUP_SOURCE_OF(cli), .lock = -1, .is_cancelled = cancel_on_signals()};
     struct secret_choice choice = {.region = cli->server.region,

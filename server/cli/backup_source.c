@@ -67,7 +67,7 @@ static size_t find_root(const struct recovered *roots, const uint8_t id[KEYRING_
     return i;
 }
 
-/* Loads the root keys with these indexes into the keyring. The first becomes the active key. */
+/* Loads source->roots[first] and [second] into the keyring. `first` becomes the active key. */
 static enum errc hold(const struct backup_source *source, size_t first, size_t second) {
     const struct recovered *roots = source->roots;
     struct root_keys keys = {.n = first == second ? 1 : 2};
@@ -134,7 +134,7 @@ enum errc backup_source_open(struct backup_source *source, struct err *err) {
 
 /* --- advice after a failure --- */
 
-enum { LOOKED_AT = 32 }; /* limits the search, because a bucket may have many unrelated folders */
+enum { LOOKED_AT = 32 }; /* the most folders to inspect; a bucket may have many unrelated ones */
 
 struct folders {
     char names[LOOKED_AT][TARGET_NAME];
@@ -196,8 +196,8 @@ static bool is_empty(const struct backup_source *source) {
     return is_known && n == 0;
 }
 
-/* The target has no backups of this region. The usual causes are a path that is one level too deep,
- * and the wrong region in the configuration. */
+/* Adds advice to `err` when the target has no backups of this region. The usual causes are a path
+ * that is one level too deep, or the wrong region in the configuration. */
 static void advise_target(const struct backup_source *source, struct err *err) {
     const struct target_options options = target_of(source);
     const struct err why = *err;

@@ -1,5 +1,5 @@
-/* Opens a region's backups for a command, without a running server. This module finds the target
- * and the root keys, and adds advice to an error if either is wrong. */
+/* Opens a region's backups for a command, without a running server. This module finds the backup
+ * target (a folder or bucket) and the root keys that decrypt the backups. */
 #ifndef SERVER_CLI_BACKUP_SOURCE_H
 #define SERVER_CLI_BACKUP_SOURCE_H
 
@@ -34,10 +34,11 @@ struct backup_source {
     bool lacks_root;         /* a root key was needed that is not in `roots` */
 };
 
-/* May prompt for a passphrase. The source must not move until it is closed. */
+/* May prompt for a passphrase. *source must stay at the same address until it is closed. */
 MUSTCHECK enum errc backup_source_open(struct backup_source *source, struct err *err);
-/* Call this even if the source was not opened. `code` and `err` are the command's result. Adds
- * advice to the message if a root key or the backups were not found, and returns `code`. */
+/* Call this even if backup_source_open failed or was never called. Pass the command's result in
+ * `code` and `err`. Adds advice to `err` if a root key or the backups are missing. Returns
+ * `code`. */
 MUSTCHECK enum errc backup_source_close(struct backup_source *source, enum errc code,
                                         struct err *err);
 
@@ -56,7 +57,7 @@ MUSTCHECK enum errc backup_source_rebuild(struct backup_source *source,
  * if the active key is not available. */
 MUSTCHECK enum errc backup_source_roots(struct backup_source *source, struct engine *engine,
                                         struct root_keys *ret, uint64_t *ret_lost, struct err *err);
-/* Loads those root keys into the keyring only. `arg` is the source. */
+/* Like backup_source_roots, but only loads the keyring. `arg` is the struct backup_source. */
 MUSTCHECK enum errc backup_source_hold_roots(void *arg, struct engine *engine, struct err *err);
 
 #endif

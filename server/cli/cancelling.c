@@ -11,7 +11,7 @@
 enum { NO_DEADLINE = -1 };
 
 static atomic_bool is_cancelled;
-static atomic_int deadline = NO_DEADLINE; /* seconds after the signal */
+static atomic_int deadline = NO_DEADLINE; /* seconds from a signal to the forced exit */
 
 static void give_up(int signal) {
     static const char message[] = "redoubt: " RESTORE_INTERRUPTED "\n";

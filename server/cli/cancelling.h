@@ -4,8 +4,8 @@
 
 #include <stdatomic.h>
 
-/* Returns a flag that the next SIGINT, SIGTERM or SIGHUP sets. The same signal kills the process
- * the second time. */
+/* Returns a flag that is set when SIGINT, SIGTERM or SIGHUP arrives. A second signal of the same
+ * kind kills the process. */
 const atomic_bool *cancel_on_signals(void);
 /* Makes the process exit with status 1 at most `seconds` after a signal, even if it is busy or
  * blocked. With 0 it exits at once, also if the signal has already arrived. Use this only in a

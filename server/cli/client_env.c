@@ -6,8 +6,8 @@
 
 #include <ctype.h>
 
-/* These variables may be left over from earlier work in the shell. They would override the exported
- * variables, or make clients refuse a custom endpoint. */
+/* The script unsets these variables, which may be left over in the user's shell. They would
+ * override the exported variables, or make clients refuse a custom endpoint. */
 #define IN_THE_WAY                                                                                 \
     "AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT "   \
     "AWS_USE_DUALSTACK_ENDPOINT AWS_SECURITY_TOKEN"

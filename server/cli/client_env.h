@@ -6,9 +6,9 @@
 #include "base/wipe.h"
 #include "server/command/client.h"
 
-/* The services that Redoubt serves, as a profile's `services` section and AWS_ENDPOINT_URL_* name
- * them. Every service needs its own variable: some SDKs ignore AWS_ENDPOINT_URL, and would send
- * requests to Amazon, including an identity provider's token. */
+/* The AWS services that Redoubt implements, spelled as in AWS_ENDPOINT_URL_<SERVICE> and in an AWS
+ * profile. Each service needs its own variable, because some SDKs ignore AWS_ENDPOINT_URL. They
+ * would then send requests to Amazon, and some requests contain an identity provider's token. */
 enum { CLIENT_SERVICES = 4, CLIENT_ENV_MAX = 64 * 1024 };
 extern const char *const client_services[CLIENT_SERVICES];
 
@@ -28,8 +28,8 @@ void client_env_export(struct buf *out, const char *begin, const char *name, con
 /* Writes the text as one shell word, quoted if necessary. */
 void shell_word_write(struct buf *out, const char *text, size_t len);
 
-/* Prints the lines for a key of this server. `key` has the members AccessKeyId, SecretAccessKey and
- * optionally SessionToken. Returns false if the lines could not be written. */
+/* Prints the `export` lines for an access key of `server`. `key` has the members AccessKeyId,
+ * SecretAccessKey and optionally SessionToken. Returns false if the lines could not be written. */
 MUSTCHECK bool client_env_print(const struct server *server, const json_t *key);
 
 #endif

@@ -1,4 +1,4 @@
-/* `redoubt console`: prints a link that signs its user in to the console once. */
+/* `redoubt console`: prints a single-use link for signing in to the web console. */
 #ifndef SERVER_CLI_CONSOLE_CLI_H
 #define SERVER_CLI_CONSOLE_CLI_H
 

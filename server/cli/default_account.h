@@ -8,8 +8,9 @@
     OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account (default: the node's, or the signer's)",   \
         .exits_1 = true)
 
-/* Returns --account if it was given. The default is the signer's account for an endpoint, and the
- * account of the credentials file for a local node. Fails with cli_usage if there is no default. */
+/* Writes the value of --account to `out`. With --endpoint, the default is the account of the
+ * caller's access key. For a local node, the default is the account in the node's credentials file.
+ * Fails with cli_usage if there is no default. */
 MUSTCHECK enum errc default_account(struct cli *cli, char out[LIMIT_ACCOUNT + 1], struct err *err);
 
 #endif

@@ -17,7 +17,7 @@ enum { DIFF_DIFFERENT = 1, DIFF_TROUBLE = 2 };
 /* The comparison of the primaries in `from` with their replicas in `to`. */
 struct direction {
     const char *operation, *from, *to;
-    bool lacks_counts; /* an older release does not count the replicas that it skips */
+    bool lacks_counts; /* `from` runs an older release, which does not count skipped replicas */
     struct compare_unsettled skipped;
 };
 

@@ -1,12 +1,12 @@
-/* Temporary credentials of an account's root, from the socket of an unsealed node. */
+/* Gets temporary root credentials for an account through the admin socket of an unsealed node. */
 #ifndef SERVER_CLI_EMERGENCY_CLI_H
 #define SERVER_CLI_EMERGENCY_CLI_H
 
 #include "crypto/sigv4/credentials.h"
 #include "server/config/config.h"
 
-/* Returns the keys of the node's credentials file, or an emergency key if the node has no such
- * file. The result is owned. */
+/* Returns the access keys in the node's credentials file. If there are none, requests a temporary
+ * root key from the node. The caller frees *ret. */
 MUSTCHECK enum errc emergency_or_file_key(const struct config *config, struct credentials **ret,
                                           struct err *err);
 

@@ -101,8 +101,8 @@ static void warn_about(const struct moved_secret *secret, const char *message) {
     print(stderr, "redoubt: %s: %s\n", secret->record->name, message);
 }
 
-/* A secret without its policy would lose the policy's Deny statements. If the policy cannot be
- * read, the secret is exported only with --without-policies. */
+/* Dropping a resource policy also drops its Deny statements, which can widen access. A secret whose
+ * policy cannot be read is therefore exported only with --without-policies. */
 static void decide_on_policy(const struct export_job *job, struct moved_secret *secret) {
     const bool drops = arg_on(job->cli, "without-policies");
 
@@ -129,8 +129,9 @@ static enum errc print_text(struct export_job *job, struct err *err) {
     return is_printed ? OK : err_set(err, ERR_IO, "cannot write all secrets to standard output");
 }
 
-/* Variables are held back until all secrets are known. A later secret may collide with an earlier
- * one, and the program that reads the pipe does not see the exit status. */
+/* With plain-env, output is buffered until the end, because two secrets may map to the same
+ * variable. Nothing may be printed in that case: the reader of a pipe does not see our exit
+ * status. */
 static enum errc put_plain(struct export_job *job, struct moved_secret *secret, struct err *err) {
     const bool is_written = plain_write(&job->plain, secret, &job->text);
 

@@ -1,6 +1,6 @@
-/* `redoubt region rejoin` and `redoubt region return`: list and resolve the secrets that two
- * regions have after a promotion. The commands never choose between regions, because only the
- * operator knows which region the clients use. */
+/* `redoubt region rejoin` and `redoubt region return`: list and resolve the secrets that exist
+ * independently in two regions after a promotion. The commands never decide which region's copy
+ * wins, because only the operator knows which region the clients use. */
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "replication/failover_report.h"
@@ -13,11 +13,11 @@
 #include <string.h>
 
 enum {
-    CHANGES_SHOWN = 50, /* in the table; --json has all */
-    /* The names of one request take at most this many bytes, which leaves room for JSON escapes. */
+    CHANGES_SHOWN = 50, /* rows in the table of lost changes; --json has no limit */
+    /* The limit in bytes for the secret names in one request. It leaves room for JSON escapes. */
     NAMES_TEXT = LIMIT_ADMIN_BODY / 2,
-    /* Each secret of a request may add two outbox entries. If a request adds more than a batch of
-     * entries, the shipper must scan the whole outbox. */
+    /* The limit on secrets per request. Each secret may add two entries to the replication outbox,
+     * and adding more than LIMIT_BATCH_ITEMS at once forces a scan of the whole outbox. */
     SECRETS_MAX = LIMIT_BATCH_ITEMS / 2,
     POLL_MS = 250,
     POLLS_MAX = 10 * 60 * 1000 / POLL_MS,
@@ -26,13 +26,13 @@ enum {
 
 /* --- decisions --- */
 
-/* An operation that is applied to the named secrets of a list, or to all of them. */
+/* One way to resolve conflicts: `operation` is applied to secrets that the `list` call returns. */
 struct decision {
-    const char *names, *all; /* the two options that choose this decision */
+    const char *names, *all; /* the options that select some or all secrets: "keep", "keep-all" */
     const char *list, *operation;
     bool takes_force;
-    bool is_by_region;           /* a request names the region of its rows */
-    const char *verb, *sentence; /* the report before and after the count; see cli_sentence */
+    bool is_by_region;           /* secrets are sent in separate requests for each replica region */
+    const char *verb, *sentence; /* printed before and after the count; see cli_sentence */
 };
 
 static const struct decision rejoin_decisions[] = {
@@ -68,12 +68,12 @@ static const struct decision return_decision = {
 
 struct batch {
     const struct decision *decision;
-    json_t *names;      /* owned: how many secrets each given name matches; NULL selects all */
+    json_t *names;      /* owned; maps each given name to its number of matches; NULL selects all */
     const char *region; /* the region of the next request, or NULL */
     struct buf lines;   /* the secrets of the next request */
     size_t n_lines;
     uint64_t n_done;
-    uint64_t n_given; /* deleted secrets whose names pass to replicas from AWS */
+    uint64_t n_given; /* deleted secrets whose names a replica from AWS may take over early */
 };
 
 static bool is_chosen(const struct cli *cli, const struct decision *decision) {
@@ -86,7 +86,8 @@ static bool is_selected(const struct cli *cli, const struct batch *batch, const 
             json_object_get(batch->names, member_text(row, "name")) != NULL);
 }
 
-/* A secret has a row for each other region. Its rows are adjacent, and on the same page. */
+/* Returns whether row `i` names the same secret as the row before it. A secret has one row per peer
+ * region, and these rows are always adjacent and on the same page. */
 static bool repeats_secret(const json_t *rows, size_t i) {
     const json_t *row = json_array_get(rows, i),
                  *before = i > 0 ? json_array_get(rows, i - 1) : NULL;
@@ -189,7 +190,7 @@ static enum errc decide_page(struct cli *cli, struct pager *pager, json_t *page,
 
     for (size_t i = 0; code == OK && i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
-        /* A secret whose return is InProgress or InSync needs nothing more. */
+        /* Skip secrets whose replication back to their old region is InProgress or InSync. */
         const bool is_due =
             member_is(row, "status", "Failed") || member_text(row, "status")[0] == '\0';
         if (is_by_region && (i == 0 || !member_is(row, "region", batch->region))) {
@@ -241,11 +242,11 @@ static enum errc decide(struct cli *cli, const struct decision *decision, struct
 
 /* --- rejoin --- */
 
-/* Waits until each peer has reported all of its promotions, and its replicas are verified. A peer
- * that cannot be asked is added to `unknown`, as a member whose value is the reason. */
+/* Waits until each peer has reported all of its promotions, and the replicas in that peer have been
+ * verified. If a peer fails or times out, its name and the reason are added to `unknown`. */
 static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *err) {
     AUTO(json_text_release)
-    json_t *request = json_object(); /* asks about the peer after "region" */
+    json_t *request = json_object(); /* its "region" is a cursor over the peers */
     AUTO(json_text_release) json_t *peer = NULL;
     unsigned polls = 0, failures = 0;
     enum errc code;
@@ -276,9 +277,9 @@ static enum errc wait_for_peers(struct cli *cli, json_t *unknown, struct err *er
     return code;
 }
 
-/* A summary of the list of former primaries. */
+/* A summary of the local secrets whose replicas were promoted in other regions. */
 struct promotions {
-    json_t *regions; /* the regions that have promoted, as the names of its members */
+    json_t *regions; /* its keys are the regions that have promoted a secret */
     bool has_replicas, may_omit_regions;
 };
 
@@ -295,7 +296,7 @@ static enum errc sum_up_page(struct cli *cli, struct pager *pager, json_t *page,
     return OK;
 }
 
-/* Scripts count on the three words of "2026-01-31 23:59:59 UTC". */
+/* Scripts split the table at spaces, so a time must stay three words: "2026-01-31 23:59:59 UTC". */
 static void promoted_cell(struct text_table *table, const json_t *row) {
     char time[ISO_TIME];
 
@@ -431,7 +432,8 @@ static enum errc run_rejoin(struct cli *cli, struct err *err) {
     for (size_t i = 0; i < ARRAY_LEN(rejoin_decisions); i++) {
         decision = is_chosen(cli, &rejoin_decisions[i]) ? &rejoin_decisions[i] : decision;
     }
-    /* Named secrets are in the list already, so a decision about them need not wait. */
+    /* Waiting for the peers only completes the list, which is needless if the user names
+     * secrets. */
     code = decision != NULL && arg_given(cli, decision->names) ? OK
                                                                : wait_for_peers(cli, unknown, err);
     if (code != OK) {

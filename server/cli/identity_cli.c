@@ -8,11 +8,12 @@
 #include "server/cli/identity_client.h"
 #include "storage/directory.h"
 
-/* The `data` of a row that works on one kind of resource. */
+/* A kind of IAM resource. Commands that work on one kind have this struct as their `data`. */
 struct kind {
-    const char *word, *section; /* in messages, and in a document */
+    const char *word, *section; /* its name in messages ("user"), and its JSON key ("users") */
     enum directory_kind kind;
-    const char *create, *name_member, *document_member; /* the IAM operation and its members */
+    /* the IAM operation that creates the resource, and the names of its parameters */
+    const char *create, *name_member, *document_member;
 };
 
 static const struct kind accounts = {.word = "account", .section = "accounts"};
@@ -24,8 +25,8 @@ static const struct kind roles = {"role",       "roles",    DIRECTORY_ROLE,
 static const struct kind policies = {"policy",       "policies",   DIRECTORY_POLICY,
                                      "CreatePolicy", "PolicyName", "PolicyDocument"};
 
-/* Calls an IAM operation, and takes `request`. Without an account, the server uses the account of
- * the access key that the request names. */
+/* Calls an IAM operation, and takes ownership of `request`. If `account` is NULL, the server uses
+ * the account that owns the AccessKeyId in `request`. */
 static enum errc iam(struct cli *cli, const char *account, const char *operation, json_t *request,
                      json_t **ret, struct err *err) {
     const enum errc code =
@@ -35,7 +36,7 @@ static enum errc iam(struct cli *cli, const char *account, const char *operation
     return code;
 }
 
-/* The operand of an `account` command is its account. */
+/* `redoubt account ...` takes the account from its operand. Other commands use default_account. */
 static enum errc account_of(struct cli *cli, char out[LIMIT_ACCOUNT + 1], struct err *err) {
     if (cli->command->data != &accounts) {
         return default_account(cli, out, err);
@@ -152,8 +153,8 @@ static enum errc run_list(struct cli *cli, struct err *err) {
 
 /* --- access keys --- */
 
-/* Returns the request for a user's keys, or for the root's keys if `user` is NULL. An empty name is
- * sent as it is, so that `--user "$UNSET"` cannot yield a key of the root. */
+/* Returns an IAM request that names `user`. If `user` is NULL, the request means the account's
+ * root. An empty name is sent unchanged, so that `--user "$UNSET"` cannot create a root key. */
 static json_t *owner_of(const char *user) {
     return user != NULL ? json_pack("{s:s}", "UserName", user) : json_object();
 }
@@ -217,7 +218,7 @@ static enum errc run_list_keys(struct cli *cli, struct err *err) {
     return OK;
 }
 
-/* The row's `data` is the key's new status, or NULL to delete the key. */
+/* The command's `data` is the key's new status, or NULL to delete the key. */
 static enum errc run_change_key(struct cli *cli, struct err *err) {
     const char *status = cli->command->data;
 
@@ -261,7 +262,7 @@ static enum errc run_tie(struct cli *cli, struct err *err) {
                       : code;
 }
 
-/* The row's `data` is the IAM operation. */
+/* The command's `data` is the name of the IAM operation. */
 static enum errc run_membership(struct cli *cli, struct err *err) {
     char account[LIMIT_ACCOUNT + 1];
     const enum errc code = default_account(cli, account, err);
@@ -275,7 +276,7 @@ static enum errc run_membership(struct cli *cli, struct err *err) {
 
 /* --- create, delete --- */
 
-/* Applies a document whose only entry is the command's operand. Takes `value`. */
+/* Applies a document that sets the entry named by the operand to `value`, which is consumed. */
 static enum errc apply_one(struct cli *cli, json_t *value, const char *how, struct err *err) {
     const struct kind *kind = cli->command->data;
     AUTO(json_text_release) json_t *entry = value;
@@ -308,7 +309,7 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
     return apply_one(cli, json_null(), NULL, err);
 }
 
-/* A new user is deleted again if its policy cannot be attached. */
+/* Handles --policy and --env for a new user. Deletes the user if the policy cannot be attached. */
 static enum errc equip_user(struct cli *cli, const char *account, const char *user,
                             struct err *err) {
     const char *policy = arg_text(cli, "policy");
@@ -330,7 +331,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     char account[LIMIT_ACCOUNT + 1];
     enum errc code = default_account(cli, account, err);
 
-    /* The file is parsed locally, because IAM's error would not name the line of a mistake. */
+    /* Parse the policy file locally, because IAM's error would not give the line number. */
     if (code == OK && file != NULL) {
         code = identity_file_read(file, LIMIT_IDENTITY_DOCUMENT - 1, NULL, &text, err);
     }
@@ -356,7 +357,7 @@ static enum errc run_create(struct cli *cli, struct err *err) {
 #define PATH        OPT(ARG_TEXT, "path", "/PATH/", "The path in the ARN (default: /)")
 #define ALWAYS_JSON OPT_SWITCH("json", "Print JSON, which is the default")
 
-/* The rows that users, groups, roles and policies have in common. */
+/* The commands that users, groups, roles and policies have in common. */
 #define LIST(word, kind, columns_)                                                                 \
     {                                                                                              \
         .words = word " list", .summary = "List the " #kind " of an account",                      \

@@ -4,8 +4,8 @@
 
 #include "server/command/command.h"
 
-/* Adds the exported accounts to the object `accounts`. `account` and the directory name `entry`
- * narrow the export, and may be NULL. */
+/* Adds the exported accounts to the object `accounts`. If not NULL, `account` limits the export to
+ * one account, and `entry` (from directory_name) to one user, group, role or policy. */
 MUSTCHECK enum errc identities_export(struct cli *cli, const char *account, const char *entry,
                                       json_t *accounts, struct err *err);
 /* Calls ApplyIdentities or ChangeIdentities. `account` and `ret` may be NULL. Returns

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* After a signal, a request in flight has this long to be answered and reported. */
+/* After SIGINT or SIGTERM, the command waits this long for the result of a request in flight. */
 enum { CANCEL_SECONDS = 3 };
 
 struct import_job {
@@ -22,8 +22,8 @@ struct import_job {
     char default_account[LIMIT_ACCOUNT + 1]; /* "" if the region has no default */
 };
 
-/* Finds the default account and starts to catch signals. `needs_account` is set for a source that
- * has no accounts of its own. */
+/* Finds the default account and installs the signal handlers. Set `needs_account` if the source,
+ * such as Vault or a file, does not record which account a secret belongs to. */
 static enum errc import_begin(struct import_job *job, bool needs_account, struct err *err) {
     const struct server *server = &job->cli->server;
     struct credentials *credentials = NULL;
@@ -42,7 +42,7 @@ static enum errc import_begin(struct import_job *job, bool needs_account, struct
     return code;
 }
 
-/* Takes the source. */
+/* Takes ownership of `source`. */
 static enum errc import_source(const struct import_job *job, struct source *source,
                                struct err *err) {
     struct cli *cli = job->cli;
@@ -124,7 +124,7 @@ static enum errc open_sealed(const struct cli *cli, const char *path, struct sou
     return code;
 }
 
-/* A row's `data` points to the format of its files. It is NULL for encrypted exports. */
+/* The command's `data` points to the file format. It is NULL for `import file` (encrypted). */
 static enum errc open_file(const struct cli *cli, const char *path, struct source **ret,
                            struct err *err) {
     const enum secret_file_format *format = cli->command->data;
@@ -148,7 +148,7 @@ static enum errc run_files(struct cli *cli, struct err *err) {
 
     for (size_t i = 0; code == OK && i < n; i++) {
         struct source *source = NULL;
-        cancel_within(0); /* no request is in flight while a file is read */
+        cancel_within(0); /* exit at once on a signal, since no request is in flight */
         code = open_file(cli, paths[i], &source, err);
         cancel_within(CANCEL_SECONDS);
         if (code == OK) {

@@ -1,4 +1,4 @@
-/* `redoubt key`: the region's root key. */
+/* `redoubt key`: the commands that manage the region's root key. */
 #include "api/status/key_report.h"
 #include "base/bytes.h"
 #include "base/locked.h"
@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* `key init` has --out, and `key next` has --file. */
+/* Runs both `key init` and `key next`. Only `key next` has the option --file. */
 static enum errc create_key(struct cli *cli, struct err *err) {
     const bool is_next = arg_given(cli, "file");
     const char *source = arg_text(cli, "passphrase");
@@ -68,7 +68,7 @@ static void print_status(const struct root_key_status *report) {
     }
 }
 
-/* Calls the row's operation, which returns the state of the root keys. */
+/* Calls the command's `operation`, and prints the status of the root keys that it returns. */
 static enum errc call_and_show(struct cli *cli, struct err *err) {
     struct root_key_status report;
     enum errc code;

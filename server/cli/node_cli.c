@@ -47,7 +47,7 @@ static void add_member(struct text_table *table, const struct node_member *membe
     text_table_add(table, "%s", member->address);
 }
 
-/* packaging/restart parses the first line and the first columns. */
+/* The script packaging/restart parses this output: keep the first line and the leading columns. */
 static enum errc run_list(struct cli *cli, struct err *err) {
     static struct admin_status report;
     const struct node_status *status = &report.status;
@@ -139,7 +139,7 @@ static enum errc run_status(struct cli *cli, struct err *err) {
 
 /* --- token --- */
 
-/* Returns a peer listener at which a new node can join. Any member will do. */
+/* Returns the peer address of any member, which a new node can contact to join the region. */
 static const char *join_address(struct server *server, struct member_address *storage) {
     const struct local_node node = {.config = server->config};
     AUTO(json_text_release) json_t *response = NULL;
@@ -159,8 +159,8 @@ static const char *join_address(struct server *server, struct member_address *st
     return server->config != NULL ? server->config->peer_listen : "HOST:PEERPORT";
 }
 
-/* The printed command reads the token from standard input, because every user of a machine can read
- * command lines. */
+/* The suggested join command reads the token from standard input, because a token in the arguments
+ * would be visible to every user of the machine. */
 static enum errc run_token(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
     struct member_address storage;

@@ -1,10 +1,11 @@
-/* Releases up to 0.2.0 accepted the options of every `redoubt node` command in all of them. */
+/* In release 0.2.0 and earlier, each `redoubt node` command accepted the options of all the others.
+ * For compatibility, these options are still accepted and ignored. */
 #ifndef SERVER_CLI_NODE_OPTIONS_H
 #define SERVER_CLI_NODE_OPTIONS_H
 
 #include "server/command/command.h"
 
-/* This must come last in a row, so that the row's own option of the same name is found first. */
+/* Put this last in ARGS(), so that a command's own option of the same name takes precedence. */
 #define NODE_IGNORED                                                                               \
     OPT_IGNORED(ARG_SWITCH, "json"), OPT_IGNORED(ARG_TEXT, "lifetime"),                            \
         OPT_IGNORED(ARG_TEXT, "members"), OPT_IGNORED(ARG_TEXT, "address"),                        \

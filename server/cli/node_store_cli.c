@@ -8,13 +8,13 @@
 
 #define RECOVER_WORD "yes-i-lose-what-others-have"
 
-/* The `data` of a row that run_stopped runs. */
+/* The `data` of the commands whose `run` function is run_stopped. */
 struct store_change {
     enum node_id_source id_source;
     enum errc (*change)(struct cli *cli, const struct local_node *node, struct err *err);
 };
 
-/* Prints the row's `success` sentence, in which {id} is the node's id. */
+/* Changes the store of a stopped node, and prints the command's `success` text. */
 static enum errc run_stopped(struct cli *cli, struct err *err) {
     const struct store_change *store = cli->command->data;
     char id[NODE_ID_TEXT + 1];

@@ -1,4 +1,4 @@
-/* The commands for secrets that a return or a forced replication has overwritten. */
+/* `redoubt overwritten`: secrets that `region return` or a forced replication has overwritten. */
 #include "server/command/command.h"
 
 static enum errc note_keeping(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {

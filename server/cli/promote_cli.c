@@ -10,7 +10,7 @@
 
 enum { POLL_MS = 500 };
 
-/* Returns false if AWS has not refused any secret. */
+/* Lists the secrets that the server could not read from AWS. Returns whether there are any. */
 static bool print_unreadable(const char *region, const json_t *page) {
     const json_t *named = member_get(page, "unreadable.secrets"), *secret;
     const int64_t n = member_int(page, "unreadable.count");
@@ -31,9 +31,9 @@ static bool print_unreadable(const char *region, const json_t *page) {
     return n > 0;
 }
 
-/* If the region is AWS Secrets Manager, a promotion would lose the secrets that AWS refuses to
- * return, and the changes that its lists do not show yet. This function refuses in the first case.
- * In the second case it waits until all changes from before the command have arrived. */
+/* Guards against data loss if the region being replaced is AWS Secrets Manager. Fails if a secret
+ * could not be read from AWS. With --force, also waits until all changes made before this command
+ * have been replicated, because AWS's list calls show changes late. */
 static enum errc wait_for_aws(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *page = NULL;
     const char *region = arg_text(cli, "region");
@@ -74,7 +74,7 @@ static enum errc wait_for_aws(struct cli *cli, struct err *err) {
     }
 }
 
-/* Only the first page describes the lost region. A reference to it is kept in *pager->arg. */
+/* Saves the first page in *pager->arg, because only that page has the lost region's status. */
 static enum errc keep_first_page(struct cli *cli, struct pager *pager, json_t *page,
                                  struct err *err) {
     if (pager->n_pages > 0) {
@@ -93,7 +93,7 @@ static enum errc keep_first_page(struct cli *cli, struct pager *pager, json_t *p
     return OK;
 }
 
-/* Tells how much a promotion loses, and whether the region may still be running. */
+/* Prints which changes a promotion may lose, and whether the lost region may still be running. */
 static void print_risk(struct cli *cli, const json_t *first) {
     const char *region = arg_text(cli, "region");
     const int64_t complete_ms = member_int(first, "complete_ms");

@@ -16,7 +16,7 @@
 
 enum { CALL_MS = 5000, PROBE_MS = 2000 };
 
-/* Copies the first address of a comma-separated list and advances *list. False at the end. */
+/* Copies the next address of the comma-separated *list, and advances. Returns false at the end. */
 static bool take_address(const char **list, char out[LIMIT_ADDRESS + 1]) {
     const char *address = *list;
     const size_t len = strcspn(address, ",");
@@ -40,7 +40,8 @@ static enum errc call_region(const struct config *config, struct join_call *call
 
 /* --- add --- */
 
-/* This call is not authenticated, so only the fingerprint of its response is used. */
+/* Downloads the peer's CA certificate and compares it with --ca-sha256. The connection is not
+ * authenticated, so the response is not used for anything else. */
 static enum errc check_their_authority(const struct cli *cli, const char *address,
                                        struct err *err) {
     const char *fingerprint = arg_text(cli, "ca-sha256");
@@ -88,7 +89,8 @@ static enum errc check_our_authority(const struct cli *cli, struct err *err) {
                    tls_fingerprint(path, ours, err) == OK ? ours : "(unreadable)");
 }
 
-/* Checks that the address belongs to the region, and finds out whether that region knows ours. */
+/* Checks that `address` is a node of the region being added. Sets *ret_knows_us if that region
+ * already has our region as a peer. */
 static enum errc check_address(const struct cli *cli, const char *address, bool *ret_knows_us,
                                struct err *err) {
     struct join_call call = {
@@ -103,7 +105,7 @@ static enum errc check_address(const struct cli *cli, const char *address, bool 
         return err_set(err, code, "%s is not a node of %s: its certificate names another region",
                        address, call.region);
     }
-    /* An older release answers 404 to its peers, and 403 to everybody else. */
+    /* Only 403 means that we are not its peer. An older release answers 404 to its peers. */
     *ret_knows_us = code == OK && call.status != 403;
     return code;
 }
@@ -136,7 +138,7 @@ static enum errc check_region(const struct cli *cli, bool *ret_knows_us, struct 
     return code;
 }
 
-/* Prints the command that adds this region to the other one. */
+/* Prints the `region add` command that the operator must run in the other region. */
 static void print_reverse_command(struct cli *cli) {
     AUTO(json_text_release) json_t *status = NULL;
     const struct config *config = cli->server.config;
@@ -155,7 +157,7 @@ static void print_reverse_command(struct cli *cli) {
             comma = ",";
         }
     }
-    if (comma[0] == '\0') { /* a lone node may have no address in the group's configuration */
+    if (comma[0] == '\0') { /* a single node may have no address in the Raft configuration */
         print(stdout, "%s",
               config->peer_address[0] != '\0' ? config->peer_address : config->peer_listen);
     }
@@ -183,7 +185,7 @@ static enum errc check_add(struct cli *cli, struct err *err) {
 }
 
 static enum errc run_add(struct cli *cli, struct err *err) {
-    /* AWS Secrets Manager has no certificate from our authority, and no list of peers. */
+    /* AWS has no certificate from our CA and no list of peers, so those checks are skipped. */
     const bool is_aws = cloud_address_is(arg_text(cli, "address"));
     bool knows_us = false;
     enum errc code = OK;
@@ -296,7 +298,8 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
 
 /* --- list --- */
 
-/* Calls the region from this node. Programs compare the returned words. */
+/* Contacts the peer from this node and returns its state. Scripts depend on the returned
+ * strings. */
 static const char *probe(const struct config *config, const json_t *row) {
     static const char *const distrusts[] = {[TLS_DISTRUST_NONE] = "is another region",
                                             [TLS_DISTRUST_AUTHORITY] = "has another authority",
@@ -317,8 +320,9 @@ static const char *probe(const struct config *config, const json_t *row) {
     return state;
 }
 
-/* A probe needs a node's certificate, and cannot check AWS. Otherwise the leader's report is used.
- */
+/* Probes the peer directly if possible. With --endpoint there is no node certificate to probe with,
+ * and AWS cannot be probed. In those cases the state comes from the leader's `replication`
+ * report. */
 static const char *state_of(const struct cli *cli, const json_t *row, const json_t *replication) {
     const json_t *region;
     size_t i;

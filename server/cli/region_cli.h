@@ -4,8 +4,8 @@
 
 #include "server/command/client.h"
 
-/* Returns ERR_LEVEL unless the server's region can mark a peer as isolated. The leader checks this
- * too, but a leader of an older release would ignore the mark. */
+/* Returns ERR_LEVEL if the region's feature level is too low for isolated peers. The client must
+ * check this, because a leader that runs an older release would silently ignore --isolated. */
 MUSTCHECK enum errc region_check_isolation(struct server *server, struct err *err);
 
 #endif

@@ -90,7 +90,7 @@ static void print_aws_region(const json_t *region, FILE *out) {
           (double)calls * AWS_CALL_DOLLARS);
 }
 
-/* Shows how much the region would lose if all of its disks failed. */
+/* Prints the backup lag, which is what the region would lose if all of its disks failed. */
 static void print_backup(const json_t *backup, FILE *out) {
     const int64_t lag_ms = member_int(backup, "log_lag_ms"),
                   newest_ms = member_int(backup, "newest_ms");
@@ -138,8 +138,8 @@ static void revisions_cell(struct text_table *table, const json_t *link) {
                    member_int(link, "revision"));
 }
 
-/* A link without a message of its own shows the state of its region, which print_links puts in
- * "to". */
+/* If a replica has no status message, shows the state of the replica's region instead. print_links
+ * has stored that region's report in the member "to". */
 static void why_cell(struct text_table *table, const json_t *link) {
     const json_t *region = member_get(link, "to");
     const bool has_error =

@@ -1,4 +1,4 @@
-/* The commands that show rotations and start them. */
+/* `redoubt rotation`: the commands that show and start rotations. */
 #include "api/status/rotation_report.h"
 #include "base/iso_time.h"
 #include "base/print.h"
@@ -12,7 +12,8 @@
 
 enum { STATE_TEXT = LIMIT_ROTATION_REASON + 128, POLL_MS = 300 };
 
-/* Requests the page of the named secret. *ret_row is its only row, and is borrowed from *page. */
+/* Calls ListRotations for the SECRET operand. *ret_row is that secret's row, borrowed from
+ * *page. */
 static enum errc fetch_secret(struct cli *cli, json_t **page, json_t **ret_row, struct err *err) {
     const enum errc code = server_retry(&cli->server, "ListRotations", cli->request, page, err);
 
@@ -62,7 +63,6 @@ static const char *state_text(char out[STATE_TEXT], const json_t *row) {
     return out;
 }
 
-/* Explains a leftover AWSPENDING label, which blocks new rotations. */
 static void print_left(const json_t *row, FILE *out) {
     const char *version = member_text(row, "left_pending");
     char time[ISO_TIME];
@@ -85,7 +85,7 @@ static void print_left(const json_t *row, FILE *out) {
           member_text(row, "name"), version);
 }
 
-/* The function may have set the new password before the rotation was paused. */
+/* Warns about a rotation that was paused midway: it may already have set the new password. */
 static void print_interrupted(const json_t *row, FILE *out) {
     if (is_paused(row) && member_get(row, "run") != NULL && !member_bool(row, "run.test")) {
         print(out,
@@ -97,7 +97,6 @@ static void print_interrupted(const json_t *row, FILE *out) {
 
 /* --- status --- */
 
-/* Shortens the ARN of a Lambda function to the function's name. */
 static void function_cell(struct text_table *table, const json_t *row) {
     static const char prefix[] = ":function:";
     const char *function = member_text(row, "function"), *found = strstr(function, prefix);
@@ -234,7 +233,8 @@ static enum errc run_history(struct cli *cli, struct err *err) {
 
 /* --- run --- */
 
-/* Later rotations may have pushed the finished rotation out of the history already. */
+/* Prints the outcome of rotation `token`, unless later rotations have pushed it out of the
+ * history. */
 static void report_end(struct cli *cli, const json_t *page, const char *token) {
     const json_t *ended = NULL, *run;
     char age[AGE_TEXT];
@@ -254,7 +254,8 @@ static void report_end(struct cli *cli, const json_t *page, const char *token) {
     }
 }
 
-/* A failing rotation is retried for days, so each failure is printed when it happens. */
+/* Waits for the rotation to end. Failures are printed at once, because retries can go on for
+ * days. */
 static enum errc follow(struct cli *cli, const char *token, struct err *err) {
     AUTO(json_text_release) json_t *page = NULL;
     FILE *out = cli->is_json ? stderr : stdout;

@@ -23,7 +23,7 @@ static enum errc send_secrets(struct restore_sink *base, const char *account,
     if (arg_on(cli, "force")) {
         member_set(request, "force", json_true());
     }
-    /* The document has plaintext. Both struct buf and jansson's allocator wipe their memory. */
+    /* `text` and the request hold plaintext. struct buf and jansson both wipe memory on release. */
     buf_init(&text, LIMIT_IDENTITY_DOCUMENT + 1);
     base64_encode(&text, secrets->data, secrets->len);
     if (text.failed) {
@@ -75,8 +75,8 @@ static void now_cell(struct text_table *table, const json_t *row) {
     add_versions(table, member_get(row, "now"));
 }
 
-/* An import may have thousands of secrets, so its table has only those with a note, and the changes
- * of a dry run. */
+/* An import may have thousands of secrets, so its table lists only the secrets that have a note. A
+ * dry run also lists the secrets that would change. */
 static void report(struct restore_sink *base, const struct restore_row *row, bool has_failed) {
     struct secrets_sink *sink = (struct secrets_sink *)base;
     const unsigned outcome = has_failed ? SECRETS_FAILED : row->outcome;

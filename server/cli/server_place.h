@@ -6,18 +6,18 @@
 
 #include <limits.h>
 
-/* Writes the "host:port" at which this machine reaches its own listener. For a wildcard listener
- * that is the loopback address of the same family, because an IPv6 listener accepts no IPv4. */
+/* Writes the "host:port" for connecting to the listener `listen` from this machine. "0.0.0.0"
+ * becomes "127.0.0.1". "[::]" becomes "[::1]", because our IPv6 listeners accept no IPv4. */
 enum { SERVER_PLACE_ADDRESS = CONFIG_TEXT + 16 };
 void server_place_local(const char *listen, char out[SERVER_PLACE_ADDRESS]);
 /* Writes the URL of the node's API for clients on this machine. */
 void server_place_url(const struct config *config, char *out, size_t size);
 
-/* The URL for clients on other machines. If the deployment's authority has issued the API's
- * certificate, the URL has a host name from that certificate. Otherwise it is the local URL. */
+/* The API's URL for clients on other machines. If the deployment's CA issued the API's certificate,
+ * the URL uses a host name from that certificate. Otherwise it is the URL from server_place_url. */
 struct server_access {
     char url[CONFIG_TEXT + 16];
-    char ca[PATH_MAX]; /* the absolute path of the authority; "" with the local URL */
+    char ca[PATH_MAX]; /* the absolute path of the CA certificate; "" in the fallback case */
 };
 void server_place_access(const struct config *config, struct server_access *ret);
 

@@ -14,8 +14,8 @@
 #include <termios.h>
 #include <unistd.h>
 
-/* Decodes the input as a text file, and removes trailing newlines. False if the input is not text,
- * is empty or is too long. */
+/* Normalizes typed->text with text_decode, and removes trailing newlines. Returns false if the
+ * input is not text, is empty or is too long. */
 static bool read_meant(struct typed *typed) {
     struct secret text = {NULL, 0};
     bool is_good =
@@ -55,8 +55,8 @@ static enum errc read_text(int fd, struct typed *ret, struct err *err) {
                          LIMIT_ROOT_TEXT);
 }
 
-/* Waits until a line is typed. False if one of the blocked `signals` arrives first; it stays
- * pending. */
+/* Waits until a line is typed. Returns false if one of the blocked `signals` arrives first. That
+ * signal stays pending. */
 static bool wait_for_line(const sigset_t *signals) {
     struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                            {.fd = signalfd(-1, signals, SFD_CLOEXEC), .events = POLLIN}};
@@ -68,7 +68,7 @@ static bool wait_for_line(const sigset_t *signals) {
     return fds[1].revents == 0;
 }
 
-/* Signals are blocked until the terminal's echo is restored. */
+/* Signals are blocked while echo is off, so that Ctrl-C cannot leave the terminal without echo. */
 enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
     struct termios usual, quiet;
     sigset_t signals, before;
@@ -96,7 +96,7 @@ enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
     return code;
 }
 
-/* A terminal asks twice, because a mistyped passphrase could not be recovered. */
+/* On a terminal, prompts twice, because data under a mistyped passphrase could not be recovered. */
 static enum errc read_new(struct typed *ret, struct err *err) {
     enum errc code = typed_read("New passphrase", ret, err);
     struct typed *again;

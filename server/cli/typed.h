@@ -15,8 +15,8 @@ struct typed {
 
 /* Reads a line from the terminal without echo, or else all of standard input. */
 MUSTCHECK enum errc typed_read(const char *prompt, struct typed *ret, struct err *err);
-/* Reads a new passphrase from the file `place`. "-" is standard input, and a terminal asks twice.
- */
+/* Reads a passphrase from the file `place`. "-" means standard input, and prompts twice on a
+ * terminal. */
 MUSTCHECK enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err);
 
 #endif

@@ -1,4 +1,4 @@
-/* Durations and sizes in units that suit a reader. Pure, any thread. */
+/* Formats durations and sizes for people to read. These functions are pure and thread-safe. */
 #ifndef SERVER_COMMAND_AGE_TEXT_H
 #define SERVER_COMMAND_AGE_TEXT_H
 

@@ -100,7 +100,7 @@ static const struct {
 } units[] = {{"w", 604800}, {"d", 86400}, {"h", 3600}, {"m", 60}, {"s", 1}, {"", 1}};
 
 static bool read_quantity(const struct arg *arg, const char *text, int64_t *ret) {
-    enum { DIGITS_MAX = 12 }; /* so that the product with a unit cannot overflow */
+    enum { DIGITS_MAX = 12 }; /* so that multiplying by a unit's seconds cannot overflow */
     const size_t digits = strspn(text, "0123456789");
 
     for (size_t i = 0; digits > 0 && digits <= DIGITS_MAX && i < ARRAY_LEN(units); i++) {
@@ -113,7 +113,7 @@ static bool read_quantity(const struct arg *arg, const char *text, int64_t *ret)
     return false;
 }
 
-/* Writes a bound as a user would type it. Returns `out`. */
+/* Formats the minimum or maximum of `arg` as a user would type it, such as "30d". Returns `out`. */
 static const char *bound_text(const struct arg *arg, int64_t bound, char out[LABEL]) {
     size_t unit = arg->kind == ARG_DURATION && bound != 0 ? 1 : ARRAY_LEN(units) - 1;
 
@@ -145,7 +145,8 @@ static bool read_choice(const char *choices, const char *text, int64_t *ret_inde
     return false;
 }
 
-/* Returns NULL if the text fits the kind, and otherwise a description of what would fit. */
+/* Returns NULL if `text` is valid for `arg`. Otherwise returns a description of the valid
+ * values. */
 static const char *read_value(const struct arg *arg, const char *text, int64_t *ret_number) {
     uint64_t id = 0;
 
@@ -210,7 +211,7 @@ static enum errc give_value(struct cli *cli, const struct arg *arg, const char *
                             struct err *err) {
     const size_t at = (size_t)(arg - cli->command->args);
 
-    /* If both --config and --endpoint are given, the later one counts. */
+    /* If both --config and --endpoint are given, the later one overrides the earlier one. */
     if (arg->group == GROUP_SERVER) {
         cli->values[arg->kind == ARG_SERVER ? at + 1 : at - 1] = (struct arg_value){.text = NULL};
     }
@@ -220,7 +221,6 @@ static enum errc give_value(struct cli *cli, const struct arg *arg, const char *
 
 /* ---- Splitting the command line ---- */
 
-/* The words that have not been parsed yet. */
 struct input {
     char **at, **end;
 };
@@ -234,7 +234,7 @@ static enum errc refuse_option(struct cli *cli, const char *word, struct err *er
             suggestion_consider(&suggestion, arg->name);
         }
     }
-    /* The message has the advice, so the usage line of cli_usage is left out. */
+    /* cli_usage is not used, because the hint in these messages replaces the usage line. */
     cli->status = EXIT_WRONG_USAGE;
     if (suggestion.best != NULL) {
         return err_set(err, ERR_INVALID_PARAMETER, "unrecognized option '%.*s'. Did you mean --%s?",
@@ -245,7 +245,7 @@ static enum errc refuse_option(struct cli *cli, const char *word, struct err *er
                    cli->command->words);
 }
 
-/* An exact name wins. Otherwise exactly one option must start with the first `len` characters. */
+/* Finds the option named by the first `len` characters of `name`, which may be a unique prefix. */
 static const struct arg *find_option(const struct command *command, const char *name, size_t len) {
     const struct arg *found = NULL;
     size_t n_found = 0;
@@ -283,7 +283,7 @@ static enum errc take_option(struct cli *cli, const char *word, struct input *in
                     : cli_usage(cli, err, "--%s needs a value: %s", arg->name, arg->placeholder);
 }
 
-/* `is_literal`: the word follows "--", so it may start with dashes. */
+/* `is_literal` is set for a word after "--", which is an operand even if it starts with a dash. */
 static enum errc take_operand(struct cli *cli, char *word, bool is_literal, size_t words_max,
                               struct err *err) {
     const struct arg *arg = args_of(cli->command);
@@ -337,8 +337,9 @@ static enum errc check_group(struct cli *cli, const struct arg *first, struct er
     return chosen == NULL && first->is_required ? cli_usage(cli, err, "give one of %s", all) : OK;
 }
 
-/* With OPT_SERVER, values[1] is --endpoint. An endpoint in the AWS settings is preferred to the
- * default configuration file. */
+/* Picks the server if --config is absent. values[0] is --config, and with OPT_SERVER values[1] is
+ * --endpoint. An endpoint in the AWS settings takes precedence over the default configuration
+ * file. */
 static enum errc find_default_server(struct cli *cli, const struct arg *arg,
                                      struct arg_value *values, struct err *err) {
     if (arg->kind == ARG_SERVER && values[1].text == NULL) {

@@ -1,9 +1,9 @@
-/* The options and operands of a command: how a row declares them, and how `run` reads them.
+/* The options and operands of a command: how a struct command declares them, and how its `run`
+ * function reads them.
  *
- * An option is "--name VALUE" or "--name=VALUE", and its name may be shortened while it stays
- * unambiguous. A switch is "--name", "--name yes" or "--name no". Operands may stand before or
- * after options, and everything after "--" is an operand. A value that does not fit its kind is
- * refused before the command runs. */
+ * An option is "--name VALUE" or "--name=VALUE". Its name may be shortened to any unique prefix. A
+ * switch is "--name", "--name yes" or "--name no". Operands may come before or after options, and
+ * everything after "--" is an operand. An invalid value is refused before the command runs. */
 #ifndef SERVER_COMMAND_ARGS_H
 #define SERVER_COMMAND_ARGS_H
 
@@ -20,11 +20,11 @@ enum arg_kind {
     ARG_SWITCH,
     ARG_TEXT,
     ARG_SECRET,   /* a secret's name, pattern or ARN; as an operand it may start with one dash */
-    ARG_FILE,     /* completed as a file; as a repeated operand it may start with one dash */
-    ARG_FOLDER,   /* completed as a folder */
+    ARG_FILE,     /* a file path; as a repeated operand it may start with one dash */
+    ARG_FOLDER,   /* the shell completes it as a folder */
     ARG_NUMBER,   /* from `min` to `max` */
-    ARG_DURATION, /* 90, 90s, 15m, 1h, 30d or 2w; its number, `min` and `max` are seconds */
-    ARG_TIME,     /* see time_option.h; its number is milliseconds since 1970 */
+    ARG_DURATION, /* 90, 90s, 15m, 1h, 30d or 2w; arg_number, `min` and `max` are in seconds */
+    ARG_TIME,     /* see time_option.h; arg_number returns milliseconds since 1970 */
     ARG_ACCOUNT,
     ARG_REGION,
     ARG_ID,       /* 16 hexadecimal digits, not all zero */
@@ -40,13 +40,15 @@ struct arg {
     const char *name;        /* without dashes; arg_*() finds operands by this name too */
     const char *placeholder; /* "FILE"; NULL for a switch */
     const char *help;        /* starts with a capital letter, and has no final period */
-    /* A switch whose default is "yes" is shown as "--name no", and its help describes that form. */
+    /* If a switch defaults to "yes", the help shows "--name no", and `help` describes that form. */
     const char *initial; /* the default, as a user would type it; the help shows it */
-    /* The member of cli->request that gets the value. A switch that is on becomes `true`, a number
-     * or duration an integer, a time a prefix of "2026-01-31T23:59:59", and the rest a string. Such
-     * a time may also be typed as a prefix, for example "2026-01". */
+    /* If set, the value is stored in this member of cli->request. A switch that is on is stored as
+     * `true`, and a number or duration as an integer. A time is stored, and may also be typed, as a
+     * prefix of the form "2026-01-31T23:59:59", such as "2026-01". All else is stored as a
+     * string. */
     const char *member;
-    const char *word; /* a switch with `member` adds this word to that string instead: "how" */
+    /* if set, the switch appends this word to the string in `member` instead of storing `true` */
+    const char *word;
     int64_t min, max; /* a `max` of 0 means no upper bound */
     /* Arguments with the same non-zero group exclude each other. They must be adjacent. If the
      * first has IS_REQUIRED, one of them must be given. */
@@ -66,8 +68,8 @@ struct arg {
     { .kind = (kind_), .name = (name_), .placeholder = (placeholder_), .help = __VA_ARGS__ }
 #define OPT_SWITCH(name, ...)    OPT(ARG_SWITCH, name, NULL, __VA_ARGS__)
 #define OPERAND(kind, name, ...) OPT(kind, name, __VA_ARGS__, .is_operand = true)
-/* An option that earlier releases accepted and ignored. It stays accepted, and is not shown. An
- * earlier option of the same name takes precedence. */
+/* A hidden option that is accepted and ignored, for compatibility with earlier releases. If the
+ * same name appears earlier in ARGS(), that option takes precedence. */
 #define OPT_IGNORED(kind, name)  OPT(kind, name, "VALUE", "", IS_HIDDEN, .is_ignored = true)
 
 #define IS_REQUIRED              .is_required = true /* an option is optional unless it has this */
@@ -97,15 +99,15 @@ struct arg {
 enum { ARGS_MAX = 24, GROUP_SERVER = 100 };
 
 struct arg_value {
-    const char *text; /* borrowed from argv or the row */
+    const char *text; /* borrowed from argv, or from the argument's default */
     int64_t number;
     bool is_given;
-    char **words; /* all words of a repeated operand; owned, but the words are borrowed */
+    char **words; /* the words of a repeated operand; the array is owned, its strings are not */
     size_t n_words;
 };
 
-/* The functions below treat a name that the row lacks as an argument that was not given, so that
- * several commands can share code. */
+/* If the command declares no argument called `name`, the functions below behave as if it was not
+ * given. This lets several commands share code. */
 
 /* The value as it was typed, or the default, or NULL. */
 const char *arg_text(const struct cli *cli, const char *name);
@@ -120,13 +122,13 @@ uint64_t arg_id(const struct cli *cli, const char *name);
 /* The words of a repeated operand. Borrowed. */
 char *const *arg_words(const struct cli *cli, const char *name, size_t *ret_n);
 
-/* The file that REDOUBT_CONFIG names, or else the service's file if it exists, or else NULL. */
+/* Returns $REDOUBT_CONFIG, or else CONFIG_FOLDER/redoubt.conf if that exists, or else NULL. */
 const char *default_config(void);
 
-/* Fills cli->values and cli->request from the arguments that follow the command's words. */
+/* Fills cli->values and cli->request. `argv` starts after the command's name. */
 MUSTCHECK enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err);
 void args_fini(struct cli *cli);
-/* The command's arguments, up to one without a name. Never NULL. */
+/* Returns the command's arguments, ending with an entry whose `name` is NULL. Never NULL. */
 const struct arg *args_of(const struct command *command);
 bool arg_is_required(const struct arg *arg);
 bool arg_has_default_config(const struct arg *arg);

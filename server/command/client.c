@@ -46,8 +46,8 @@ void server_close(struct server *server) {
     *server = (struct server){.region = NULL};
 }
 
-/* Strings are written by json_text_string, which replaces bytes that are not UTF-8. The JSON
- * library would refuse them. */
+/* Strings are written with json_text_string, because jansson would refuse invalid UTF-8.
+ * json_text_string replaces the invalid bytes. */
 static void write_request(struct buf *out, const json_t *request) {
     AUTO(json_text_release) json_t *members = members_copy(request);
     const char *separator = "", *name;
@@ -107,7 +107,7 @@ static enum errc send_request(const struct server *server, const char *operation
     return signed_client_call(server->endpoint, operation, &body, answer, err);
 }
 
-/* The socket explains an error in "reason", and the API in "Message" or "message". */
+/* The error text is in "reason" on the admin socket, and in "Message" or "message" on the API. */
 static enum errc describe_refusal(const struct server *server, const struct http_answer *answer,
                                   const json_t *response, struct err *err) {
     static const char *const names[] = {"Message", "message", "reason"};
@@ -162,8 +162,9 @@ enum errc server_call(struct server *server, const char *operation, const json_t
     return call_once(server, operation, request, ret, &status, err);
 }
 
-/* The API reports some temporary refusals with a 4xx status, so the word decides. An error without
- * a word comes from a step before the operation, for example while the node starts. */
+/* `refusal` is the response's "error" member. It overrides the HTTP status, because the API reports
+ * some temporary errors as 4xx. It is empty if the request never reached the operation, for example
+ * while the node starts. */
 static bool is_temporary(const char *refusal, long status) {
     static const char *const words[] = {"busy", "disk_full", "unavailable", "outcome_unknown"};
 

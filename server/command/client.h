@@ -1,5 +1,5 @@
-/* Calls administrative operations by name, such as "PromoteRegion": through the socket of a local
- * node, or signed at the URL of any node's API. Every call blocks. */
+/* Calls administrative operations by name, such as "PromoteRegion". A request goes to the admin
+ * socket of a local node, or is signed and sent to the API of any node. Every call blocks. */
 #ifndef SERVER_COMMAND_CLIENT_H
 #define SERVER_COMMAND_CLIENT_H
 
@@ -11,15 +11,15 @@ struct server {
     const char *region;
     const char *endpoint;  /* the URL, borrowed; NULL for a local node */
     struct config *config; /* NULL for an endpoint; owned if server_open has loaded it */
-    /* Set when server_retry has repeated a request whose response was lost. The first attempt may
-     * have taken effect. Never cleared. */
+    /* Set when server_retry has repeated a request after the error "outcome_unknown". The first
+     * attempt may have taken effect. Never cleared. */
     bool is_unclear;
     /* The "error" member of the last response, such as "not_found". Empty if there was none. */
     char refusal[32];
 };
 
-/* A client for a node whose configuration is loaded already. It borrows the configuration, and is
- * not closed. */
+/* A client for a node whose configuration is already loaded. It borrows the configuration, so do
+ * not call server_close on it. */
 #define SERVER_OF(config_) ((struct server){.region = (config_)->region, .config = (config_)})
 
 /* `place` is a URL or a configuration file, and is borrowed. Nothing is sent yet. */
@@ -36,8 +36,8 @@ void server_close(struct server *server);
  * server's message if the server refuses. Requests and responses are kept in wiped memory. */
 MUSTCHECK enum errc server_call(struct server *server, const char *operation, const json_t *request,
                                 json_t **ret, struct err *err);
-/* Like server_call, for a request that is safe to repeat. It tries for about ten seconds while the
- * region has no leader or responses are lost. */
+/* Like server_call, for a request that is safe to repeat. Retries for about ten seconds while the
+ * server reports a temporary error, such as a missing leader or an unknown outcome. */
 MUSTCHECK enum errc server_retry(struct server *server, const char *operation,
                                  const json_t *request, json_t **ret, struct err *err);
 /* server_call followed by members_read. */

@@ -1,7 +1,7 @@
-/* A command of the `redoubt` program is one row of a table, in the file that has its code.
+/* Each command of the `redoubt` program is a struct command, in a table next to its code.
  *
  * The argument checks, the help, the man pages, the shell completion and docs/commands.md are all
- * derived from the rows. server/commands.def lists the tables. server/cli/key_cli.c is an example.
+ * derived from these tables, which server/commands.def lists. server/cli/key_cli.c is an example.
  * Everything in server/command/ runs on the main thread. */
 #ifndef SERVER_COMMAND_COMMAND_H
 #define SERVER_COMMAND_COMMAND_H
@@ -13,7 +13,6 @@
 
 #include <stdio.h>
 
-/* Exit statuses besides EXIT_SUCCESS and EXIT_FAILURE. */
 enum {
     EXIT_WRONG_USAGE = 2,
     EXIT_FINDINGS = 3, /* the command worked, and found a problem or a pending change */
@@ -26,7 +25,8 @@ struct cli {
     /* Opened before `run` if the command has OPT_SERVER or OPT_NODE. Any other command may open it
      * with server_open. It is closed after `run`. */
     struct server server;
-    json_t *request;  /* has a member for each given argument with `.member`; `run` may add more */
+    /* has a member for each given argument that sets `.member`; `run` may add more */
+    json_t *request;
     FILE *out;        /* standard output, or the current page of --watch */
     bool is_json;     /* --json was given */
     int status;       /* the exit status if `run` returns OK; initially EXIT_SUCCESS */
@@ -40,7 +40,7 @@ typedef enum errc command_fn(struct cli *cli, struct err *err);
 /* A table of commands ends with {0}. */
 struct command {
     const char *words;       /* "region promote" */
-    const char *summary;     /* up to 76 characters, without a period; NULL hides the command */
+    const char *summary;     /* at most 76 characters, without a period; NULL hides the command */
     const char *description; /* optional sentences; "\n" starts a paragraph */
     const struct arg *args;  /* ARGS(...); NULL if there are none */
     const char *example;     /* the arguments that follow `words`; "\n" separates examples */
@@ -50,10 +50,10 @@ struct command {
     /* With OPT_WATCH and --watch, `run` is called every second, and must print to cli->out. */
     command_fn *run;
     int failure_status; /* the exit status after an error, if that is not 1 */
-    const void *data;   /* for a `run` function that several rows share */
+    const void *data;   /* a parameter for a `run` function that several commands share */
 
-    /* A command without `run` sends cli->request to `operation`. It then prints the response as
-     * JSON, or as a table of `columns`, or it prints `success`. See cli_plain. */
+    /* A command without `run` calls the server's `operation` with cli->request. With --json it
+     * prints the response. Otherwise it prints a table of `columns`, or the `success` text. */
     const char *operation;
     const char *success; /* a sentence for cli_sentence: "Paused replication to {region}." */
     const char *list;    /* the response's member that holds the rows */
@@ -64,19 +64,19 @@ struct command {
  * command's usage line, and the program exits with 2. */
 enum errc cli_usage(struct cli *cli, struct err *err, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
-/* Runs a row that has no `run` function. A `run` function can complete cli->request and then call
- * this. */
+/* The default for a command without `run`: calls `operation` and prints the result. A `run`
+ * function may also call this, after adding to cli->request. */
 command_fn cli_plain;
 
-/* Call this after writing to a node's data folder, even after a failure. Files that root has
- * created there are given to the folder's owner. A failure is printed. `data` may be NULL. */
+/* Changes the owner of files that root created in the data folder `data` to the folder's owner.
+ * Call this after every attempt to write there. Errors are only printed. `data` may be NULL. */
 void data_hand_over(const char *data);
 
 /* Blocks the signals that stop or reload a server. Call this before any thread starts, so that only
  * sigwait receives them. */
 void block_stop_signals(void);
 
-/* Parses the arguments after the command's words, runs the command and returns the exit status. */
+/* Runs the command and returns the exit status. `argv` starts after the command's name. */
 int command_execute(const struct command *command, int argc, char **argv);
 
 #endif

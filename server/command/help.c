@@ -68,7 +68,7 @@ void help_examples(struct buf *out, const struct command *command, const char *b
     }
 }
 
-/* In a usage line, an option stays together with its value. */
+/* Returns the length of the next word. In a usage line, an option and its value are one word. */
 static size_t unbreakable_len(const char *text, bool is_usage) {
     size_t len = strcspn(text, " \n");
 
@@ -78,7 +78,8 @@ static size_t unbreakable_len(const char *text, bool is_usage) {
     return len;
 }
 
-/* Prints up to the end of the paragraph. The cursor is at `indent`, where later lines start too. */
+/* Prints `text` up to its first newline, wrapping lines to column `indent`. The cursor must already
+ * be at that column. */
 static void print_wrapped(FILE *out, const char *text, size_t indent, bool is_usage) {
     size_t column = indent;
 

@@ -1,4 +1,4 @@
-/* The help of a single command, derived from its row, and suggestions for mistyped words. */
+/* Prints the help of a single command, and suggests corrections for mistyped words. */
 #ifndef SERVER_COMMAND_HELP_H
 #define SERVER_COMMAND_HELP_H
 

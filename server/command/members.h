@@ -1,8 +1,9 @@
 /* Reads and sets the members of JSON requests and responses.
  *
- * A name to read may be a path, such as "unreadable.count". A member that is missing or has another
- * type reads as "", 0 or false, and `object` may be NULL. Functions that allocate end the program
- * if memory runs out, because a request that lacks a member could do something else. */
+ * When reading, `name` may be a path, such as "unreadable.count", and `object` may be NULL. A
+ * member that is missing or has the wrong type reads as "", 0 or false. The functions exit the
+ * program if memory runs out, because a request with a missing member could have another
+ * meaning. */
 #ifndef SERVER_COMMAND_MEMBERS_H
 #define SERVER_COMMAND_MEMBERS_H
 
@@ -14,12 +15,11 @@ json_t *member_get(const json_t *object, const char *name);
 const char *member_text(const json_t *object, const char *name);
 int64_t member_int(const json_t *object, const char *name);
 bool member_bool(const json_t *object, const char *name);
-/* Whether the member is the string `text`. */
 bool member_is(const json_t *object, const char *name, const char *text);
 
-/* Takes `value`. */
+/* Takes ownership of `value`. */
 void member_set(json_t *object, const char *name, json_t *value);
-/* NULL or "" removes the member. */
+/* A `text` of NULL or "" removes the member. */
 void member_set_text(json_t *object, const char *name, const char *text);
 
 /* Returns an owned object of strings: MEMBERS("region", name, "how", "heal"). A member whose value
@@ -33,7 +33,7 @@ json_t *members_copy(const json_t *object);
  * after a failure. */
 MUSTCHECK enum errc members_read(const json_t *object, const struct json_struct *table, void *ret,
                                  struct err *err);
-/* Converts a struct to an owned object. */
+/* Converts the struct `in`, which `table` describes, to an owned object. */
 json_t *members_of(const struct json_struct *table, const void *in);
 
 #endif

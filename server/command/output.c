@@ -268,7 +268,7 @@ enum errc pager_run(struct cli *cli, struct pager *pager, struct err *err) {
             progress_show(pager->unit, pager->n_rows, 0);
         }
     }
-    /* A failure before any output leaves standard output empty. */
+    /* If the first request failed and nothing was printed yet, do not print an empty list. */
     if (pager->n_pages > 0 || cli->json.is_open) {
         pager_end(cli, pager);
     }

@@ -12,20 +12,20 @@ struct cli;
 /* Prints a whole document on one line. */
 void out_json(struct cli *cli, const json_t *document);
 
-/* These functions print one JSON object piece by piece, so that a long list needs no memory. They
+/* These functions stream one JSON object, so that a long list need not be held in memory. They
  * print nothing without --json. The object is closed when the command ends, even if it fails. */
 
 /* Takes `value`, such as json_boolean(code == OK). */
 void out_member(struct cli *cli, const char *name, json_t *value);
 void out_text(struct cli *cli, const char *name, const char *text);
-/* Copies those members that `object` has: OUT_COPY(cli, page, "answers", "heard_ms"). */
+/* Prints the named members of `object`, if present: OUT_COPY(cli, page, "answers", "heard_ms"). */
 #define OUT_COPY(cli, object, ...) out_copy(cli, object, (const char *const[]){__VA_ARGS__, NULL})
 void out_copy(struct cli *cli, const json_t *object, const char *const *names);
-/* Begins an array, which ends with the next member. Does nothing if that array is open already. */
+/* Opens an array called `name`, unless it is already open. The next member closes the array. */
 void out_list(struct cli *cli, const char *name);
 /* Adds a borrowed row to the open array. */
 void out_row(struct cli *cli, const json_t *row);
-/* Closes the object now, for a command that prints several. */
+/* Closes the JSON object now, for a command that prints several objects. */
 void out_end(struct cli *cli);
 
 struct json_output {
@@ -35,7 +35,7 @@ struct json_output {
 
 /* ---- Text ---- */
 
-/* Prints text that the program itself has written into `page`, without escaping it. */
+/* Prints `page` without escaping control characters, so it must hold only trusted text. */
 MUSTCHECK enum errc out_page(struct cli *cli, const struct buf *page, struct err *err);
 
 /* Prints a sentence and a newline. "{name}" stands for that member of `object`, or else of
@@ -73,8 +73,8 @@ void out_table(struct cli *cli, const struct column *columns, const json_t *rows
 
 /* ---- Lists ---- */
 
-/* A list that is printed as a table or, with --json, as an array in the object of out_member. Only
- * `operation` is needed for paging. */
+/* Prints a list as a table or, with --json, as an array member of the command's JSON output. To
+ * fetch pages without printing their rows, set only `operation` and `on_page`. */
 struct pager {
     const char *operation;
     const json_t *request;        /* NULL means cli->request; it is copied */
@@ -97,8 +97,9 @@ struct pager {
     struct text_table table;
 };
 
-/* Requests every page with server_retry, passing "next" as "after", and prints the rows. An empty
- * table is not printed. The rows that arrived before a failure are printed. */
+/* Fetches all pages with server_retry and prints their rows. Each response's "next" is sent as
+ * "after" in the following request. Rows received before a failure are still printed. An empty
+ * table is not printed. */
 MUSTCHECK enum errc pager_run(struct cli *cli, struct pager *pager, struct err *err);
 /* For rows that the command produces itself: add each row, and then end the list. */
 void pager_add(struct cli *cli, struct pager *pager, const json_t *row);

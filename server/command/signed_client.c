@@ -12,7 +12,7 @@ enum { TIMEOUT_MS = LIMIT_ADMIN_MS + 10 * 1000, TARGET = 128, STS_TEXT = 16 * 10
 static struct aws_profile profile;
 static enum { UNREAD, READ } state;
 static struct err profile_err; /* why the profile could not be read */
-/* Kept between calls, because a helper program may take seconds or prompt for a code. */
+/* Cached, because a credential_process may take seconds or prompt for an MFA code. */
 static struct aws_credentials *credentials;
 
 static void forget(void) {
@@ -63,14 +63,14 @@ static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *
         (void)atexit(forget);
     }
     code = aws_credentials_get(credentials, NULL, ret, err);
-    /* Callers would read the other codes as answers of the node. */
+    /* Callers would mistake a code such as ERR_UNAVAILABLE for an error from the server. */
     if (code != OK && code != ERR_NO_MEMORY) {
         err->code = code = ERR_INVALID_PARAMETER;
     }
     return code;
 }
 
-/* `target` is NULL for a request in the Query protocol. */
+/* `target` is the X-Amz-Target header, or NULL for AWS's Query protocol, which STS uses. */
 static enum errc send_signed(const char *endpoint, const char *service, const char *target,
                              const struct buf *body, struct http_answer *answer, struct err *err) {
     const struct signed_call call = {.endpoint = endpoint,
@@ -108,7 +108,7 @@ enum errc signed_client_call(const char *endpoint, const char *operation, const 
     return send_signed(endpoint, "redoubt", target, body, answer, err);
 }
 
-/* Writes the text after the first `tag` of an XML response. False if there is no such tag. */
+/* Copies the text that follows the first `tag` in `xml`. Returns false if there is none. */
 static bool read_element(const struct buf *xml, const char *tag, char *out, size_t size) {
     const char *at = xml->failed ? NULL : strstr((const char *)xml->data, tag);
 

@@ -1,5 +1,5 @@
 /* Sends administrative requests to the API of a node, signed with the credentials that
- * net/aws/aws_credentials.h finds. Commands use client.h. */
+ * net/aws/aws_credentials.h finds. Commands normally use client.h instead of this module. */
 #ifndef SERVER_COMMAND_SIGNED_CLIENT_H
 #define SERVER_COMMAND_SIGNED_CLIENT_H
 
@@ -8,9 +8,9 @@
 
 #include <stdbool.h>
 
-/* The endpoint that the AWS CLI would use, or NULL if none is configured. Static. */
+/* Returns the endpoint that the AWS CLI would use, in static memory, or NULL if none is set. */
 const char *signed_client_endpoint(void);
-/* The region that the AWS CLI would use. Static. */
+/* Sets *ret to the region that the AWS CLI would use, in static memory. */
 MUSTCHECK enum errc signed_client_region(const char **ret, struct err *err);
 /* Whether `place` is a URL rather than a path. */
 bool signed_client_is_for(const char *place);

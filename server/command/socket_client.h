@@ -1,4 +1,4 @@
-/* Plain HTTP/1.1 over the administrator's socket in a node's data folder. Commands use client.h. */
+/* Plain HTTP/1.1 over the admin socket in a node's data folder. client.h wraps this module. */
 #ifndef SERVER_COMMAND_SOCKET_CLIENT_H
 #define SERVER_COMMAND_SOCKET_CLIENT_H
 
@@ -13,9 +13,8 @@ MUSTCHECK bool admin_client_path(const char *data, char *out, size_t size);
  * NULL. The caller checks out->failed. */
 void admin_client_write(struct buf *out, const char *method, const char *path,
                         const struct buf *body);
-/* Sends a request and waits for the response, whatever its HTTP status. `answer` is initialised
- * here, and the caller releases it even after a failure. ERR_UNAVAILABLE: no server is listening.
- */
+/* Sends a request and waits for the response, whatever its HTTP status. Initialises `answer`, which
+ * the caller releases even after a failure. Returns ERR_UNAVAILABLE if no server is listening. */
 MUSTCHECK enum errc admin_client_call(const char *socket_path, const char *method, const char *path,
                                       const struct buf *body, struct buf *answer, int *ret_status,
                                       struct err *err);

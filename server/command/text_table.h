@@ -28,10 +28,10 @@ void text_table_add(struct text_table *table, const char *fmt, ...) PRINTF_LIKE(
 /* Adds a cell for each column. */
 void text_table_row(struct text_table *table, const char *const *cells);
 #define TEXT_ROW(table, ...) text_table_row(table, (const char *const[]){__VA_ARGS__})
-/* Prints the complete rows and empties the table. Later rows keep at least the same widths. */
+/* Prints the complete rows and empties the table. Columns never get narrower in later output. */
 void text_table_flush(struct text_table *table, FILE *out);
-/* Prints the complete rows, unless `out` is NULL, and frees the table. Cells that did not fit into
- * memory are missing. It is safe to call this again. */
+/* Prints the complete rows, unless `out` is NULL, and frees the table. If memory ran out, the cells
+ * added after that are not printed. It is safe to call this again. */
 void text_table_end(struct text_table *table, FILE *out);
 
 #endif

@@ -1,4 +1,4 @@
-/* Points in time on the command line. Pure, any thread. */
+/* Parses points in time on the command line. These functions are pure and thread-safe. */
 #ifndef SERVER_COMMAND_TIME_OPTION_H
 #define SERVER_COMMAND_TIME_OPTION_H
 
@@ -12,8 +12,8 @@
 /* Reads the forms of iso_time_read, or "NUMBER UNIT ago" relative to `now_ms`. The units go from
  * milliseconds to weeks, and include those that age_text prints. */
 MUSTCHECK bool time_option_read(const char *text, int64_t now_ms, int64_t *ret_ms);
-/* Reads the same forms, and writes the beginning of "2026-01-31T23:59:59" in UTC. A time that was
- * given to the minute stays a whole minute, and a day stays a whole day. */
+/* Like time_option_read, but writes a UTC time of the form "2026-01-31T23:59:59", truncated to the
+ * precision of the input. For example, a time given to the minute yields "2026-01-31T23:59". */
 MUSTCHECK bool time_option_prefix(const char *text, int64_t now_ms, char out[ISO_TIME]);
 
 #endif

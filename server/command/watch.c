@@ -9,9 +9,9 @@
 
 enum { WATCH_SECONDS = 1 };
 
-/* Prints as much of a line as fits. Colour sequences take no room, and are printed even after the
- * cut, so that a colour always ends. The page was written with print, so it has no other escapes.
- */
+/* Prints the first `room` columns of a line. Colour sequences have no width, and are printed even
+ * past the cut, so that a colour is always reset. print() has escaped all other control
+ * characters. */
 static void print_cut(const char *at, const char *end, size_t room) {
     while (at < end) {
         const bool is_colour = *at == '\033';
@@ -27,7 +27,7 @@ static void print_cut(const char *at, const char *end, size_t room) {
     }
 }
 
-/* Draws as many lines as the terminal has, over the former page. */
+/* Overwrites the screen with as many lines of `text` as fit. */
 static void redraw(const char *text) {
     struct winsize size = {.ws_row = 0};
     unsigned left;
@@ -70,7 +70,7 @@ int watch_page(watch_fn *write_page, void *arg) {
         }
         free(text);
         if (fflush(stdout) != 0) {
-            return EXIT_FAILURE; /* the reader has gone */
+            return EXIT_FAILURE; /* nobody reads standard output any more */
         }
         (void)sleep(WATCH_SECONDS);
     }
