@@ -217,9 +217,10 @@ static enum errc find_master(const struct managed_state *state, const char *name
     }
     if (!is_good) {
         redoubt__secret__free_unpacked(master, NULL);
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "the secret in masterarn must be in this account and needs a policy: Allow "
-                       "Service " SERVICE " " READ " if aws:SourceArn is this secret's ARN");
+        return err_set(
+            err, ERR_INVALID_REQUEST,
+            "the secret in masterarn must be in this account, with a policy that allows " SERVICE
+            " to call " READ " if aws:SourceArn is this secret's ARN");
     }
     *ret = master;
     return OK;

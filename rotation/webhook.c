@@ -70,8 +70,8 @@ static enum errc read_key(const char *path, struct secret *ret, struct err *err)
     keep_first_line(ret);
     if (ret->len < KEY_LEAST) {
         secret_fini(ret);
-        return err_set(err, ERR_INVALID_PARAMETER, "%s: a key has %d characters or more", path,
-                       KEY_LEAST);
+        return err_set(err, ERR_INVALID_PARAMETER, "%s: the key must have %d characters or more",
+                       path, KEY_LEAST);
     }
     return OK;
 }

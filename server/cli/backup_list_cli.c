@@ -1,5 +1,4 @@
-/* `redoubt backup list`, `inspect` and `verify`, which read the backups without a running
- * server. */
+/* `redoubt backup list`, `inspect` and `verify`, which read backups and need no server. */
 #include "backup/choice.h"
 #include "backup/coverage.h"
 #include "backup/verify.h"

@@ -181,8 +181,9 @@ static const struct {
     [SINCE_CHANGED] =
         {"changed",
          "These identities were changed later, and now have their former permissions again:"},
-    [SINCE_SESSIONS] = {"sessions-ended", "Sessions under these keys were ended later, and are now "
-                                          "valid again. Run redoubt key end-sessions:"},
+    [SINCE_SESSIONS] = {"sessions-ended",
+                        "Temporary credentials issued under these keys were revoked later, and are "
+                        "now valid again. Run redoubt key end-sessions:"},
     [SINCE_KEY_DELETED] = {"key-deleted",
                            "These KMS keys were deleted later, and now exist again:"},
     [SINCE_KEY_MADE] =

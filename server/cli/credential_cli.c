@@ -49,7 +49,7 @@ static enum errc create_api_certificate(struct cli *cli, struct err *err) {
 
 const struct command credential_commands[] = {
     {.words = "user init",
-     .summary = "Create a credentials file with one access key of an account's root",
+     .summary = "Create a credentials file with one root access key for an account",
      .args =
          ARGS(OPT(ARG_FILE, "out", "FILE", "The file to create", IS_REQUIRED),
               OPT(ARG_TEXT, "account", "ACCOUNT", "The account, as twelve digits", IS_REQUIRED)),

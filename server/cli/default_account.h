@@ -5,8 +5,8 @@
 #include "server/command/command.h"
 
 #define OPT_DEFAULT_ACCOUNT                                                                        \
-    OPT(ARG_ACCOUNT, "account", "ACCOUNT", "The account (default: the node's, or the signer's)",   \
-        .exits_1 = true)
+    OPT(ARG_ACCOUNT, "account", "ACCOUNT",                                                         \
+        "The account (default: the node's, or with --endpoint your own)", .exits_1 = true)
 
 /* Writes the value of --account to `out`. With --endpoint, the default is the account of the
  * caller's access key. For a local node, the default is the account in the node's credentials file.

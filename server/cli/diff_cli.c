@@ -171,15 +171,15 @@ const struct command diff_commands[] = {
          "The server must be in one of the two regions. Only replicas that are InSync are "
          "compared. Exits with 0 if they match, with 1 if any differs, and with 2 if the "
          "comparison fails.",
-     .args =
-         ARGS(OPERAND(ARG_REGION, "a", "A", "One region"),
-              OPERAND(ARG_REGION, "b", "B", "The other region"), OPT_SERVER,
-              OPT_SWITCH("values", "Also decrypt and compare the values", .member = "how",
-                         .word = COMPARE_VALUES),
-              OPT_SWITCH("heal", "Replicate again where that repairs a difference", .member = "how",
-                         .word = COMPARE_HEAL),
-              OPT_SWITCH("remove-orphans", "Heal, and delete replicas that have no primary"),
-              OPT_SWITCH("complete", "Exit with 3 if any replica could not be compared"), OPT_JSON),
+     .args = ARGS(
+         OPERAND(ARG_REGION, "a", "A", "One region"),
+         OPERAND(ARG_REGION, "b", "B", "The other region"), OPT_SERVER,
+         OPT_SWITCH("values", "Also decrypt and compare the values", .member = "how",
+                    .word = COMPARE_VALUES),
+         OPT_SWITCH("heal", "Repair differences by replicating the secrets again", .member = "how",
+                    .word = COMPARE_HEAL),
+         OPT_SWITCH("remove-orphans", "Like --heal, and also delete replicas without a primary"),
+         OPT_SWITCH("complete", "Exit with 3 if any replica could not be compared"), OPT_JSON),
      .example = "us-east-1 eu-west-1 --values",
      .run = run_diff,
      .failure_status = DIFF_TROUBLE},

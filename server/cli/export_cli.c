@@ -167,9 +167,8 @@ static enum errc put(struct export_job *job, struct moved_secret *secret, struct
         job->n_exported += copy.result == COPY_UNCHANGED ? 0 : 1;
         if (job->client != NULL && copy.result == COPY_WRITTEN &&
             kms_key_or_default(secret->record->kms_key_id) != NULL) {
-            warn_about(
-                secret,
-                "Its KMS key is not exported. A new copy has the destination's default key.");
+            warn_about(secret, "Its KMS key is not exported. A new copy is encrypted with the "
+                               "destination's default key.");
         }
     }
     return code;

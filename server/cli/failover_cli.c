@@ -86,8 +86,8 @@ static bool is_selected(const struct cli *cli, const struct batch *batch, const 
             json_object_get(batch->names, member_text(row, "name")) != NULL);
 }
 
-/* Returns whether row `i` names the same secret as the row before it. A secret has one row per peer
- * region, and these rows are always adjacent and on the same page. */
+/* Returns whether row `i` names the same secret as the row before it. A secret may have rows for
+ * several regions, and these rows are always adjacent and on the same page. */
 static bool repeats_secret(const json_t *rows, size_t i) {
     const json_t *row = json_array_get(rows, i),
                  *before = i > 0 ? json_array_get(rows, i - 1) : NULL;
@@ -337,8 +337,9 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
             print(stdout, "%s%s", separator, region);
             separator = ", ";
         }
-        print(stdout, ". A secret has a row for each of them.\nReturn from the region that your "
-                      "clients have written to. Any other region would install old values.\n");
+        print(stdout, ". A secret has a row for each of them.\nRun `redoubt region return` in the "
+                      "region that your clients have written to.\nRunning it in any other region "
+                      "would bring back old values.\n");
     }
     if (promotions->may_omit_regions) {
         cli_sentence(cli,
@@ -363,7 +364,7 @@ static void print_change_choices(const char *own, uint64_t n) {
         print(stdout, "%" PRIu64 " more are not shown. --json lists all.\n", n - CHANGES_SHOWN);
     }
     print(stdout,
-          "\n%s changed or removed during a period that %s has lost.\n"
+          "\n%s changed or removed by writes that %s has since lost.\n"
           "Each replica stays Failed until you choose one of these:\n\n"
           "  Overwrite or recreate the replica with the state in %s:\n"
           "      redoubt region rejoin (--send NAME,... | --send-all)\n"
@@ -432,8 +433,7 @@ static enum errc run_rejoin(struct cli *cli, struct err *err) {
     for (size_t i = 0; i < ARRAY_LEN(rejoin_decisions); i++) {
         decision = is_chosen(cli, &rejoin_decisions[i]) ? &rejoin_decisions[i] : decision;
     }
-    /* Waiting for the peers only completes the list, which is needless if the user names
-     * secrets. */
+    /* The wait only makes the list complete. Secrets that the user names are already listed. */
     code = decision != NULL && arg_given(cli, decision->names) ? OK
                                                                : wait_for_peers(cli, unknown, err);
     if (code != OK) {
@@ -527,14 +527,16 @@ const struct command failover_commands[] = {
          "Run this in the region that has come back, before clients use it. It lists the "
          "secrets that other regions have promoted, and the replicas with changes that "
          "this region has lost. It exits with 1 if a peer cannot be asked.",
-     .args = ARGS(OPT_SERVER, OPT_NAMES("keep", "Keep these secrets beside the promoted ones"),
-                  OPT_ALL("keep-all", "Keep all secrets that were promoted elsewhere"),
-                  OPT_NAMES("delete", "Delete these secrets in this region in 30 days"),
-                  OPT_ALL("delete-all", "Delete all secrets that were promoted elsewhere"),
-                  OPT_NAMES("send", "Overwrite the lost changes in these secrets' replicas"),
-                  OPT_ALL("send-all", "Overwrite the lost changes in all replicas"),
-                  OPT_SWITCH("force", "Send even if the other region cannot keep the old values"),
-                  OPT_ONE_ACCOUNT, OPT_JSON),
+     .args =
+         ARGS(OPT_SERVER,
+              OPT_NAMES("keep", "Keep these secrets, independent of their promoted replicas"),
+              OPT_ALL("keep-all", "Keep all secrets that were promoted elsewhere"),
+              OPT_NAMES("delete", "Delete these secrets in this region in 30 days"),
+              OPT_ALL("delete-all", "Delete all secrets that were promoted elsewhere"),
+              OPT_NAMES("send", "Overwrite these secrets' replicas with this region's state"),
+              OPT_ALL("send-all", "Overwrite all listed replicas with this region's state"),
+              OPT_SWITCH("force", "Overwrite replicas even if their old values cannot be saved"),
+              OPT_ONE_ACCOUNT, OPT_JSON),
      .example = "\n--keep app/db,app/cache",
      .run = run_rejoin},
     {.words = "region return",

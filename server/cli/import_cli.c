@@ -23,7 +23,7 @@ struct import_job {
 };
 
 /* Finds the default account and installs the signal handlers. Set `needs_account` if the source,
- * such as Vault or a file, does not record which account a secret belongs to. */
+ * such as Vault, does not record which account a secret belongs to. */
 static enum errc import_begin(struct import_job *job, bool needs_account, struct err *err) {
     const struct server *server = &job->cli->server;
     struct credentials *credentials = NULL;

@@ -103,7 +103,7 @@ static enum errc refuse_force(struct cli *cli, struct err *err) {
 
 #define OPT_PASSPHRASE                                                                             \
     OPT(ARG_FILE, "passphrase", "FILE|-",                                                          \
-        "Derive the key from the passphrase in this file, or typed with -. Only a salt is stored")
+        "Derive the key from the passphrase in FILE (- prompts for it), and store only a salt")
 
 const struct command key_commands[] = {
     {.words = "key init",

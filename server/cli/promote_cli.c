@@ -65,9 +65,9 @@ static enum errc wait_for_aws(struct cli *cli, struct err *err) {
         }
         if (!has_waited) {
             print(stderr,
-                  "Waiting for the changes that %s had at %s, because AWS's lists can be five "
-                  "minutes behind.\nNo client may write to %s any more. To promote without the "
-                  "latest changes, add --at-once.\n",
+                  "Waiting for the changes that %s had at %s, because AWS can take five minutes to "
+                  "list a change.\nMake sure that no client writes to %s any more. To promote "
+                  "without the latest changes, add --at-once.\n",
                   region, since, region);
         }
         (void)poll(NULL, 0, POLL_MS);

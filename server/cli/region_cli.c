@@ -83,8 +83,8 @@ static enum errc check_our_authority(const struct cli *cli, struct err *err) {
         return code;
     }
     return err_set(err, code,
-                   "%s has another authority, with the fingerprint %s. All regions of a deployment "
-                   "must have the same authority",
+                   "%s has another authority than --ca-sha256 specifies: its CA has the "
+                   "fingerprint %s. All regions of a deployment must use the same CA",
                    cli->server.region,
                    tls_fingerprint(path, ours, err) == OK ? ours : "(unreadable)");
 }
@@ -298,8 +298,7 @@ static enum errc run_remove(struct cli *cli, struct err *err) {
 
 /* --- list --- */
 
-/* Contacts the peer from this node and returns its state. Scripts depend on the returned
- * strings. */
+/* Contacts the peer from this node and returns its state. Scripts depend on these strings. */
 static const char *probe(const struct config *config, const json_t *row) {
     static const char *const distrusts[] = {[TLS_DISTRUST_NONE] = "is another region",
                                             [TLS_DISTRUST_AUTHORITY] = "has another authority",

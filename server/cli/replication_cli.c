@@ -221,7 +221,7 @@ const struct command replication_commands[] = {
      .run = run_report},
     {.words = "replication status",
      .summary = "List the replicas that are not in sync, the worst first",
-     .description = "HAS shows the revision of the replica and the revision of its primary.",
+     .description = "The HAS column shows the replica's revision, followed by its primary's.",
      .args = ARGS(OPT_SERVER,
                   OPT(ARG_SECRET, "secret", "NAME|ARN", "Show all replicas of this secret",
                       .member = "secret"),

@@ -34,8 +34,8 @@ static enum errc run_lockouts(struct cli *cli, struct err *err) {
     }
     if (n_replicas > 0) {
         print(stdout, "\nA replica has the policy of its primary. Change the policy in the "
-                      "primary's region, or remove it after a promotion. Replicas from AWS get no "
-                      "policies if the peer's address has policies=no.\n");
+                      "primary's region, or remove it after a promotion. To stop copying policies "
+                      "from AWS, add policies=no to that peer's address.\n");
     }
     return OK;
 }

@@ -233,8 +233,7 @@ static enum errc run_history(struct cli *cli, struct err *err) {
 
 /* --- run --- */
 
-/* Prints the outcome of rotation `token`, unless later rotations have pushed it out of the
- * history. */
+/* Prints the outcome of rotation `token`, unless it has already dropped out of the history. */
 static void report_end(struct cli *cli, const json_t *page, const char *token) {
     const json_t *ended = NULL, *run;
     char age[AGE_TEXT];
@@ -254,8 +253,7 @@ static void report_end(struct cli *cli, const json_t *page, const char *token) {
     }
 }
 
-/* Waits for the rotation to end. Failures are printed at once, because retries can go on for
- * days. */
+/* Waits for the rotation to end. Prints each failure at once, because retries can take days. */
 static enum errc follow(struct cli *cli, const char *token, struct err *err) {
     AUTO(json_text_release) json_t *page = NULL;
     FILE *out = cli->is_json ? stderr : stdout;

@@ -145,8 +145,7 @@ static bool read_choice(const char *choices, const char *text, int64_t *ret_inde
     return false;
 }
 
-/* Returns NULL if `text` is valid for `arg`. Otherwise returns a description of the valid
- * values. */
+/* Returns NULL if `text` is valid for `arg`. Otherwise describes the valid values. */
 static const char *read_value(const struct arg *arg, const char *text, int64_t *ret_number) {
     uint64_t id = 0;
 

@@ -81,7 +81,9 @@ static enum errc send_local(const struct server *server, const struct op *op,
                              is_get ? NULL : body, &answer->body, &status, err);
     answer->status = status;
     return code == ERR_UNAVAILABLE
-               ? err_set(err, code, "no server runs on %s. Start the node, and try again", data)
+               ? err_set(err, code,
+                         "no server runs on the data folder %s. Start the node, and try again",
+                         data)
                : code;
 }
 
@@ -121,10 +123,11 @@ static enum errc describe_refusal(const struct server *server, const struct http
         return err_set(err, ERR_INVALID_REQUEST, "the server refused the request (HTTP status %ld)",
                        answer->status);
     }
-    return err_set(err, ERR_INVALID_REQUEST,
-                   "%s does not take administrators' requests (HTTP status %ld). Check that it is "
-                   "the API of a Redoubt node, and that [api] administrators allows them",
-                   server->endpoint, answer->status);
+    return err_set(
+        err, ERR_INVALID_REQUEST,
+        "%s does not accept administrative requests (HTTP status %ld). Check that the URL is the "
+        "API of a Redoubt node, and check the node's setting [api] administrators",
+        server->endpoint, answer->status);
 }
 
 /* *ret_status is the HTTP status, or 0 if there was no response. */

@@ -15,7 +15,7 @@ void out_json(struct cli *cli, const json_t *document);
 /* These functions stream one JSON object, so that a long list need not be held in memory. They
  * print nothing without --json. The object is closed when the command ends, even if it fails. */
 
-/* Takes `value`, such as json_boolean(code == OK). */
+/* Takes ownership of `value`. */
 void out_member(struct cli *cli, const char *name, json_t *value);
 void out_text(struct cli *cli, const char *name, const char *text);
 /* Prints the named members of `object`, if present: OUT_COPY(cli, page, "answers", "heard_ms"). */
@@ -88,7 +88,7 @@ struct pager {
     /* Called for each page before its rows are printed. It may change the page, call the server,
      * set `is_stopped`, and on the first page add members with out_member. */
     enum errc (*on_page)(struct cli *cli, struct pager *pager, json_t *page, struct err *err);
-    /* Called for each row. False leaves the row out. */
+    /* Called for each row. Returning false omits the row. */
     bool (*on_row)(struct cli *cli, struct pager *pager, const json_t *row);
     void *arg;
 
