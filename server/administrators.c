@@ -8,16 +8,16 @@
 
 #include <string.h>
 
-/* Without the setting, the account of the credentials file administers the region. If that file has
- * keys of several accounts, nobody does until the operator names the accounts. */
+/* If [api] administrators is not set, the account that owns the keys in the credentials file
+ * administers the region. If those keys belong to several accounts, no account does. */
 const char *administrators_of(const struct config *config, const struct credentials *credentials) {
     const char *usual = credentials_account(credentials);
 
     return config->administrators[0] != '\0' ? config->administrators : usual != NULL ? usual : "";
 }
 
-/* A running request may still use `admin_ops`, so a reload never clears it. Setting "-" disables
- * administration anyway, because no account matches. */
+/* A reload never clears `admin_ops`, because a running request may still use it. If `accounts`
+ * becomes "-", administration is disabled all the same, because "-" matches no account. */
 void administrators_appoint(struct service *service, const char *accounts) {
     service->administrators = accounts;
     if (strcmp(accounts, "-") != 0) {

@@ -1,4 +1,4 @@
-/* Sets up signed administration: the administering accounts, and the state that it needs. */
+/* Sets up the administrative API: the accounts that may call it, and the state of its handlers. */
 #ifndef SERVER_ADMINISTRATORS_H
 #define SERVER_ADMINISTRATORS_H
 
@@ -12,9 +12,8 @@ const char *administrators_of(const struct config *config, const struct credenti
 /* May be called while the service runs. Borrows `accounts` until the service ends. */
 void administrators_appoint(struct service *service, const char *accounts);
 
-/* ERR_NO_MEMORY. */
 MUSTCHECK enum errc administrators_open(struct service *service, struct err *err);
-/* Call this after the listeners have stopped. It is safe without administrators_open(). */
+/* Call this after the listeners have stopped. It is safe even if administrators_open never ran. */
 void administrators_close(struct service *service);
 
 #endif

@@ -77,7 +77,8 @@ void certificate_check_api(const struct config *config, struct findings *finding
     }
 }
 
-/* Returns 0 if the node has no id yet. node_identity_load alone would create an id. */
+/* Returns 0 if the node has no id yet. The id file is tested first, because node_identity_load
+ * would create a missing one. */
 static uint64_t node_id_of(const struct config *config, struct findings *findings) {
     char path[PATH_MAX];
     uint64_t id = 0;

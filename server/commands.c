@@ -111,7 +111,7 @@ const char *family_summary(const struct command_family *family) {
     return family->summary != NULL ? family->summary : command_next(family->word, NULL)->summary;
 }
 
-/* `words` ends with NULL. A command of two words is preferred: "export secrets" to "export". */
+/* `words` ends with NULL. The longer match wins: "export secrets" is preferred to "export". */
 static const struct command *find_command(char **words) {
     const struct command *found = NULL;
 
@@ -150,7 +150,7 @@ static void print_overview(FILE *out) {
     print(out, "\nRun `redoubt COMMAND --help` for a command's options and an example.\n");
 }
 
-/* Lists the commands of two words. */
+/* Lists the two-word commands whose first word is `word`. */
 static void print_verbs(FILE *out, const char *word) {
     size_t column = 0;
 
@@ -195,8 +195,9 @@ static const struct command_family *find_family(const char *word) {
     return family;
 }
 
-/* Suggests a command of `family`. Without a family, it suggests a similar first word, or else a
- * command with a similar second word: "region promote" for "promote". Returns NULL if none fits. */
+/* Returns the command that the mistyped `word` most resembles, or NULL. With a `family`, only its
+ * commands are candidates. Without one, all first and second words are candidates, so that
+ * "promote" yields "region promote". */
 static const char *suggest(const struct command_family *family, const char *word) {
     struct suggestion suggestion = {.word = word};
     const char *best = NULL;
@@ -240,7 +241,8 @@ static bool has_help_option(char **words) {
     return false;
 }
 
-/* The words name no command. Help that was not requested goes to standard error. */
+/* Handles arguments that name no command, by reporting a typo or printing help. The help goes to
+ * standard error unless the user asked for it. */
 static int explain(char **words, bool wants_help) {
     const struct command_family *family = words[0] != NULL ? find_family(words[0]) : NULL;
     const char *unknown = words[family != NULL ? 1 : 0];

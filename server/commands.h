@@ -1,7 +1,7 @@
 /* All commands of the program, grouped into families by their first word.
  *
- * A first word is a command ("server"), a family ("node") or both ("export"). The iterators leave
- * out hidden commands. They start with NULL and end with NULL. */
+ * A first word is a command ("server"), a family ("node") or both ("export"). The *_next iterators
+ * skip hidden commands. Pass NULL to get the first item; they return NULL after the last. */
 #ifndef SERVER_COMMANDS_H
 #define SERVER_COMMANDS_H
 
@@ -9,8 +9,8 @@
 
 struct command_family {
     const char *word;
-    const char *section; /* its heading in the help; NULL puts it into the line "More" */
-    const char *summary; /* NULL for a single command, which has its own */
+    const char *section; /* its heading in `redoubt --help`; NULL lists it under "More" */
+    const char *summary; /* NULL if the family is one command, whose summary is used */
 };
 
 const struct command_family *family_next(const struct command_family *after);

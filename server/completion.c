@@ -8,7 +8,7 @@ enum { SCRIPT_MAX = 1024 * 1024 };
 
 #define HELP_SUMMARY "Show the help of a command"
 
-/* Writes text that stands between single quotes. `quote` is the shell's escape for such a quote. */
+/* Writes `text` for use inside single quotes, replacing each single quote with `quote`. */
 static void put_quoted(struct buf *out, const char *text, const char *quote) {
     for (; *text != '\0'; text++) {
         if (*text == '\'') {
@@ -19,13 +19,14 @@ static void put_quoted(struct buf *out, const char *text, const char *quote) {
     }
 }
 
-/* The values that a shell offers for an argument. */
+/* The completion candidates for one argument. */
 struct offer {
     bool has_files, has_folders;
     char choices[HELP_TEXT]; /* separated by spaces */
 };
 
-/* A placeholder such as "1|3|5" or "aws|URL" offers its words in lower case. */
+/* If the placeholder lists alternatives, as in "1|3|5" or "aws|URL", the literal ones become
+ * candidates. An upper-case word such as "URL" is not a literal. */
 static void add_offer(struct offer *offer, const struct arg *arg) {
     const bool has_choices = arg->kind != ARG_SWITCH && strchr(arg->placeholder, '|') != NULL;
 
@@ -60,7 +61,7 @@ static struct offer operands_offer(const struct command *command) {
     return offer;
 }
 
-/* Iterates over the options that the help shows. It starts and ends with NULL. */
+/* Returns the visible option that follows `after` (the first if `after` is NULL), or NULL. */
 static const struct arg *option_next(const struct command *command, const struct arg *after) {
     const struct arg *arg = after != NULL ? after + 1 : args_of(command);
 

@@ -1,7 +1,8 @@
-/* `redoubt config`. The check reads a configuration, and the files that it names, as a start does.
+/* `redoubt config`. `config check` reads a configuration, and the files that it names, as the
+ * server does at startup.
  *
- * The check listens nowhere, writes nothing and leaves the store closed, so it can run beside a
- * server. If root runs it, the process first switches to the owner of the data folder. */
+ * The check opens no port, writes no local file and does not open the store, so it can run beside a
+ * server. If root runs the check, the process first switches to the owner of the data folder. */
 #include "api/access/web_identity.h"
 #include "audit/sinks.h"
 #include "backup/target/target.h"
@@ -42,7 +43,7 @@ static enum errc check_access(const char *path, int mode, struct err *err) {
                : err_set(err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
 }
 
-/* The server creates a file or folder that is missing, but not the folder above it. */
+/* The server creates `path` if it is missing, so in that case the parent must be writable. */
 static enum errc check_writable(const char *path, struct err *err) {
     char copy[CONFIG_TEXT];
 
@@ -53,7 +54,8 @@ static enum errc check_writable(const char *path, struct err *err) {
     return check_access(dirname(copy), W_OK | X_OK, err);
 }
 
-/* Systemd provides a service's credentials only while the service runs. */
+/* Returns true, with a warning, if `place` is a systemd credential that this process cannot read.
+ * Systemd provides credentials only to the running service. */
 static bool is_left_to_systemd(struct findings *findings, const char *setting, const char *place) {
     static const char folder[] = "/run/credentials/", named[] = "credential:";
     const bool is_absent =
@@ -176,9 +178,9 @@ static void check_audit(const struct config *config, struct findings *findings) 
     }
 }
 
-/* Returns the file with the bucket's key, or NULL if only the running service has the key. In that
- * case a dummy key is set, so that the target's URL can still be checked. The caller's default AWS
- * profile is not used, because the server may have another one. */
+/* Returns the credentials file for the backup bucket, or NULL if this process has no access key for
+ * it. In that case a dummy key is put into the environment, so that the target's URL can still be
+ * validated. The user's default AWS profile is ignored, because the server's may differ. */
 static const char *bucket_key_file(const struct config *config, struct findings *findings) {
     if (strncmp(config->backup_target, "s3://", strlen("s3://")) != 0) {
         return config->backup_credentials;
@@ -229,7 +231,8 @@ static void check_recovery_key(const struct config *config, struct findings *fin
     }
 }
 
-/* Peers that are AWS Secrets Manager name files in their addresses. */
+/* The address of an AWS Secrets Manager peer may name credentials and CA files. Checks that they
+ * are readable. */
 static void check_peers(const struct config *config, struct findings *findings) {
     for (size_t i = 0; i < config->n_peers; i++) {
         char setting[LIMIT_REGION_NAME + 16];

@@ -7,12 +7,13 @@
 enum {
     API_MIN = 16,   /* the fewest useful API connections per worker */
     PEER_SHARE = 4, /* the peer listener gets a quarter of a worker's connections */
-    /* The admin and metrics listeners each get 1/64 of the limit, but 4 to 16 per worker. */
+    /* The admin and metrics listeners each get 1/64 of the open-file limit, clamped to between 4
+     * and 16 connections per worker. */
     OTHERS_SHARE = 64,
     OTHERS_MIN = 4,
     OTHERS_MAX = 16,
-    REGIONS_MIN = 3, /* leaves room for regions that are added at run time */
-    /* An SDK keeps about ten connections, so fewer than this cannot serve a hundred clients. */
+    REGIONS_MIN = 3, /* budget for at least this many peers, as more can be added at run time */
+    /* Warn below this many API connections. That is about 100 SDK clients with ten each. */
     CLIENTS_USEFUL = 1000,
 };
 

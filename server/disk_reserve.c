@@ -17,12 +17,12 @@
 
 enum {
     PIECES = 8,
-    START_PIECES = 2, /* the last pieces are released only at startup */
+    START_PIECES = 2, /* this many pieces (reserve files) are kept for the next startup */
     POLL_MS = 250,
     RETRY_MS = 10 * 1000,    /* delay after a failed allocation */
     BLOCK = 64 * 1024,       /* the size of a piece is a multiple of this */
     STAT_BLOCK = 512,        /* the unit of st_blocks */
-    AUDIT_LOW = 1024 * 1024, /* the audit file's preallocated space is low below this */
+    AUDIT_LOW = 1024 * 1024, /* the audit file needs space if less than this is preallocated */
     /* At startup, RocksDB flushes up to 64 MiB of write-ahead log and allocates a new log. */
     START_BYTES = 128 * 1024 * 1024,
     /* The store and the audit trail preallocate about this much at their first writes. During the
@@ -50,7 +50,7 @@ static uint64_t piece_bytes(const struct disk_reserve *reserve, unsigned number)
     if (!piece_path(reserve, number, path) || lstat(path, &file) != 0) {
         return 0;
     }
-    /* ZFS counts the blocks of written data only seconds later. */
+    /* Use the file's size if it is larger, because ZFS updates st_blocks seconds after a write. */
     allocated = (uint64_t)file.st_blocks * STAT_BLOCK;
     return allocated > (uint64_t)file.st_size ? allocated : (uint64_t)file.st_size;
 }
@@ -79,7 +79,8 @@ static unsigned count_pieces(struct disk_reserve *reserve) {
     return held;
 }
 
-/* For file systems that cannot allocate without writing. Random bytes do not compress. */
+/* The fallback if fallocate reserves no space. The bytes are random, so that a compressing file
+ * system cannot shrink them. */
 static bool write_random(int fd, uint64_t size) {
     uint8_t block[BLOCK];
     bool is_done = true;
@@ -91,7 +92,8 @@ static bool write_random(int fd, uint64_t size) {
     return is_done;
 }
 
-/* The file's length stays 0, so a copy of the data folder does not grow. Returns 0 or an errno. */
+/* FALLOC_FL_KEEP_SIZE leaves the file's length at 0, so that copies of the data folder do not
+ * include the reserve. Returns 0 or an errno. */
 static int add_piece(const struct disk_reserve *reserve, unsigned number) {
     char path[PATH_MAX], folder[PATH_MAX];
     int fd, error = 0;
@@ -116,7 +118,7 @@ static int add_piece(const struct disk_reserve *reserve, unsigned number) {
     return error;
 }
 
-/* Adds pieces up to `wanted`, while `keep_free` bytes stay free. Returns 0 or an errno. */
+/* Adds pieces until `wanted` exist, but leaves `keep_free` bytes free. Returns 0 or an errno. */
 static int grow(struct disk_reserve *reserve, unsigned wanted, uint64_t keep_free) {
     unsigned held = count_pieces(reserve);
     int error = 0;
@@ -162,9 +164,9 @@ bool disk_reserve_has_spare(void *arg) {
     return atomic_load(&reserve->held) > START_PIECES;
 }
 
-/* While less than 1.5 pieces would stay free, each write releases a piece, so that the store can
- * also flush its tables. An entry is written twice, to the log and to the state, and a large entry
- * may need several pieces. */
+/* Makes room for a log entry of `bytes`. The entry needs twice its size, because it is written to
+ * the log and to the state. If less than 1.5 pieces would then remain free for the store's flushes,
+ * one piece is released. More are released if the entry itself still does not fit. */
 void disk_reserve_spend(void *arg, uint64_t bytes) {
     struct disk_reserve *reserve = arg;
     const uint64_t free_bytes = disk_free_bytes(reserve->data);
@@ -180,7 +182,8 @@ void disk_reserve_spend(void *arg, uint64_t bytes) {
     CHECK(pthread_mutex_unlock(&reserve->lock) == 0);
 }
 
-/* The node accepts writes again at 125 % of the threshold, so refilling leaves 150 % free. */
+/* A node that ran low on space accepts writes again once 125% of the threshold is free. Refilling
+ * leaves 150% free, so that it never keeps the node from accepting writes. */
 static int refill(struct disk_reserve *reserve) {
     const bool is_settled = world_mono_ms(world_system()) >= reserve->started_ms + SETTLE_MS;
     const uint64_t keep_free = reserve->threshold / 2 * 3;
@@ -237,7 +240,8 @@ void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t 
 void disk_reserve_start(struct disk_reserve *reserve) {
     metric_set(METRIC_DISK_HELD_TARGET, (int64_t)disk_reserve_size(reserve));
     reserve->started_ms = world_mono_ms(world_system());
-    /* Reallocate the space that startup did not use, so that the next startup has it too. */
+    /* Recreate the pieces that disk_reserve_open deleted, as far as they fit, for the next
+     * startup. */
     (void)grow(reserve, reserve->held_at_start, reserve->piece / 2);
     if (reserve->piece > 0) {
         (void)refill(reserve); /* poll_disk retries and logs a failure */

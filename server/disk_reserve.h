@@ -12,7 +12,7 @@
 
 #include "base/ticker.h"
 
-/* Public only so that it can be embedded. */
+/* The members are private. The struct is declared here so that it can be embedded. */
 struct disk_reserve {
     const char *data;       /* NULL until disk_reserve_open */
     uint64_t threshold;     /* `[node] disk_reserve_mib`, in bytes */

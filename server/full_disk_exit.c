@@ -15,7 +15,7 @@ enum { RESTART_PAUSE_MS = 1000 }; /* minimum time between two starts */
 
 static char **arguments;
 static uint64_t started_ms;
-static int parent_signal; /* `redoubt dev` uses it to stop its nodes when it exits */
+static int parent_signal; /* the PR_SET_PDEATHSIG signal, which `redoubt dev` sets for its nodes */
 static atomic_int exit_status;
 
 /* The handlers use _exit: exit would run RocksDB's destructors while its threads still run. */
@@ -38,9 +38,10 @@ static void restart_server(const struct err *err) {
     if (ran_ms < RESTART_PAUSE_MS) {
         (void)usleep((useconds_t)(RESTART_PAUSE_MS - ran_ms) * 1000);
     }
-    /* The new program must inherit neither the ports nor the lock of the store. */
+    /* The re-executed server must not inherit the listening sockets or the store's lock. */
     (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-    /* The parent-death signal is set per thread, and only the main thread has inherited it. */
+    /* The parent-death signal is a per-thread attribute, and this may not be the main thread. Set
+     * it again so that it survives the exec. */
     (void)prctl(PR_SET_PDEATHSIG, parent_signal);
     if (program != NULL) {
         (void)execv(program, arguments);

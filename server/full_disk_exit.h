@@ -3,7 +3,8 @@
 #ifndef SERVER_FULL_DISK_EXIT_H
 #define SERVER_FULL_DISK_EXIT_H
 
-/* For every command: the process prints the reason and exits with status 1. Keeps `argv`. */
+/* Installs the default handler, which prints the reason and exits with status 1. `argv` must stay
+ * valid, because a restart uses it. */
 void full_disk_exit_init(char **argv);
 /* For a server that is starting or stopping: the process logs the reason and exits with `status`.
  */

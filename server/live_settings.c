@@ -24,7 +24,7 @@ static bool has_texts(const struct generation *generation, const struct config *
            strcmp(generation->administrators, administrators) == 0;
 }
 
-/* Takes `credentials` if it succeeds. */
+/* Takes ownership of `credentials` on success. */
 static enum errc add_generation(struct live_settings *live, const struct config *config,
                                 struct credentials *credentials, struct err *err) {
     struct generation *made;

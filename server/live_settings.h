@@ -9,8 +9,9 @@
 #include "api/request.h"
 #include "server/config/config.h"
 
-/* Each reload that changes the credentials, the administrators or the peer files' paths allocates a
- * generation, typically 20 KiB. The manual in config/reference.c repeats this limit. */
+/* The maximum number of generations. A generation is a copy of the credentials, the administrators
+ * and the [peer] certificate paths, typically 20 KiB. Each reload that changes one of them
+ * allocates a new generation. The manual in config/reference.c repeats this limit. */
 enum { LIVE_GENERATIONS = 1000 };
 
 struct generation;

@@ -1,5 +1,5 @@
-/* Creates the subsystems that talk to other regions: the peer client, the shipper, and the workers
- * for regions of AWS Secrets Manager. Main thread. */
+/* Creates the subsystems that talk to other regions: the peer client, the replication sender
+ * (`shipper`), and the workers for regions of AWS Secrets Manager. Main thread. */
 #ifndef SERVER_OTHER_REGIONS_H
 #define SERVER_OTHER_REGIONS_H
 
@@ -9,8 +9,9 @@
 #include "transfer/region/cloud_regions.h"
 
 struct other_regions {
-    _Atomic uint64_t client_calls; /* the service increments it; the shipper reads it */
-    struct shipper *shipper;       /* owned */
+    /* a request counter, which the shipper reads to gauge the load */
+    _Atomic uint64_t client_calls;
+    struct shipper *shipper; /* owned */
     struct cloud_regions *clouds;
 };
 

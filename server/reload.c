@@ -23,7 +23,7 @@ static struct config *read_again(const char *path, struct findings *findings) {
     struct config *wanted;
     struct stat st;
 
-    /* A pipe was drained at startup, and opening it again could block forever. */
+    /* If the file is a pipe, startup has drained it, and opening it again could block forever. */
     if (stat(path, &st) == 0 && !S_ISREG(st.st_mode)) {
         findings_error(findings, "%s is not a regular file and cannot be read again", path);
         return NULL;
@@ -133,7 +133,7 @@ void reload_configuration(struct parts *parts) {
         config_free(wanted);
         return;
     }
-    /* The reload itself is logged at the more verbose of the old and the new level. */
+    /* Log the reload's own events at the old or the new log level, whichever is more verbose. */
     if (level_of(wanted) < level_of(parts->config)) {
         log_set_level(level_of(wanted));
     }

@@ -98,7 +98,7 @@ static bool is_example(const char *line) {
     return strncmp(line, indent, strlen(indent)) == 0;
 }
 
-/* Returns what follows the example. */
+/* Writes the indented example at the start of `text`, and returns the text after it. */
 static const char *put_example(struct buf *out, const char *text) {
     buf_append_str(out, ".RS 4\n.nf\n");
     while (is_example(text)) {
@@ -132,7 +132,6 @@ void roff_item(struct buf *out, const char *tag, const char *text) {
     put_filled(out, text);
 }
 
-/* Writes one word of a synopsis. */
 static void put_argument(struct buf *out, const char *word, size_t len) {
     for (size_t at = 0, n; at < len; at += n) {
         const bool is_option = strncmp(word + at, "--", 2) == 0;

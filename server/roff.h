@@ -1,23 +1,22 @@
-/* Writes man pages in the man(7) macros. All text is escaped, so it cannot become a roff request.
- * Pure. */
+/* Writes man pages with the man(7) macros. All text is escaped, so it cannot become a roff request.
+ * The functions only append to `out`. */
 #ifndef SERVER_ROFF_H
 #define SERVER_ROFF_H
 
 #include "base/buf.h"
 
-/* The title line and the section NAME. `date` is YYYY-MM-DD. */
+/* Writes the title line and the NAME section. `date` is YYYY-MM-DD. */
 void roff_begin(struct buf *out, const char *name, int section, const char *date,
                 const char *summary);
-/* A section's heading, in capitals. */
 void roff_heading(struct buf *out, const char *title);
 void roff_subheading(struct buf *out, const char *title);
-/* Running text, which ends its line. `Code` becomes bold. */
+/* Writes wrapped text and a final newline. Text in backticks is set in bold. */
 void roff_text(struct buf *out, const char *text);
-/* Paragraphs and examples, as in struct reference_chapter. Call this directly after a heading. */
+/* Writes text in the format of struct reference_chapter. Call this directly after a heading. */
 void roff_paragraphs(struct buf *out, const char *text);
-/* An indented item: `tag` is one line. Both texts may contain `code`. */
+/* Writes an indented list item. `tag` must be one line. Both texts may use backticks. */
 void roff_item(struct buf *out, const char *tag, const char *text);
-/* "redoubt WORDS ARGUMENTS" with a hanging indent: options are bold, placeholders italic. */
+/* Writes "redoubt WORDS ARGUMENTS", with options in bold and placeholders in italics. */
 void roff_synopsis(struct buf *out, const char *words, const char *arguments);
 
 #endif

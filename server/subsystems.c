@@ -55,7 +55,6 @@ static enum errc made(const void *part, struct err *err) {
     return part != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
-/* Returns NULL for a setting that is not set. */
 static const char *given(const char *text) {
     return text[0] != '\0' ? text : NULL;
 }
@@ -172,8 +171,8 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     return code == OK ? other_regions_open(service, parts->config, &parts->others, err) : code;
 }
 
-/* Also frees the objects of later subsystems, because HTTP workers may use the node and the peer
- * client until the listeners are closed. */
+/* Also frees objects that later subsystems created. They cannot be freed earlier, because HTTP
+ * workers may use the node and the peer client until the listeners are closed. */
 static void free_service(struct parts *parts) {
     struct service *service = &parts->service;
 
@@ -296,7 +295,8 @@ static bool may_lead(void *arg) {
     return service->trail == NULL || trail_is_working(service->trail);
 }
 
-/* Runs on the Raft thread when an outbox has new entries, or a cross-account copy is stale. */
+/* Runs on the Raft thread when changes are queued for replication to `region`, or when a
+ * cross-account copy is stale (`region` is COPIES). NULL stands for all of them. */
 static void on_dirty(void *arg, const char *region) {
     struct parts *parts = arg;
 
@@ -543,8 +543,8 @@ static void drain(struct parts *parts) {
     http_server_drain(parts->http, SERVER_GRACE_MS);
 }
 
-/* A subsystem may use the subsystems above it, and is stopped before them. Its `stop` is also
- * called if its `start` failed halfway. */
+/* Subsystems start in this order and stop in reverse, so each may use those listed before it.
+ * `stop` is also called for a subsystem whose `start` failed halfway. */
 static const struct subsystem {
     enum errc (*start)(struct parts *parts, struct err *err);
     void (*stop)(struct parts *parts);
@@ -597,7 +597,7 @@ void subsystems_stop(struct parts *parts, size_t n) {
     backup_manager_stop(parts->service.backups);
     web_identities_stop(&parts->web_identities);
     root_key_manager_stop(parts->service.manager);
-    functions_stop(parts->service.functions); /* requests may be waiting for its calls */
+    functions_stop(parts->service.functions); /* requests may be blocked on a rotation function */
     while (n > 0) {
         subsystems[--n].stop(parts);
     }

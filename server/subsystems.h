@@ -41,7 +41,7 @@ struct parts {
 /* Borrows the last three arguments. `faults` may be NULL. `parts` must not move afterwards. */
 void subsystems_init(struct parts *parts, struct config *config, struct link_faults *faults,
                      struct root_key_cache *root_key_cache);
-/* Returns the number of subsystems to pass to subsystems_stop, even after a failure. */
+/* Returns how many subsystems need stopping. Pass that to subsystems_stop, even after a failure. */
 size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *err);
 void subsystems_stop(struct parts *parts, size_t n);
 

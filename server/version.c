@@ -1,4 +1,3 @@
-/* `redoubt version`. */
 #include "api/libraries.h"
 #include "base/print.h"
 #include "cluster/libraries.h"

@@ -3,8 +3,8 @@
 #include "base/limits.h"
 #include "base/world.h"
 
-/* Providers rotate their keys, and usually publish a new key before they use it. If they do not,
- * the first token with an unknown key id triggers an immediate refresh. */
+/* Refreshes the providers' signing keys periodically, because providers rotate them. A token with
+ * an unknown key id also wakes this thread, in case a key is used before the next refresh. */
 static uint64_t refresh_keys(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());
@@ -21,7 +21,8 @@ static void on_keys_wanted(void *refresh) {
     ticker_wake(refresh);
 }
 
-/* Providers that API users create have their own thread, so they cannot delay the others. */
+/* Providers that were created through IAM are refreshed on a separate thread, so that a slow one
+ * cannot delay the providers of [identity] web_providers. */
 static uint64_t refresh_issuers(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());

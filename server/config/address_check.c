@@ -108,7 +108,8 @@ static void check_listeners(const struct config *config, struct findings *findin
     }
 }
 
-/* The server starts with a wildcard address, but other nodes that dial it reach themselves. */
+/* A wildcard such as 0.0.0.0 is valid for listening but not as the advertised address: a node that
+ * dials it connects to itself. */
 static void check_advertised(const char *section, const char *address, const char *listen,
                              struct findings *findings) {
     const char *advertised = address[0] != '\0' ? address : listen;

@@ -119,8 +119,9 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     if (loading->seen[setting - settings_table]) {
         return refuse(err, section, key, "is given twice");
     }
-    /* name_missing reports all empty required settings together. Most other empty values are
-     * refused as mistakes: an empty tls_client_ca must not admit every client. */
+    /* An empty required setting is accepted here, because name_missing reports it later. An empty
+     * optional setting is refused unless conf.def marks it with "~". Otherwise an accidentally
+     * empty tls_client_ca would admit every client. */
     if (given->value[0] == '\0' && setting->type->needs_text) {
         return setting_is_required(setting) || strcmp(setting->initial, "~") == 0
                    ? OK
@@ -164,7 +165,8 @@ bool host_is_loopback(const char *host) {
     return inet_pton(AF_INET, host, &v4) == 1 && ntohl(v4.s_addr) >> 24 == 127;
 }
 
-/* Takes "host:port". Host names other than localhost do not count: they may resolve to anything. */
+/* `address` is "host:port". The only host name accepted as loopback is "localhost", because other
+ * names may resolve to any address. */
 static bool address_is_loopback(const char *address) {
     const char *colon = strrchr(address, ':');
     char host[sizeof("255.255.255.255")];
@@ -176,7 +178,7 @@ static bool address_is_loopback(const char *address) {
     return host_is_loopback(host);
 }
 
-/* Without TLS the API sends secrets in plaintext, so other addresses need an explicit opt-in. */
+/* Without TLS the API sends secrets in plaintext, so a non-loopback address needs allow_plain. */
 static enum errc check_api_listener(const struct config *config, struct err *err) {
     bool is_loopback = address_is_loopback(config->api_listen);
 

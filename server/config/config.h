@@ -34,12 +34,13 @@ struct config {
     size_t n_peers;
 };
 
-/* Returns owned (config_free). */
+/* The caller frees *ret with config_free. */
 MUSTCHECK enum errc config_load(const char *path, struct config **ret, struct err *err);
 
 typedef void config_problem_cb(void *arg, const struct err *problem);
-/* Reads as much of the file as possible and reports every problem. An invalid setting keeps its
- * default, but a server must not run with it. Returns owned, or NULL if the file is unreadable. */
+/* Reads as much of the file as possible and reports every problem to `problem_cb`. An invalid
+ * setting keeps its default, so a server must not use the result if a problem was reported. The
+ * caller owns the result, which is NULL if the file is unreadable. */
 struct config *config_read(const char *path, config_problem_cb *problem_cb, void *arg);
 /* A config_problem_cb that stores the first problem in `first`, a struct err that starts as OK. */
 void config_keep_first(void *first, const struct err *problem);

@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-enum { FINDINGS_SHOWN = 50 }; /* more problems suggest that it is the wrong file */
+enum { FINDINGS_SHOWN = 50 }; /* more problems than this suggest a wrong file */
 
 struct findings {
     void (*show_cb)(bool is_error, const char *text);

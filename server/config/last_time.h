@@ -1,8 +1,9 @@
-/* Stores the last region time that this node knew in a file of the data folder.
+/* Saves the latest known reading of the region's clock in a file in the data folder.
  *
- * A server trusts its clock at startup. If all clocks of a region are wrongly days ahead, the
+ * A server trusts its clock at startup. If all clocks of a region were wrongly days ahead, the
  * background jobs would permanently delete secrets too early. The jobs therefore compare the clock
- * with this file, and warn and wait after a large jump. Any thread, one at a time. */
+ * with the saved time, and after a large jump they log a warning and wait. Any thread may call
+ * these functions, but not concurrently. */
 #ifndef SERVER_CONFIG_LAST_TIME_H
 #define SERVER_CONFIG_LAST_TIME_H
 

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* This file has one line: "ACCOUNT PATH". ACCOUNT is "-" if the keys are for several accounts. */
+/* The name of a file in the data folder with one line, "ACCOUNT PATH": the account and the path of
+ * the credentials file. ACCOUNT is "-" if that file has keys of several accounts. */
 #define NOTE "root-account"
 
 enum { NOTE_MAX = LIMIT_ACCOUNT + PATH_MAX + CONFIG_TEXT + 4 };
@@ -39,7 +40,8 @@ static bool read_note(const char *data, struct note *ret) {
     return blank != NULL;
 }
 
-/* Resolves only the folder, so that the result is the same after the file has been deleted. */
+/* Applies realpath only to the parent folder, so that the result stays the same after the file has
+ * been deleted. */
 static void absolute_path(const char *path, struct note *out) {
     const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
     char folder[CONFIG_TEXT + 1], resolved[PATH_MAX];

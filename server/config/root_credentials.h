@@ -10,9 +10,10 @@
 #include "crypto/sigv4/credentials.h"
 #include "server/config/config.h"
 
-/* Returns owned. Without a file, the credentials have no keys, and credentials_account returns the
- * recorded account, or else the only account in [api] administrators. Fails with
- * ERR_INVALID_PARAMETER if all three sources are missing, or with an error of credentials_load. */
+/* The caller owns *ret. Without a credentials file, *ret has no keys, and its account is the one
+ * recorded in the data folder, or else the only one in [api] administrators. Fails with
+ * ERR_INVALID_PARAMETER if there is no file, no recorded account and no such setting. Errors of
+ * credentials_load are passed on. */
 MUSTCHECK enum errc root_credentials_load(const struct config *config, struct credentials **ret,
                                           struct err *err);
 /* Records the account and path in the data folder, if the credentials have keys. Error: ERR_IO. */

@@ -21,8 +21,8 @@ static bool find_owner(const char *data, struct stat *ret) {
     return data[0] != '\0' && (stat(data, ret) == 0 || stat(dirname(copy), ret) == 0);
 }
 
-/* A server that runs rotation programs gets these capabilities from its systemd unit
- * (packaging/programs.conf). They give no file access, and child programs do not inherit them. */
+/* Drops all capabilities except those that packaging/programs.conf grants to a server that runs
+ * rotation programs. These give no file access, and child programs do not inherit them. */
 static void keep_capabilities_for_programs(void) {
     const uint32_t wanted = 1U << CAP_SETUID | 1U << CAP_SETGID | 1U << CAP_KILL;
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};

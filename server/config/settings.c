@@ -50,8 +50,8 @@ static const char *read_text(struct reading *reading, const struct setting *sett
     return copy(out, given->value);
 }
 
-/* Entries are separated by ";". The INI parser takes " ;" for a comment, so those entries are
- * restored from the whole line. */
+/* Members are separated by ";", but the INI parser treats " ;" as the start of a comment. Members
+ * that the parser cut off in this way are recovered from `given->whole`. */
 static const char *read_members(struct reading *reading, const struct setting *setting,
                                 const struct ini_setting *given, void *out) {
     char *text = out;
@@ -267,7 +267,7 @@ const struct setting settings_table[] = {
 #include "server/config/conf.def"
 #undef T
 #undef B
-/* The description of a rate in the reference, by service. */
+/* The description of each [throttle] setting, selected by the service column of throttle.def. */
 #define RATE_OF_SECRETSMANAGER(...) #__VA_ARGS__ "."
 #define RATE_OF_STS(all)            "All operations of STS."
 #define RATE_OF_IAM(all)            "All operations of IAM."
@@ -433,7 +433,7 @@ static size_t typos(const char *typed, const char *name) {
     return cost[n][m];
 }
 
-/* Matches a name without its first or last words, such as "cert" for "tls_cert". */
+/* Returns whether `typed` is a leading or trailing part of `name`, as "cert" is of "tls_cert". */
 static bool is_part_of(const char *typed, const char *name) {
     const size_t n = strlen(typed), m = strlen(name);
 

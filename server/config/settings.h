@@ -13,7 +13,7 @@ struct setting;
 
 struct reading {
     const char *path; /* the configuration file */
-    char why[128];    /* buffer for an error message that a reader formats */
+    char why[128];    /* buffer in which a `read` function may format its error */
 };
 
 struct setting_type {
@@ -65,7 +65,7 @@ const char *setting_read(const struct setting *setting, struct reading *reading,
 void setting_set_default(const struct setting *setting, struct config *config);
 void setting_copy(const struct setting *setting, const struct config *from, struct config *to);
 
-/* A reload ignores an unchanged setting, applies the new value, or leaves it for a restart. */
+/* The effect of a reload on a setting: it is unchanged, is applied now, or needs a restart. */
 enum setting_verdict { SETTING_SAME, SETTING_TAKEN, SETTING_WAITS };
 enum setting_verdict setting_compare(const struct setting *setting, const struct config *running,
                                      const struct config *wanted);

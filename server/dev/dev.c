@@ -56,7 +56,7 @@ enum errc dev_write_file(const char *path, dev_print_fn *write_to, const struct 
 
 /* ---- the announcement ---- */
 
-/* Nodes that were killed or paused on purpose do not count. */
+/* Ignores nodes that `redoubt fault` has killed or paused. */
 static bool all_nodes_serve(const struct dev *dev) {
     for (size_t i = 0; i < dev->n_all; i++) {
         const struct dev_node *node = &dev->all[i];
@@ -69,7 +69,7 @@ static bool all_nodes_serve(const struct dev *dev) {
     return true;
 }
 
-/* A link signs in whoever reads it, so it is shown only on a terminal and never reaches a log. */
+/* Anybody who has the console link can sign in with it, so it is printed only to a terminal. */
 static void print_console(const struct dev *dev) {
     const struct dev_node *node = &dev->all[0];
     AUTO(server_close) struct server server = {.config = NULL};
@@ -180,8 +180,9 @@ static unsigned find_taken_port(const struct dev *dev) {
     return 0;
 }
 
-/* Another program on one of the ports would answer the health checks, and its address would be
- * announced with our access key. The wait lets the nodes of a killed dev process exit. */
+/* If another program held one of the ports, it could answer our health checks, and users would be
+ * told to send signed requests to it. A busy port is retried for DEV_STOP_MS, because the nodes of
+ * a killed `redoubt dev` may still be exiting. */
 static enum errc check_ports(const struct dev *dev, struct err *err) {
     uint64_t deadline = dev_now_ms() + DEV_STOP_MS;
     unsigned taken = find_taken_port(dev);

@@ -201,8 +201,8 @@ static void put_peer(struct page *page, const struct dev *dev, const struct dev_
     put(page, "key", "node.key");
 }
 
-/* Lists the nodes' current addresses. The Raft configuration has those of the previous start, and
- * cannot be changed until the nodes reach each other. */
+/* Writes [raft] members with the nodes' current addresses. The stored Raft configuration still has
+ * the addresses of the previous start, and Raft cannot update it until the nodes are connected. */
 static void print_members(FILE *out, const struct dev *dev, const struct dev_region *region) {
     (void)fprintf(out, "members = ");
     for (size_t i = 0; i < dev->n_nodes; i++) {

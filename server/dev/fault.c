@@ -35,7 +35,7 @@ static bool exchange(int fd, const char *line, char *answer, size_t size) {
     return got == 0 && strlen(answer) == len && len > 3 && answer[len - 1] == '\n';
 }
 
-/* Reads "NODE STATE PID URL HOST:PORT", and asks a running node for its role. */
+/* Parses "NODE STATE PID URL HOST:PORT". If the node is running, also queries its Raft role. */
 static json_t *read_node(char *line) {
     AUTO(json_text_release) json_t *health = NULL;
     char *fields[5];
@@ -58,14 +58,14 @@ static json_t *read_node(char *line) {
     return node;
 }
 
-/* Reads "us-east-1 <-> eu-west-1: cut". */
+/* Parses a line such as "us-east-1 <-> eu-west-1: cut". */
 static json_t *read_link(char *line) {
     const char *ends = strsep(&line, ":");
 
     return MEMBERS("link", ends, "fault", line != NULL ? line + strspn(line, " ") : NULL);
 }
 
-/* The lines of the nodes come before the lines of the links. */
+/* `lines` is the response to "list", which has the nodes first and then the links. */
 static void print_list(struct cli *cli, char *lines) {
     static const char link[] = "link ";
     struct pager nodes = {.list = "nodes",

@@ -24,8 +24,9 @@
 #define FAULT_SOCKET_VARIABLE "REDOUBT_DEV_SOCKET" /* gives the nodes the socket's path */
 enum { FAULT_LINE = 256 };
 
-/* Sends `line`, which ends with a newline, to the dev process of this data folder. `answer` gets
- * the response without its "ok " and its last newline. A "no" becomes ERR_INVALID_REQUEST. */
+/* Sends `line`, which ends with a newline, to the `redoubt dev` that uses `folder`. `answer`
+ * receives the response without the leading "ok " and the final newline. A response that starts
+ * with "no" is returned as ERR_INVALID_REQUEST. */
 MUSTCHECK enum errc fault_ask(const char *folder, const char *line, char *answer, size_t size,
                               struct err *err);
 

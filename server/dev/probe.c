@@ -48,7 +48,7 @@ bool probe_port_is_free(const char *host, unsigned port) {
     }
     fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd >= 0) {
-        /* Servers bind with SO_REUSEADDR, so a closed connection is not in their way. */
+        /* Bind as the servers do, so that a connection in TIME_WAIT does not make the port busy. */
         (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
         is_free = bind(fd, found->ai_addr, found->ai_addrlen) == 0;
         (void)close(fd);

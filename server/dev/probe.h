@@ -6,8 +6,8 @@
 
 enum { PROBE_MS = 500 };
 
-/* Whether GET /health at a node's metrics listener returns 200. `ret` may be NULL. Otherwise it
- * gets the owned response, even of a node that is not ready, or NULL if there was none. */
+/* Returns whether GET /health at a node's metrics listener returns 200. Unless `ret` is NULL, *ret
+ * receives the response body whatever the status, or NULL if there is none. The caller owns it. */
 bool probe_health(const char *host, unsigned port, json_t **ret);
 
 /* Whether a server could listen on this local address now. */

@@ -123,7 +123,7 @@ enum errc join_fetch_ca(const char *address, const char *region, const char *fin
     return code;
 }
 
-/* Downloads the CA certificate if the node has none. An existing file must have the fingerprint. */
+/* Downloads the CA certificate if the node has none. An existing one must match `ca_sha256`. */
 static enum errc ensure_ca(const struct config *config, const struct join_options *options,
                            struct err *err) {
     char fingerprint[65];
@@ -283,8 +283,7 @@ enum errc join_region(const struct local_node *node, const struct join_options *
     }
     code = code == OK ? local_node_open_store(node, &engine, err) : code;
     code = code == OK ? node_has_beginning(engine, &has_beginning, err) : code;
-    /* This call accepts a store that is already waiting to join, and refuses any other used store.
-     */
+    /* An initialized store is refused, unless an earlier attempt left it waiting to join. */
     code = code == OK && has_beginning ? node_await_join(engine, err) : code;
     CRASHPOINT(JOIN_AWAITING);
     code = code == OK ? ensure_ca(node->config, options, err) : code;
@@ -298,7 +297,8 @@ enum errc join_region(const struct local_node *node, const struct join_options *
 
 /* --- rejoining --- */
 
-/* Tests RocksDB's lock, because a process can have the store open without serving the socket. */
+/* Tests RocksDB's lock file, because a process can have the store open without listening on the
+ * admin socket. */
 static bool store_is_open(const char *store) {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     char path[PATH_MAX + 8];
@@ -376,8 +376,9 @@ static enum errc find_contacts(const struct local_node *node, const char *addres
     return code;
 }
 
-/* The leader first removes this node and then adds it again. If the leader fails between the two
- * steps, this token lets the node join. The file is kept until the node is a member again. */
+/* Loads the token for a rejoin from `path`, or creates it. To rejoin a node, the leader removes the
+ * node and then adds it again. If the leader fails between these steps, the node is no longer a
+ * member and needs this token to join. The file is kept until the rejoin succeeds. */
 static enum errc rejoin_token(const char *path, char out[JOIN_TOKEN_TEXT + 1], struct err *err) {
     uint8_t raw[JOIN_TOKEN_TEXT / 2];
 
@@ -390,7 +391,8 @@ static enum errc rejoin_token(const char *path, char out[JOIN_TOKEN_TEXT + 1], s
     return key_file_replace(path, KEY_FILE_PRIVATE, out, JOIN_TOKEN_TEXT, err);
 }
 
-/* A member rejoins by its certificate. A node that was already removed joins with its token. */
+/* Tries /v1/rejoin, which authenticates a current member by its certificate. If access is denied,
+ * the node may have been removed already, so it tries /v1/join with `token`. */
 static enum errc rejoin_at(const struct local_node *node, const char *address, const char *own,
                            const char *token, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *as_member = new_request(0, own, token);

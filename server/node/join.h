@@ -24,11 +24,11 @@ MUSTCHECK enum errc join_post(struct join_call *call, const json_t *request, jso
 /* Turns a member's error response into an error, as join_post does. */
 enum errc join_refusal(const struct join_call *call, struct err *err);
 
-/* All members are borrowed. */
+/* All pointers are borrowed. */
 struct join_options {
     const char *address; /* the peer listener of any member */
     const char *token, *ca_sha256;
-    bool is_learner; /* The leader does not promote a learner by itself. */
+    bool is_learner; /* join as a learner that the leader does not promote automatically */
 };
 MUSTCHECK enum errc join_region(const struct local_node *node, const struct join_options *options,
                                 struct err *err);

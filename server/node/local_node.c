@@ -24,7 +24,7 @@ static enum errc restore_id(const struct config *config, struct err *err) {
     const enum errc code = tls_cert_name(config->peer_cert, &name, err);
 
     if (code != OK || name.node == 0 || strcmp(name.region, config->region) != 0) {
-        return code; /* A wrong name is reported later, when the certificate is used. */
+        return code; /* A certificate for another node or region is reported when it is used. */
     }
     return node_identity_restore(config->data, name.node, err);
 }

@@ -27,7 +27,7 @@ MUSTCHECK enum errc local_node_open(const struct config *config, enum node_id_so
 MUSTCHECK enum errc local_node_check_stopped(const struct local_node *node, struct err *err);
 MUSTCHECK enum errc local_node_store_path(const struct local_node *node, char out[PATH_MAX],
                                           struct err *err);
-/* Returns owned. */
+/* The caller closes *ret with engine_close. */
 MUSTCHECK enum errc local_node_open_store(const struct local_node *node, struct engine **ret,
                                           struct err *err);
 /* Formats the node's address for the Raft configuration (cluster/raft/transport/member.h). The

@@ -29,8 +29,8 @@ struct preparation {
     const struct prepare_options *options;
     char nodes[LIMIT_PEERS][LIMIT_ADDRESS + 1];
     size_t n_nodes;
-    size_t next;                 /* the index in `nodes` at which the next round starts */
-    bool may_found;              /* This node is first in `nodes`, and a record is configured. */
+    size_t next;                 /* the index in `nodes` of the next node to probe */
+    bool may_found;              /* this node is first in `nodes`, and --record was given */
     char attempt_path[PATH_MAX]; /* the file with the id of an unfinished founding attempt */
 };
 
@@ -204,8 +204,9 @@ static enum errc found(struct preparation *self, struct err *err) {
     return code;
 }
 
-/* Writes the founding record for a region that was restored from a backup or moved with its
- * volumes. A failure does not prevent the start, because the node already has a store. */
+/* Writes the founding record if it is missing, as it is for a region that was restored from a
+ * backup or moved with its volumes. A failure is not fatal, because the node already has a
+ * store. */
 static void renew_record(const struct preparation *self) {
     char attempt[FOUNDING_ATTEMPT + 1];
     struct err err;
@@ -220,8 +221,8 @@ static void renew_record(const struct preparation *self) {
 
 /* --- joining --- */
 
-/* A certificate from another authority also counts as an answer: an operator must investigate
- * before a second region is founded. */
+/* Returns whether a node responds at `address`. A node with a certificate from another CA is
+ * treated as responding, so that this node does not found a second region beside it. */
 static bool answers(const struct local_node *node, const char *address) {
     struct join_call call = {.address = address,
                              .region = node->config->region,
@@ -236,8 +237,8 @@ static bool answers(const struct local_node *node, const char *address) {
     return code == OK || code == ERR_ACCESS_DENIED;
 }
 
-/* Returns the address of a node that answers, or NULL. The nodes take turns, because a node that is
- * cut off from the leader answers but cannot admit a member. */
+/* Returns the address of a node that responds, or NULL. Successive calls rotate through the nodes,
+ * because a node that is cut off from the leader responds but cannot admit a member. */
 static const char *find_node(struct preparation *self) {
     for (size_t i = 0; i < self->n_nodes; i++) {
         const char *address = self->nodes[self->next];
@@ -272,8 +273,8 @@ static enum errc prepare(struct preparation *self, struct err *err) {
     struct local_node *node = &self->node;
     const char *address;
     bool is_stored = false;
-    /* The id is stored even while the node is held. Otherwise a command that an operator runs in
-     * the meantime would create a random id. */
+    /* Store the id before checking the hold file. Otherwise a command that an operator runs during
+     * the hold would create a random id. */
     enum errc code = learn_id(node, err);
 
     if (self->options->hold != NULL && access(self->options->hold, F_OK) == 0) {
@@ -301,8 +302,8 @@ static enum errc prepare(struct preparation *self, struct err *err) {
                                      node->config->region);
 }
 
-/* Signals are received explicitly between rounds, because process 1 of a container ignores signals
- * for which it has no handler. */
+/* SIGTERM and SIGINT are blocked and polled between attempts. Their default action would not work,
+ * because PID 1 of a container ignores signals for which it has no handler. */
 static enum errc prepare_until_done(struct preparation *self, struct err *err) {
     const struct timespec pause = {.tv_sec = PAUSE_S};
     struct err said = {.code = OK};
@@ -337,7 +338,8 @@ enum errc node_prepare(const struct config *config, const struct prepare_options
         return code;
     }
     renew_record(&self);
-    /* If the attempt id stayed, a node that later lost its store would found the region again. */
+    /* Delete the attempt id. It matches the founding record, so it would let this node found the
+     * region again after losing its store. */
     if (unlink(self.attempt_path) != 0 && errno != ENOENT) {
         return err_set(err, ERR_IO, "cannot remove %s: %s", self.attempt_path, strerror(errno));
     }

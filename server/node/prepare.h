@@ -13,7 +13,7 @@
 
 #include "server/config/config.h"
 
-/* All members are borrowed. */
+/* All pointers are borrowed. */
 struct prepare_options {
     const char *nodes;  /* the peer listeners of all nodes, separated by commas */
     const char *record; /* see founding_record.h; without a record the node never founds a region */

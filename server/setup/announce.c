@@ -9,7 +9,8 @@
 
 enum { CALL_MS = 10 * 1000 };
 
-/* An isolated peer is left out, because the new region would not know that the peer is isolated. */
+/* Peers that were added with --isolated are skipped, because the new region would treat them as
+ * ordinary peers. */
 bool announce_is_for(const json_t *peer) {
     const char *addresses = member_text(peer, "addresses");
 
@@ -17,7 +18,7 @@ bool announce_is_for(const json_t *peer) {
            addresses[0] != '\0' && !cloud_address_is(addresses);
 }
 
-/* Tries the peer's nodes in turn. A repeated introduction does no harm. */
+/* Announces the new region to `peer`, trying its nodes in turn. The request is idempotent. */
 static enum errc introduce(const struct config *config, const json_t *peer, const json_t *request,
                            struct err *err) {
     enum errc code = ERR_UNAVAILABLE;

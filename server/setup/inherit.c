@@ -8,7 +8,7 @@
 
 enum { NAME = 128 };
 
-/* These settings are specific to a machine, or reach the new node in another way. */
+/* These settings are specific to a machine, or are added to the setup separately. */
 static const char *const not_inherited[] = {
     "node region",     "node data",       "api listen",     "api tls_cert", "api tls_key",
     "api credentials", "peer listen",     "peer address",   "peer ca",      "peer cert",
@@ -26,8 +26,8 @@ static bool is_regular(const char *path) {
     return stat(path, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-/* Copies the file that a setting names into the setup. On the new machine the file of the setting
- * "section key" is called section-key, and is stored beside the configuration. */
+/* Copies the file that a setting names into the setup. The new machine stores the copy beside its
+ * configuration, named after the setting: "api tls_client_ca" becomes "api-tls_client_ca". */
 static enum errc add_named_file(struct setup *setup, const char *name, const char *path,
                                 struct err *err) {
     char file[NAME];
@@ -64,7 +64,8 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
     return OK;
 }
 
-/* Key files are copied. A helper program or hardware token must exist on the new machine. */
+/* A root key in a file is copied. For a key program or a hardware token only the setting is copied,
+ * so the program or token must already exist on the new machine. */
 static enum errc add_root_key(struct setup *setup, const struct config *config, struct err *err) {
     struct root_source source;
     enum errc code = OK;

@@ -22,7 +22,7 @@ static const char *ask(const char *question, const char *usual, char out[TLS_HOS
         print(stderr, "\n");
         return NULL;
     }
-    /* A space inside a name is kept, so that the name is refused later. */
+    /* Strip whitespace, except for a space inside a name, which must fail validation later. */
     for (const char *at = out; *at != '\0'; at++) {
         if (strchr(" \t\r\n", *at) == NULL ||
             (*at == ' ' && len > 0 && out[len - 1] != ',' && strchr(" \t\r\n,", at[1]) == NULL)) {

@@ -45,7 +45,7 @@ static enum errc own_address(const struct setup *setup, struct setup_address *re
     return setup_address_read(address, ret, err);
 }
 
-/* A node has a credentials file if it creates the file itself or receives it in the setup. */
+/* An "account" entry makes the new node create its own credentials file. */
 static bool has_credentials(const struct setup *setup) {
     return setup_find(setup, SETUP_FACT, "account") != NULL ||
            setup_find(setup, SETUP_PRIVATE, SETUP_CREDENTIALS) != NULL;
@@ -90,7 +90,7 @@ static enum errc add_listeners(struct setup *all, const struct setup_address *ow
                : code;
 }
 
-/* This machine's settings come first, so they override the inherited settings. */
+/* The first entry for a setting wins, so this machine's settings precede the inherited ones. */
 static enum errc make_config(const struct site *site, const struct setup *setup,
                              const struct setup_address *own, const struct cli *cli,
                              struct buf *out, struct err *err) {

@@ -6,7 +6,7 @@
 #include "server/command/command.h"
 #include "server/setup/site.h"
 
-/* The options of both commands, and their check. */
+/* The options that `init` and `join` share. install_check validates them. */
 #define INSTALL_OPTIONS                                                                            \
     OPT(ARG_FOLDER, "dir", "FOLDER",                                                               \
         "Set the node up in this folder, and not as the systemd service"),                         \

@@ -33,7 +33,7 @@ void invitation_ticket(const struct invitation *invitation, uint8_t out[DIGEST_S
 /* Encrypts the setup. Returns ERR_LIMIT_EXCEEDED if the result would exceed LIMIT_INVITATION. */
 MUSTCHECK enum errc invitation_seal(const struct invitation *invitation, const struct setup *setup,
                                     struct buf *out, struct err *err);
-/* Decrypts into an empty setup. Returns false if the bytes belong to another invitation. */
+/* Decrypts `sealed` into an empty setup. Returns false if it was sealed for another invitation. */
 MUSTCHECK bool invitation_open(const struct invitation *invitation, const uint8_t *sealed,
                                size_t len, struct setup *ret);
 

@@ -12,7 +12,8 @@ static enum errc survey_region(struct server *server, json_t **ret, struct err *
     const json_t *members = member_get(status, "members");
 
     *ret = json_pack("{s:[],s:[]}", "invitations", "missing_nodes");
-    /* A node that does not know the members yet is asked without an id, and answers for itself. */
+    /* If the local node has no member list yet, send one request without an id, which the local
+     * node answers itself. */
     for (size_t i = 0; code == OK && (i == 0 || i < json_array_size(members)); i++) {
         const char *id = member_text(json_array_get(members, i), "id");
         AUTO(json_text_release) json_t *request = MEMBERS("id", id);

@@ -20,7 +20,7 @@
 
 enum { GUESTS = 16 };
 
-/* A machine that is invited. */
+/* A machine to invite. */
 struct guest {
     char region[LIMIT_REGION_NAME + 1];
     bool is_new_region;
@@ -33,7 +33,7 @@ struct invite {
     const struct config *config;
     const char *ca_key;
     bool is_isolated;
-    struct credentials *credentials; /* owned; it has no keys if the node has no such file */
+    struct credentials *credentials; /* owned; has no keys if the node has no credentials file */
     char usual_ca_key[PATH_MAX];
     json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
     struct invitation common; /* the part that all invitations share; it has no secret */
@@ -248,9 +248,9 @@ static enum errc add_for_region(const struct invite *invite, const struct guest 
                : setup_add_file(setup, SETUP_ADMIN, SETUP_CA_KEY, invite->ca_key, err);
 }
 
-/* An isolated region creates its own root access key. Other machines get this node's credentials
- * file. Without that file, they need [api] administrators to know which account administers the
- * region. */
+/* An isolated region creates its own root access key. Any other machine gets a copy of this node's
+ * credentials file. If this node has no such file, the machine gets [api] administrators instead,
+ * so that it knows which account administers the region. */
 static enum errc add_credentials(const struct invite *invite, struct setup *setup,
                                  struct err *err) {
     const struct config *config = invite->config;
@@ -293,8 +293,8 @@ static enum errc make_setup(const struct invite *invite, const struct guest *gue
 
 /* --- the invitations --- */
 
-/* The server writes the audit record before the file exists, so that no invitation lacks a record.
- */
+/* Calls CreateInvitation, which writes the audit record, before storing the invitation's file.
+ * Every usable invitation therefore appears in the audit trail. */
 static enum errc store_invitation(struct server *server, const struct invitation *invitation,
                                   struct invitation_row *row, const struct buf *sealed,
                                   struct err *err) {

@@ -13,15 +13,17 @@ enum {
     SETUP_PEER = 100,
     SETUP_RAFT = 200,
     SETUP_METRICS = 300,
-    SETUP_HOST = 120, /* A member's address must have room for two hosts and their ports. */
+    SETUP_HOST = 120, /* the longest host; two hosts and their ports must fit in a member address */
 };
 
-/* The files of a node. The credentials are optional. */
+/* The files in a node's configuration folder. The credentials file is optional. */
 #define SETUP_CONFIG      "redoubt.conf"
 #define SETUP_ROOT_KEY    "root.key"
 #define SETUP_CREDENTIALS "credentials"
 #define SETUP_CA          "ca.crt"
-/* Only the first machine of a region has these files, and its server cannot read them. */
+/* The CA's private key, and a shell script that exports the administrator's access key. Both are
+ * for the operator, so the systemd service's user cannot read them. Neither is copied to a node
+ * that joins an existing region. */
 #define SETUP_CA_KEY      "ca.key"
 #define SETUP_ADMIN_ENV   "admin.env"
 
@@ -37,8 +39,8 @@ MUSTCHECK enum errc setup_address_read(const char *text, struct setup_address *r
 const char *setup_address_text(const struct setup_address *address, unsigned above,
                                char out[LIMIT_ADDRESS + 1]);
 
-/* The entries in the encoding in which they are sent. `entries.failed` is set if they exceed
- * LIMIT_INVITATION. */
+/* A list of (kind, name, value) entries, serialized as they are sent to the new machine.
+ * `entries.failed` is set if they exceed LIMIT_INVITATION bytes. */
 struct setup {
     struct buf entries;
 };
@@ -46,7 +48,7 @@ struct setup {
 enum setup_kind {
     SETUP_FACT = 'n', /* "region" and "address" of the new node; "member" and "token" for joining a
                          region; "account" if a root access key must be created */
-    SETUP_SETTING = 's', /* named "section key" */
+    SETUP_SETTING = 's', /* a setting; the entry's name is "SECTION KEY" */
     SETUP_PUBLIC = 'p',  /* a file that anybody may read */
     SETUP_PRIVATE = 'k', /* a file that only the server and the administrator may read */
     SETUP_ADMIN = 'a',   /* a file that only the administrator may read */

@@ -14,7 +14,7 @@
 #define SERVICE_USER  "redoubt"
 #define SERVICE_STATE "/var/lib/redoubt"
 
-enum { NAME_ROOM = 128 }; /* the bytes that a path reserves for the file name */
+enum { NAME_ROOM = 128 }; /* bytes of a path that are reserved for the file name */
 
 static enum errc fail(struct err *err, const char *what, const char *path) {
     return err_set(err, ERR_IO, "cannot %s %s: %s", what, path, strerror(errno));

@@ -32,10 +32,12 @@ const char *site_path(const struct site *site, const char *name, char out[PATH_M
 MUSTCHECK enum errc site_put(struct site *site, enum setup_kind kind, const char *name,
                              const void *data, size_t len, struct err *err);
 /* Sets the owner and mode of a file that the caller created at site_path, and records the file for
- * site_close. `made` is the result of creating the file. */
+ * site_close. `made` is the error code from creating the file. A failure is passed on, except for
+ * ERR_RESOURCE_EXISTS when `is_resumed` is set. */
 MUSTCHECK enum errc site_adopt(struct site *site, enum setup_kind kind, const char *name,
                                enum errc made, struct err *err);
-/* Lets site_close delete the node's data, unless the folder has data already. */
+/* Call this before creating the node's data. If the data folder has no data yet, site_close will
+ * delete the new data after a failure. */
 void site_claim_data(struct site *site);
 
 /* If the process runs as root, switches to the folder's owner until act_as_self. New files then

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { AROUND_REGION = 64 }; /* a host name's length without the region */
+enum { AROUND_REGION = 64 }; /* room for the rest of a host name, besides the region */
 
 struct service {
     char endpoint[AWS_PROFILE_URL];
     char region[LIMIT_REGION_NAME + 1];
     char ca[PATH_MAX];
-    struct signed_call call; /* points to the texts above */
+    struct signed_call call; /* points to `endpoint`, `region` and `ca` */
     struct service_pace pace;
     struct aws_credentials *credentials; /* owned; NULL if the options had a signer */
     struct aws_key given;                /* the signer's key */
@@ -149,7 +149,8 @@ enum errc service_key_get(struct service *service, struct aws_key *ret, struct e
         return aws_key_copy(&service->given, ret, err);
     }
     code = aws_credentials_get(service->credentials, service->call.is_cancelled, ret, err);
-    /* Callers would mistake an STS refusal for a refusal of the one secret that they requested. */
+    /* Report the failure as ERR_EXPIRED_TOKEN. Callers would take STS's own code, such as
+     * ERR_ACCESS_DENIED, to concern only the secret that they requested. */
     if (code != OK && code != ERR_UNAVAILABLE && code != ERR_NO_MEMORY) {
         err->code = code = ERR_EXPIRED_TOKEN;
     }

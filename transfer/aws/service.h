@@ -20,7 +20,7 @@ struct service_options {
     const char *profile;
     const char *credentials;   /* the path of a credentials file */
     const char *role;          /* ARN of a role to assume */
-    const char *role_endpoint; /* STS; defaults to `endpoint`, unless that is AWS */
+    const char *role_endpoint; /* STS's URL; defaults to `endpoint` for a service other than AWS */
     const char *ca;
     const struct sigv4_signer *signer; /* an explicit access key, which overrides all others */
     bool is_direct;                  /* the endpoint is this machine's node, so no proxy is used */
@@ -40,8 +40,8 @@ void service_free(struct service *service);
 const struct signed_call *service_call_template(const struct service *service);
 struct service_pace *service_pace(struct service *service);
 
-/* Returns a copy: call aws_key_fini on *ret after any result. ERR_UNAVAILABLE: STS has not
- * answered. ERR_EXPIRED_TOKEN: the key has expired and cannot be renewed. */
+/* Copies the current access key to *ret. Call aws_key_fini on *ret even after an error. Returns
+ * ERR_UNAVAILABLE if STS did not respond, and ERR_EXPIRED_TOKEN if no valid key can be obtained. */
 MUSTCHECK enum errc service_key_get(struct service *service, struct aws_key *ret, struct err *err);
 /* Renews the credentials after the service has rejected `used`. Returns ERR_EXPIRED_TOKEN if no
  * newer key is available. */

@@ -16,7 +16,7 @@ struct service_client *service_client_new(struct service *service);
 /* Accepts NULL. */
 void service_client_free(struct service_client *client);
 
-/* The guard runs before each attempt and may block. Its error ends the call. */
+/* A guard is called before each attempt and may block. If it fails, the call returns its error. */
 typedef enum errc service_guard_fn(void *arg, struct err *err);
 void service_client_guard(struct service_client *client, service_guard_fn *guard, void *arg);
 
@@ -30,11 +30,11 @@ static inline bool service_ends_all(enum errc code) {
            code == ERR_NO_MEMORY || code == ERR_INVALID_SIGNATURE;
 }
 
-/* Takes the object `in`; NULL counts as out of memory. Returns an owned object in *ret.
+/* Takes ownership of `in`. A NULL `in` is reported as out of memory. The caller owns *ret.
  *
- * A service error has the code of the same name and the service's message. An unknown name becomes
- * ERR_INVALID_REQUEST. ERR_THROTTLING and ERR_UNAVAILABLE mean that the retries are exhausted, and
- * that the operation may or may not have taken effect. */
+ * An error from the service is mapped to the errc of the same name, or to ERR_INVALID_REQUEST if
+ * there is none. ERR_THROTTLING and ERR_UNAVAILABLE mean that the retries are exhausted, and that
+ * the operation may or may not have taken effect. */
 MUSTCHECK enum errc service_call(struct service_client *client, const char *operation, json_t *in,
                                  json_t **ret, struct err *err);
 /* Works like service_call, but discards the response. */

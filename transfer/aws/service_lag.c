@@ -17,8 +17,9 @@ static bool is_older(const Redoubt__Secret *read, int64_t listed_ms) {
            (read->changed_ms % 1000 != 0 || read->changed_ms + 1000 <= listed_ms);
 }
 
-/* Lag can explain a missing secret or value only after a recent change. ListSecrets shows a deleted
- * secret for minutes, so a secret that changed long ago gets only the minimum wait. */
+/* Returns how long to wait for a missing secret or value. Lag lasts at most SERVICE_LAG_MAX_MS
+ * after the secret's last change. If the change is older, the secret was probably deleted
+ * (ListSecrets shows deleted secrets for minutes), and only the minimum wait applies. */
 static uint64_t timeout_ms(int64_t changed_ms) {
     const int64_t age_ms = world_wall_ms(world_system()) - changed_ms;
     const int64_t left_ms = SERVICE_LAG_MAX_MS - (age_ms > 0 ? age_ms : 0);

@@ -7,8 +7,9 @@
 
 #include <string.h>
 
-/* In another account, a Deny of the original's users would deny nobody. An Allow would open the
- * copy to whoever owns the original's account number in the destination service. */
+/* Refuses a policy that names the original's account if the copy belongs to another account. A Deny
+ * for the original account's users would then have no effect. An Allow would grant access to
+ * whoever has that account number in the destination service. */
 static enum errc check_account(const struct policy_copy *copy, const char *text, const char *arn,
                                struct err *err) {
     const char *account = copy->original->account;

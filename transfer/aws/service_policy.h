@@ -8,12 +8,13 @@
 #include "transfer/aws/service_client.h"
 #include "transfer/moved_secret.h"
 
-/* All members are borrowed. */
+/* All pointers are borrowed. */
 struct policy_copy {
-    struct service_client *client;       /* for the destination */
-    const struct moved_secret *original; /* must have a policy, and a namesake at the destination */
-    const char *region;                  /* the original's region */
-    bool may_write;                      /* false only compares the policies */
+    struct service_client *client; /* for the destination */
+    /* must have a policy; the copy must exist under the same name */
+    const struct moved_secret *original;
+    const char *region; /* the original's region */
+    bool may_write;     /* if false, the policies are only compared */
 };
 
 /* Sets *ret_was_same to whether the copy had the policy already. The service's errors are passed

@@ -159,7 +159,7 @@ static enum errc call(struct vault_client *client, const struct vault_read *read
     if (code == OK) {
         return judge(client, read, &answer, attempt, err);
     }
-    if (code == ERR_INVALID_PARAMETER) { /* the base URL was validated earlier */
+    if (code == ERR_INVALID_PARAMETER) { /* the base URL is valid, so the path is at fault */
         return err_set(err, ERR_LIMIT_EXCEEDED, "%s: the path is too long", read->path);
     }
     attempt->passes = code == ERR_UNAVAILABLE;

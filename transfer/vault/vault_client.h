@@ -13,7 +13,7 @@
 
 /* The state that all clients of one Vault share. */
 struct vault_pace {
-    atomic_uint_least64_t answered_ms; /* the last definitive response's time; 0 if none */
+    atomic_uint_least64_t answered_ms; /* when Vault last gave a non-retryable response, or 0 */
 };
 
 struct vault_client {

@@ -32,7 +32,7 @@ static enum errc set_url(struct vault_place *place, const char *address, struct 
     return OK;
 }
 
-/* Vault's own variables override HTTPS_PROXY, and NO_PROXY does not apply to them. */
+/* VAULT_PROXY_ADDR and VAULT_HTTP_PROXY override HTTPS_PROXY, and NO_PROXY does not affect them. */
 static void set_proxy(struct vault_place *place) {
     const char *const address = vault_variable("PROXY_ADDR"), *const older =
                                                                   vault_variable("HTTP_PROXY");

@@ -12,7 +12,7 @@ struct vault_place {
     char url[VAULT_URL];        /* without a trailing '/' */
     char *ca;                   /* owned; NULL means the system's authorities */
     struct http_tls tls;        /* owned */
-    struct proxy proxy;         /* has no name unless Vault's variables set a proxy */
+    struct proxy proxy;         /* `name` is "" unless Vault's variables set a proxy */
     char *token;                /* owned, wiped */
     char *lines[3];             /* owned, wiped; the headers of each call */
     const char *headers[3 + 1]; /* `lines`, NULL-terminated for http_call */

@@ -14,7 +14,7 @@
 enum { PATH = 2 * HTTP_PATH, WORD = 64, ID_BYTES = 16 };
 
 enum version_state {
-    VERSION_UNREAD, /* beyond the number of versions that a secret keeps */
+    VERSION_UNREAD, /* not read, for example because LIMIT_VERSIONS_KEPT newer ones were */
     VERSION_THERE,
     VERSION_DELETED,
     VERSION_DESTROYED,
@@ -23,7 +23,7 @@ enum version_state {
 
 struct version {
     unsigned long number;
-    char created[WORD]; /* the time in Vault's spelling */
+    char created[WORD]; /* the timestamp as Vault formatted it */
     enum version_state state;
     struct secret value; /* owned; set only for VERSION_THERE */
 };
@@ -183,8 +183,8 @@ static enum errc read_value(struct reading *reading, struct version *version, st
     return code;
 }
 
-/* Reads the newest versions, as many as a secret keeps. Stops at once if the latest version has no
- * value, because the secret cannot be imported then. */
+/* Reads versions from the newest down, until LIMIT_VERSIONS_KEPT values are found. Stops at once if
+ * the latest version has no value, because the secret cannot be imported then. */
 static enum errc read_values(struct reading *reading, struct err *err) {
     size_t n_there = 0;
     struct buf answer;

@@ -168,8 +168,8 @@ static enum errc read_secret(const struct vault_source *source, struct vault_cli
 
 /* --- the threads --- */
 
-/* Repeats the engine lookup after a 403 or 500. That status alone does not show whether one path is
- * affected, or whether the token has expired or Vault has failed. */
+/* A 403 or 500 may concern one path, or may mean that the token has expired or Vault has failed.
+ * Repeats the engine lookup to find out, and returns OK if only the path is affected. */
 static enum errc ask_again(const struct vault_source *source, struct vault_client *client,
                            struct err *err) {
     struct vault_engine engine;
@@ -184,8 +184,9 @@ static enum errc ask_again(const struct vault_source *source, struct vault_clien
     return code == OK ? OK : err_set(err, code, "%s", reason.message);
 }
 
-/* An error that affects only this path becomes the `problem` of a secret in *ret. Any other error
- * ends the source. *ret stays NULL if the path was deleted after it was listed. */
+/* Handles the failure `reason`. If it affects only this path, *ret is a placeholder secret whose
+ * `problem` describes it. Any other error is returned, and ends the import. *ret stays NULL if the
+ * path was deleted after it was listed. */
 static enum errc judge(const struct vault_source *source, struct vault_client *client,
                        const struct work *work, const struct err *reason, struct moved_secret **ret,
                        struct err *err) {
@@ -207,13 +208,13 @@ static enum errc judge(const struct vault_source *source, struct vault_client *c
         if (*ret == NULL) {
             return err_default(err, ERR_NO_MEMORY);
         }
-        (*ret)->problem[0] = '\0'; /* a folder's path need not be a valid name */
+        (*ret)->problem[0] = '\0'; /* discard make_secret's complaint about a folder's name */
         moved_secret_refuse(*ret, "%s.", reason->message);
     }
     return code;
 }
 
-/* Takes the secret. The caller holds the lock. */
+/* Takes ownership of `secret`. The caller holds the lock. */
 static void hand_over(struct vault_source *source, struct moved_secret *secret) {
     while (source->n_ready == LIMIT_VAULT_READY && !atomic_load(&source->is_stopping)) {
         wait_for_change(source);
