@@ -11,7 +11,6 @@
 void certificate_check_api(const struct config *config, struct findings *findings);
 /* Checks [peer] ca, cert and key, the certificate's region and node, and the CA's signature. */
 void certificate_check_peer(const struct config *config, struct findings *findings);
-/* Checks [peer] ca_key. */
 void certificate_check_authority_key(const struct config *config, struct findings *findings);
 
 #endif

@@ -21,7 +21,6 @@ const struct command *command_next(const char *word, const struct command *after
 /* The second word of the command, or NULL. */
 const char *command_verb(const struct command *command);
 
-/* Runs the command that the program's arguments name, and returns the exit status. */
 int commands_dispatch(int argc, char **argv);
 
 #endif

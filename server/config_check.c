@@ -65,8 +65,10 @@ static bool is_left_to_systemd(struct findings *findings, const char *setting, c
     if (!is_absent || getenv("CREDENTIALS_DIRECTORY") != NULL) {
         return false;
     }
-    findings_warning(findings, "%s: not checked: systemd gives %s to the running service only",
-                     setting, place);
+    findings_warning(
+        findings,
+        "%s: not checked: %s is a systemd credential, which only the running service can read",
+        setting, place);
     return true;
 }
 

@@ -35,7 +35,6 @@ uint64_t disk_reserve_size(const struct disk_reserve *reserve) {
     return PIECES * reserve->piece;
 }
 
-/* Returns false if the path is too long. */
 static bool piece_path(const struct disk_reserve *reserve, unsigned number, char out[PATH_MAX]) {
     const char name[] = {(char)('0' + number), '\0'};
 

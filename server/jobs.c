@@ -409,7 +409,8 @@ static bool may_remove(struct jobs *jobs, int64_t now_ms, bool leads) {
     if (mono_ms >= jobs->remember_ms) {
         jobs->remember_ms = mono_ms + JOBS_REMEMBER_MS;
         if (!last_time_write(jobs->options.data, now_ms)) {
-            LOG_WARN("jobs.region_time", F_STR("error", "cannot write the file region-time"));
+            LOG_WARN("jobs.region_time",
+                     F_STR("error", "cannot write the file 'region-time' in the data folder"));
         }
     }
     return mono_ms >= jobs->remove_ms;

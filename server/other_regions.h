@@ -9,7 +9,7 @@
 #include "transfer/region/cloud_regions.h"
 
 struct other_regions {
-    /* a request counter, which the shipper reads to gauge the load */
+    /* Counts client requests. The shipper reads it to gauge the load. */
     _Atomic uint64_t client_calls;
     struct shipper *shipper; /* owned */
     struct cloud_regions *clouds;

@@ -49,7 +49,6 @@ bool config_peers_equal(const struct config *a, const struct config *b);
 void config_free(struct config *config);
 /* Returns whether the setting names a file or a folder. [backup] target may also be a URL. */
 bool config_is_path(const char *section, const char *key);
-/* Prints an example file with every setting, its default and its description. */
 void config_print_example(FILE *out);
 /* Accepts "localhost", "[::1]" and addresses in 127.0.0.0/8. `host` has no port. */
 bool host_is_loopback(const char *host);

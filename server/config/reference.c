@@ -26,9 +26,9 @@ const struct reference_chapter reference_chapters[] = {
      "root key program, but does not log in to a PKCS#11 token.\n\nThe backup target must be "
      "usable. A folder must be mounted and writable. In a bucket, the check writes, reads and "
      "removes a small object. It runs outside systemd's sandbox, so it does not notice a missing "
-     "`ReadWritePaths=`. A server starts even if its target is unusable; `--offline` leaves this "
-     "part out.\n\nThe check does not open the store and calls no other node or webhook. It cannot "
-     "tell whether a port is free or whether the root key is this region's.\n"},
+     "`ReadWritePaths=`. A server starts even if its target is unusable; `--offline` skips the "
+     "check of the target.\n\nThe check does not open the store and calls no other node or "
+     "webhook. It cannot tell whether a port is free or whether the root key is this region's.\n"},
     {"Reloading",
      "On SIGHUP, which `systemctl reload redoubt` sends, the server reads its configuration file, "
      "its credentials file and its certificates again. It also reopens the audit file. Connections "

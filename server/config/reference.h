@@ -17,7 +17,6 @@ extern const struct reference_chapter reference_chapters[];
 /* Describes the [peers] section, which has no rows in the settings table. */
 extern const char reference_peers[];
 
-/* The columns of one setting in the reference. */
 struct reference_row {
     char initial[32];   /* the default, or "" if there is none */
     char values[96];    /* a number's range and unit, or the type's description */

@@ -99,7 +99,6 @@ static const char *read_path(struct reading *reading, const struct setting *sett
     return read_path_from(reading, given, 0, out);
 }
 
-/* Reads a folder or a URL. */
 static const char *read_target(struct reading *reading, const struct setting *setting,
                                const struct ini_setting *given, void *out) {
     return strstr(given->value, "://") != NULL ? copy(out, given->value)

@@ -48,7 +48,6 @@ struct setting {
 extern const struct setting settings_table[];
 extern const size_t settings_len;
 
-/* Returns NULL if there is no such setting. */
 const struct setting *setting_find(const char *section, const char *key);
 /* Returns the setting that a mistyped or misplaced name probably means, or NULL. */
 const struct setting *setting_nearest(const char *section, const char *key);

@@ -1,4 +1,3 @@
-/* The arguments of `redoubt dev`. */
 #include "server/command/command.h"
 #include "server/dev/dev.h"
 
@@ -23,7 +22,7 @@ static enum errc run_dev(struct cli *cli, struct err *err) {
         return cli_usage(cli, err, "--nodes must be 1, 3 or 5");
     }
     if (dev.bind[0] != '[' && strchr(dev.bind, ':') != NULL) {
-        return cli_usage(cli, err, "--bind: an IPv6 address is written [%s]", dev.bind);
+        return cli_usage(cli, err, "--bind: put an IPv6 address in brackets: [%s]", dev.bind);
     }
     block_stop_signals();
     cli->status = dev_run(&dev);

@@ -5,7 +5,6 @@
 #include "crypto/sigv4/credentials.h"
 #include "server/cli/client_env.h"
 
-/* Prints the error and returns NULL if the credentials cannot be read. */
 static struct credentials *load(const struct dev *dev) {
     struct credentials *credentials = NULL;
     char path[DEV_PATH];

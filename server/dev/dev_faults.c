@@ -90,7 +90,7 @@ static const char *pause_node(struct dev_node *node) {
     }
     if (!wait_stopped(node->pid)) {
         (void)kill(node->pid, SIGCONT);
-        return "does not pause: it is exiting, or waiting for a disk";
+        return "could not be paused: it is exiting, or is blocked on disk I/O";
     }
     node->fault = DEV_PAUSED;
     return NULL;
@@ -136,13 +136,18 @@ bool dev_find_target(struct dev *dev, const char *name, struct dev_target *ret,
     unsigned long number;
 
     if (region == NULL) {
-        buf_printf(answer, "no there is no region '%.*s' here\n", (int)len, name);
+        buf_printf(answer,
+                   "no "
+                   "there is no region '%.*s' here\n",
+                   (int)len, name);
         return false;
     }
     number = strtoul(digits, &end, 10);
     if (digits[0] < '0' || digits[0] > '9' || *end != '\0' || number >= dev->n_nodes) {
-        buf_printf(answer, "no there is no node '%s' in %s: it has %zu, counted from 0\n", digits,
-                   region->name, dev->n_nodes);
+        buf_printf(answer,
+                   "no "
+                   "there is no node '%s' in %s: it has %zu, counted from 0\n",
+                   digits, region->name, dev->n_nodes);
         return false;
     }
     *ret = (struct dev_target){.region = region,
@@ -162,7 +167,8 @@ static void do_fault(struct dev *dev, struct question *question, const struct fa
         return;
     }
     if (question->is_check) {
-        say(question, "ok it can be done\n");
+        say(question, "ok "
+                      "the request is valid\n");
         return;
     }
     for (size_t i = 0; i < target.n; i++) {
@@ -228,7 +234,10 @@ static void answer(struct dev *dev, struct question *question) {
     }
     if (!dev_links_do(dev, question->verb, question->target, question->is_check,
                       &question->answer)) {
-        say(question, "no this redoubt dev does not know '%s'\n", question->verb);
+        say(question,
+            "no "
+            "this redoubt dev does not know '%s'\n",
+            question->verb);
     }
 }
 

@@ -102,8 +102,10 @@ static bool cut(const char *value, struct link_fault *fault, struct buf *answer)
 
 static bool delay(const char *value, struct link_fault *fault, struct buf *answer) {
     if (!read_delay(value, &fault->delay_ms)) {
-        buf_printf(answer, "no '%s' is not a delay such as 200ms or 2s, %ds at most\n", value,
-                   LINK_DELAY_MS_MAX / 1000);
+        buf_printf(answer,
+                   "no "
+                   "'%s' is not a delay such as 200ms or 2s, %ds at most\n",
+                   value, LINK_DELAY_MS_MAX / 1000);
         return false;
     }
     return true;
@@ -111,7 +113,10 @@ static bool delay(const char *value, struct link_fault *fault, struct buf *answe
 
 static bool drop(const char *value, struct link_fault *fault, struct buf *answer) {
     if (!read_part(value, &fault->loss)) {
-        buf_printf(answer, "no '%s' is not a percentage such as 5%% or 0.5%%\n", value);
+        buf_printf(answer,
+                   "no "
+                   "'%s' is not a percentage such as 5%% or 0.5%%\n",
+                   value);
         return false;
     }
     return true;
@@ -298,7 +303,8 @@ static void go_on_telling(struct dev_node *node) {
     if (got > 0) { /* the status line comes in one piece */
         node->told = node->telling;
         if (strncmp(answer, done, sizeof(done) - 1) != 0) {
-            print(stderr, "redoubt: %s refused the faults of its links: %s\n", node->name, answer);
+            print(stderr, "redoubt: %s rejected the update of its link faults: %s\n", node->name,
+                  answer);
         }
     }
     node->telling = 0;
@@ -359,7 +365,8 @@ static bool find_pair(struct dev *dev, const char *a, const char *b, struct pair
     if (ends[0].is_node != ends[1].is_node ||
         (ends[0].is_node ? ends[0].region != ends[1].region || ends[0].first == ends[1].first
                          : ends[0].region == ends[1].region)) {
-        buf_printf(answer, "no a link is between two regions, or two nodes of one region\n");
+        buf_printf(answer, "no "
+                           "a link is between two regions, or two nodes of one region\n");
         return false;
     }
     *ret = ends[0].is_node
@@ -375,14 +382,15 @@ static void answer_settled(struct dev *dev, const struct buf *done, struct buf *
 
     buf_append(answer, done->data, done->len);
     if (behind != NULL) {
-        buf_printf(answer, " (%s does not answer, and gets the change as soon as it does)",
+        buf_printf(answer, " (%s is not responding; it will get the change when it responds)",
                    behind->name);
     }
     buf_append_str(answer, "\n");
 }
 
 static void heal_all(struct dev *dev, bool is_check, struct buf *done) {
-    buf_append_str(done, "ok all links are healthy");
+    buf_append_str(done, "ok "
+                         "all links are healthy");
     if (!is_check) {
         memset(dev->links, 0, sizeof(dev->links));
         for (size_t i = 0; i < dev->n_regions; i++) {
@@ -443,12 +451,16 @@ bool dev_links_do(struct dev *dev, const char *name, const char *rest, bool is_c
         heal_all(dev, is_check, &done);
         is_done = true;
     } else if (!split(rest, &words) || !words_fit(verb, &words)) {
-        buf_printf(answer, "no expected: %s\n", verb->usage);
+        buf_printf(answer,
+                   "no "
+                   "expected: %s\n",
+                   verb->usage);
     } else {
         is_done = change_pair(dev, verb, &words, is_check, &done, answer);
     }
     if (is_done && is_check) {
-        buf_append_str(answer, "ok it can be done\n");
+        buf_append_str(answer, "ok "
+                               "the request is valid\n");
     } else if (is_done) {
         print(stdout, "%.*s\n", (int)done.len - 3, (const char *)done.data + 3);
         answer_settled(dev, &done, answer);

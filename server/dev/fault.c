@@ -65,7 +65,6 @@ static json_t *read_link(char *line) {
     return MEMBERS("link", ends, "fault", line != NULL ? line + strspn(line, " ") : NULL);
 }
 
-/* `lines` is the response to "list", which has the nodes first and then the links. */
 static void print_list(struct cli *cli, char *lines) {
     static const char link[] = "link ";
     struct pager nodes = {.list = "nodes",

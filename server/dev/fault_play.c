@@ -78,10 +78,10 @@ enum errc play_read_line(struct play *play, const char *text, unsigned number, s
     }
     rest = read_time(at, &step->at_ms);
     if (rest == NULL) {
-        return err_set(
-            err, ERR_INVALID_PARAMETER,
-            "line %u: each line begins with a time such as +10s, in ms, s, m or h, up to a week",
-            number);
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "line %u: each line begins with a time such as +10s (units: ms, s, m, h; at "
+                       "most one week)",
+                       number);
     }
     if (play->n > 0 && step->at_ms < play->steps[play->n - 1].at_ms) {
         return err_set(err, ERR_INVALID_PARAMETER,

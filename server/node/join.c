@@ -136,7 +136,7 @@ static enum errc ensure_ca(const struct config *config, const struct join_option
     code = tls_fingerprint(config->peer_ca, fingerprint, err);
     if (code == OK && strcasecmp(fingerprint, options->ca_sha256) != 0) {
         code = err_set(err, ERR_ACCESS_DENIED,
-                       "%s belongs to another certificate authority: its fingerprint is %s",
+                       "%s is not the expected CA certificate: its fingerprint is %s",
                        config->peer_ca, fingerprint);
     }
     return code;
@@ -163,7 +163,6 @@ static enum errc waiting_path(const char *path, char out[PATH_MAX], struct err *
                : err_set(err, ERR_IO, "the path %s is too long", path);
 }
 
-/* Creates a private key, and adds a certificate signing request for that key to `request`. */
 static enum errc add_signing_request(const struct config *config, json_t *request,
                                      struct err *err) {
     char key[PATH_MAX];

@@ -24,7 +24,7 @@ static enum errc restore_id(const struct config *config, struct err *err) {
     const enum errc code = tls_cert_name(config->peer_cert, &name, err);
 
     if (code != OK || name.node == 0 || strcmp(name.region, config->region) != 0) {
-        return code; /* A certificate for another node or region is reported when it is used. */
+        return code; /* A wrong region or a missing id is reported when the file is used. */
     }
     return node_identity_restore(config->data, name.node, err);
 }
@@ -102,7 +102,6 @@ enum errc local_node_address(const struct local_node *node, bool is_learner,
     return OK;
 }
 
-/* The list must contain this node, with the address from the node's own configuration. */
 static enum errc check_first_members(const struct member_list *members, uint64_t id,
                                      const char *own_address, struct err *err) {
     for (size_t i = 0; i < members->n; i++) {

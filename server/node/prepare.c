@@ -113,8 +113,8 @@ static enum errc learn_id(struct local_node *node, struct err *err) {
     code = tls_cert_name(config->peer_cert, &name, err);
     if (code == OK && (name.node == 0 || strcmp(name.region, config->region) != 0)) {
         return err_set(err, ERR_INVALID_PARAMETER,
-                       "%s names no node of region %s: it needs the names %s.redoubt and "
-                       "ID.%s.redoubt",
+                       "%s names no node of region %s: the certificate must have the DNS names "
+                       "%s.redoubt and ID.%s.redoubt",
                        config->peer_cert, config->region, config->region, config->region);
     }
     if (code == OK) {

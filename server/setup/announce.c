@@ -40,7 +40,8 @@ static enum errc introduce(const struct config *config, const json_t *peer, cons
         status = call.status;
         at += len + (at[len] == ',');
     }
-    return status == 404 ? err_set(err, code, "It runs an earlier release.") : code;
+    return status == 404 ? err_set(err, code, "That region runs an earlier release of Redoubt.")
+                         : code;
 }
 
 void announce_to_peers(const struct config *config, const json_t *peers, const json_t *request,

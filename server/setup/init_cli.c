@@ -66,8 +66,9 @@ static enum errc read_address(struct init *init, struct err *err) {
         snprintf(init->hosts_with_port, sizeof(init->hosts_with_port), "%s:%s%s", address.host,
                  init->port,
                  init->hosts + strcspn(init->hosts, ",")) >= (int)sizeof(init->hosts_with_port)) {
-        return err_set(err, ERR_INVALID_PARAMETER,
-                       "--port must be a single number, and --host a short list of names");
+        return err_set(
+            err, ERR_INVALID_PARAMETER,
+            "--port must be a single number, and the list in --host must not be too long");
     }
     init->hosts = init->hosts_with_port;
     return setup_address_read(init->hosts, &address, err);
@@ -94,7 +95,7 @@ static void print_made(const struct site *site, const struct init *init) {
           "they are lost\n"
           "  " SETUP_CA_KEY "     lets `redoubt invite` add nodes and regions. Keep a copy too\n"
           "  " SETUP_CA "     is the CA certificate that clients must trust (AWS_CA_BUNDLE)\n"
-          "  " SETUP_ADMIN_ENV "  has the key of the administrator of account %s, for a shell\n",
+          "  " SETUP_ADMIN_ENV "  exports the access key of the administrator of account %s\n",
           init->region, site->folder, init->account);
 }
 

@@ -21,8 +21,7 @@ static enum errc survey_region(struct server *server, json_t **ret, struct err *
         if (server_call(server, "ListInvitations", request, &response, &why) != OK ||
             json_array_extend(member_get(*ret, "invitations"),
                               member_get(response, "invitations")) != 0) {
-            print(stderr, "redoubt: the invitations at node %s are not known: %s\n", id,
-                  why.message);
+            print(stderr, "redoubt: cannot list the invitations of node %s: %s\n", id, why.message);
             CHECK(json_array_append_new(member_get(*ret, "missing_nodes"), json_string(id)) == 0);
         }
     }
@@ -78,11 +77,10 @@ static enum errc run_revoke(struct cli *cli, struct err *err) {
     }
     if (code == OK && member_get(cli->request, "id") == NULL) {
         return err_set(err, ERR_RESOURCE_NOT_FOUND, "the invitation %s was not revoked: %s", id,
-                       is_complete(survey)
-                           ? "it does not wait at any node. `redoubt audit search --event "
-                             "FetchInvitation` shows whether it was used"
-                           : "it may wait at a node that did not answer. Try again when that node "
-                             "is back");
+                       is_complete(survey) ? "no node has it. `redoubt audit search --event "
+                                             "FetchInvitation` shows whether it was used"
+                                           : "it may be stored on a node that did not answer. Try "
+                                             "again when that node is back");
     }
     code = code == OK ? server_call(&cli->server, "RevokeInvitation", cli->request, &revoked, err)
                       : code;

@@ -20,7 +20,6 @@
 
 enum { GUESTS = 16 };
 
-/* A machine to invite. */
 struct guest {
     char region[LIMIT_REGION_NAME + 1];
     bool is_new_region;
@@ -85,8 +84,8 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     for (const struct guest *other = invite->guests; other < guest; other++) {
         if (guest->is_new_region && strcmp(other->region, guest->region) == 0) {
             return err_set(err, ERR_INVALID_PARAMETER,
-                           "%s begins with one machine. Invite its other nodes from that machine "
-                           "after it has joined",
+                           "the new region %s begins with one machine. Invite its other nodes from "
+                           "that machine after it has joined",
                            guest->region);
         }
         if (strcmp(other->address.host, guest->address.host) == 0 &&
@@ -97,11 +96,11 @@ static enum errc check_guest(const struct invite *invite, const struct guest *gu
     json_array_foreach(member_get(invite->regions, "regions"), i, row) {
         if (guest->is_new_region && member_is(row, "name", guest->region) &&
             !member_bool(row, "removed")) {
-            return err_set(
-                err, ERR_RESOURCE_EXISTS,
-                "%s is a region already: invite more nodes from its first machine. If it has never "
-                "joined, first run `redoubt region remove %s`",
-                guest->region, guest->region);
+            return err_set(err, ERR_RESOURCE_EXISTS,
+                           "region %s already exists: to add nodes, run `redoubt invite` on its "
+                           "first machine. If that machine has never joined, first run `redoubt "
+                           "region remove %s`",
+                           guest->region, guest->region);
         }
     }
     json_array_foreach(member_get(invite->status, "members"), i, row) {
@@ -260,7 +259,7 @@ static enum errc add_credentials(const struct invite *invite, struct setup *setu
         if (account == NULL) {
             return err_set(
                 err, ERR_INVALID_REQUEST,
-                "an isolated region needs one account for its root key, but this region's "
+                "an isolated region needs one account for its root access key, but this region's "
                 "credentials have several. Set the new region up by hand (docs/by-hand.md)");
         }
         setup_add_text(setup, SETUP_FACT, "account", account);

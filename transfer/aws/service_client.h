@@ -32,9 +32,9 @@ static inline bool service_ends_all(enum errc code) {
 
 /* Takes ownership of `in`. A NULL `in` is reported as out of memory. The caller owns *ret.
  *
- * An error from the service is mapped to the errc of the same name, or to ERR_INVALID_REQUEST if
- * there is none. ERR_THROTTLING and ERR_UNAVAILABLE mean that the retries are exhausted, and that
- * the operation may or may not have taken effect. */
+ * An error from the service is mapped to the errc of the same name, or else by its HTTP status
+ * (ERR_INVALID_REQUEST for most). ERR_THROTTLING and ERR_UNAVAILABLE mean that the retries are
+ * exhausted, and that the operation may or may not have taken effect. */
 MUSTCHECK enum errc service_call(struct service_client *client, const char *operation, json_t *in,
                                  json_t **ret, struct err *err);
 /* Works like service_call, but discards the response. */

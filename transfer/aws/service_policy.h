@@ -11,7 +11,7 @@
 /* All pointers are borrowed. */
 struct policy_copy {
     struct service_client *client; /* for the destination */
-    /* must have a policy; the copy must exist under the same name */
+    /* The original must have a policy, and its copy must exist under the same name. */
     const struct moved_secret *original;
     const char *region; /* the original's region */
     bool may_write;     /* if false, the policies are only compared */

@@ -91,7 +91,6 @@ struct attempt {
     uint64_t pause_ms; /* from the header Retry-After */
 };
 
-/* Percent-encodes the path. */
 static void write_url(const struct vault_place *place, const struct vault_read *read,
                       struct buf *out) {
     static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"

@@ -103,7 +103,6 @@ static bool is_tag(const struct secret *key, const struct secret *value) {
            !tag_key_is_reserved(name) && tag_text_is_valid(name) && tag_text_is_valid(text);
 }
 
-/* Metadata that is not valid as a tag is left out, with a note. */
 static bool take_tags(struct moved_secret *secret, const struct raw_json *metadata) {
     struct raw_json_items items = raw_json_items(metadata);
     struct raw_json name, each;
@@ -308,8 +307,8 @@ static enum errc settle(struct reading *reading, struct err *err) {
     }
     note_versions(reading, VERSION_DELETED, "deleted in Vault");
     note_versions(reading, VERSION_DESTROYED, "destroyed in Vault");
-    note_versions(reading, VERSION_TOO_LONG, "longer than a value may be");
-    note_versions(reading, VERSION_UNREAD, "beyond the number of versions that a secret keeps");
+    note_versions(reading, VERSION_TOO_LONG, "larger than the size limit for a value");
+    note_versions(reading, VERSION_UNREAD, "older than the versions that Redoubt keeps");
     return OK;
 }
 

@@ -372,8 +372,8 @@ static enum errc look_at(struct vault_source *source, struct vault_client *clien
         return OK;
     }
     if (code == ERR_RESOURCE_NOT_FOUND && secret_code == ERR_RESOURCE_NOT_FOUND) {
-        return err_set(err, code, "%s has neither a secret nor a folder %s", source->engine.mount,
-                       path);
+        return err_set(err, code, "the engine %s has no secret or folder named %s",
+                       source->engine.mount, path);
     }
     if (code == ERR_RESOURCE_NOT_FOUND) {
         *err = reason;
