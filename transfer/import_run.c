@@ -31,8 +31,8 @@ static const char *account_of(const struct running *running, const struct moved_
                                              : running->options->default_account;
 }
 
-/* A secret that takes several requests keeps the row of the first, unless a later request is
- * refused. */
+/* Stores the result row of each secret. If a large secret was split over several requests, the
+ * first result is kept, unless a later request is refused. */
 static void take_response(struct running *running, const size_t *places, size_t n) {
     for (size_t i = 0; i < n && i < running->sink->response.n; i++) {
         struct restore_row *row = &running->rows[places[i]];
@@ -142,7 +142,8 @@ static enum errc preview(struct running *running, const size_t *places, size_t n
  * need not be read. */
 static enum errc compare_listed(struct running *running, struct err *err) {
     const struct import_options *options = running->options;
-    /* A listing does not show whether an earlier import stored a policy that must be removed. */
+    /* With --replace and --without-policies, even an unchanged secret may need its policy
+     * removed. */
     const bool trusts_list = !options->is_without_policies || !options->replaces;
     size_t places[LISTED], n = 0, n_new = 0;
     enum errc code;
@@ -164,7 +165,8 @@ static enum errc compare_listed(struct running *running, struct err *err) {
     return code == OK && n_new > 0 ? preview(running, places, n_new, err) : code;
 }
 
-/* Fetches the values, and reports the secrets that cannot be read. `whole` receives the others. */
+/* Fetches the values, and reports unreadable secrets. The other secrets' indexes go into
+ * `whole`. */
 static enum errc fill(struct running *running, const size_t *places, size_t n, size_t *whole,
                       size_t *ret_n, struct err *err) {
     struct moved_secret *group[FILLED];

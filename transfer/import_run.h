@@ -11,9 +11,8 @@
 /* All borrowed. */
 struct import_options {
     struct restore_sink *sink;
-    const char
-        *account; /* gets all secrets; if NULL, each secret keeps the account of its source */
-    const char *default_account; /* gets the secrets of a source that has no accounts */
+    const char *account; /* the destination account; NULL keeps each secret's source account */
+    const char *default_account; /* the destination account if the source has no accounts */
     bool replaces, is_without_policies;
 };
 

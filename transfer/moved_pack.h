@@ -13,9 +13,9 @@ struct moved_place {
     bool is_done;
 };
 
-/* Appends the secret with as many values as fit below out->cap, the newest first. If place->is_done
- * stays false, call again with an empty document. `is_bare` leaves out all values. Returns false
- * without memory. */
+/* Appends the secret to `out`, with as many values as fit, newest first. If place->is_done is still
+ * false, call again with an empty buffer for the remaining values. If `is_bare` is set, only the
+ * metadata is written. Returns false without memory. */
 MUSTCHECK bool moved_pack(const struct moved_secret *secret, const char *account, bool is_bare,
                           struct moved_place *place, struct buf *out);
 

@@ -23,7 +23,8 @@ struct moved_value {
 
 struct moved_secret {
     char account[LIMIT_ACCOUNT + 1]; /* the owner at the source; "" if it has no accounts */
-    /* The source has only a name and a value, so an existing secret keeps its other attributes. */
+    /* The source gives only a name and a value, so an existing secret keeps its other
+     * attributes. */
     bool is_plain;
     bool is_policy_unknown;     /* the source withheld the resource policy; `note` says why */
     bool is_behind;             /* a part was not found, perhaps because the source's reads lag */

@@ -248,7 +248,7 @@ static int compare_names(const void *left, const void *right) {
     return order != 0 ? order : (a->at > b->at) - (a->at < b->at);
 }
 
-/* Pops the innermost object's names, from the offset `from` on, and refuses duplicates. */
+/* Removes the innermost object's names from the stack, and fails if two of them are equal. */
 static bool check_names(struct reader *reader, size_t from) {
     const size_t n = (reader->names.len - from) / sizeof(struct name);
     struct name *names;
@@ -348,7 +348,7 @@ static size_t line_of(const char *begin, const char *at, size_t *ret_column) {
     return line;
 }
 
-/* A failure without a problem in the text means that memory ran out. */
+/* Reports the reader's failure. If no syntax error was recorded, memory ran out. */
 static enum errc tell(const struct reader *reader, struct err *err) {
     size_t column, other;
     size_t line;

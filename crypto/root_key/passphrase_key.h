@@ -1,6 +1,6 @@
-/* Derives a key from a passphrase. A "line" holds the scrypt parameters, the salt and a check
- * value, and can be stored with the encrypted data. Each call takes some tenths of a second. Any
- * thread. */
+/* Derives a key from a passphrase with scrypt. The scrypt parameters, the salt and a check value
+ * form one line of text, which can be stored with the encrypted data. Each call takes some tenths
+ * of a second. Any thread. */
 #ifndef CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 #define CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 
@@ -14,8 +14,8 @@
 
 enum { PASSPHRASE_LINE = 256 };
 
-/* Appends a new line, including its newline. Returns ERR_INVALID_PARAMETER if the passphrase is too
- * short. */
+/* Appends a parameter line with a fresh salt, including its newline. Returns ERR_INVALID_PARAMETER
+ * if the passphrase is too short. */
 MUSTCHECK enum errc root_passphrase_line(const struct secret *passphrase, const struct world *world,
                                          struct buf *out, struct err *err);
 /* Derives the key into `out`, which the caller wipes. Returns ERR_INVALID_PARAMETER if the

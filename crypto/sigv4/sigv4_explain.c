@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-/* The canonical request may fill this much of the message. The other parts need the rest. */
+/* The error quotes at most this many bytes of the canonical request, so that its other parts fit.
+ */
 enum { CANONICAL_SHOWN = ERR_MESSAGE_MAX - 800 };
 
 /* The delimiters of a session token in a signed header, and in the query. */

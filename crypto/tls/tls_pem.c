@@ -88,7 +88,7 @@ static enum errc open_pem(const char *path, bool is_private, struct pem *ret, st
     return OK;
 }
 
-/* Closes the file. Unless `is_read` is set, fails with a message that begins with `what`. */
+/* Closes the file. If `is_read` is false, returns an error whose message begins with `what`. */
 static enum errc close_pem(struct pem *pem, bool is_read, const char *what, const char *path,
                            struct err *err) {
     (void)BIO_free(pem->bio);

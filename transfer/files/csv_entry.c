@@ -94,7 +94,7 @@ static bool set_value(const struct csv_header *header, const struct csv_rows *ro
 
 struct object {
     struct buf json;
-    bool may_repeat; /* the header does not guarantee that the keys differ */
+    bool may_repeat; /* two fields may have the same key, so keys must be compared */
     size_t n_keys;
     struct {
         size_t at, len; /* in `json`, without the closing quote */
@@ -144,11 +144,12 @@ static const char *key_of(const struct csv_header *header, const struct csv_rows
     if ((column - header->n_columns) % 2 == 1) {
         return label_at(rows, column - 1);
     }
-    if (header->n_columns > 1) { /* Keeper has a column for its notes. */
+    if (header->n_columns > 1) { /* Keeper, which has a fixed column for notes */
         return column + 1 == rows->n_fields ? "" : NULL;
     }
-    /* A spreadsheet pads short rows with empty fields, so a note need not be the last field. An
-     * unstarred label of an empty last field looks like a note, and is harmlessly kept as one. */
+    /* In an Enpass row, an unpaired last field is the entry's note. Empty fields after it are
+     * ignored, because spreadsheets pad short rows. As a harmless side effect, a last label with an
+     * empty value is stored as a note, unless a leading `*` identifies it as a label. */
     for (size_t i = column + 1; i < rows->n_fields; i++) {
         if (*csv_text(rows, i) != '\0') {
             return NULL;
@@ -175,7 +176,8 @@ static bool set_object(const struct csv_header *header, const struct csv_rows *r
         if (key == NULL || (is_title && !keeps_title)) {
             continue;
         }
-        /* A label is the user's data and may be sensitive, so messages name the column instead. */
+        /* Custom field labels are user data and may be sensitive, so messages use the column
+         * number. */
         has_title = i < header->n_columns && *key != '\0';
         if (!has_title) {
             (void)snprintf(numbered, sizeof(numbered), "column %zu", i + 1);

@@ -5,8 +5,8 @@
 #include "transfer/files/csv_header.h"
 #include "transfer/moved_secret.h"
 
-/* Returns the current row's field with this role, found by column or by label, or "". The text is
- * borrowed until the next row is read. */
+/* Returns the current row's field with this role, or "". If no column has the role, the row's
+ * label/value pairs are searched. The text is borrowed until the next row is read. */
 const char *csv_entry_field(const struct csv_header *header, const struct csv_rows *rows,
                             enum csv_role role);
 /* Sets the secret's value, description and tags from the current row. If the value is a JSON

@@ -1,8 +1,8 @@
 /* Reads CSV files that have a name and a value in each row, or the entries of a password manager.
  *
- * The rows are read twice, because a name depends on the titles of all other rows. An unreadable
- * row is reported by its line number and does not stop the others. Its fields are never shown,
- * because any of them may be a value. */
+ * The rows are read twice, because choosing unique names requires the titles of all rows. A
+ * malformed row is reported by its line number and does not stop the import. Its fields are never
+ * shown, because any of them may be a secret value. */
 #include "model/json_text.h"
 #include "model/secret_id.h"
 #include "transfer/files/csv_entry.h"
@@ -53,7 +53,7 @@ static bool is_folder(const struct csv_header *header, const struct csv_rows *ro
     if (!header->has_folder_rows || *csv_text(rows, header->columns[CSV_PASSWORD]) != '\0') {
         return false;
     }
-    /* Older exports of NordPass have no type, and a folder has nothing but its name. */
+    /* Older NordPass exports have no type column; there, a row with only a name is a folder. */
     return strcmp(type, "folder") == 0 || strcmp(type, "group") == 0 ||
            (rows->n_filled == 1 && rows->n_fields > 1 &&
             *csv_text(rows, header->columns[CSV_NAME]) != '\0');
@@ -76,7 +76,7 @@ static const char *fault_of_fields(const struct csv_header *header, const struct
     if (header->guessed != NULL && rows->n_filled == 1 && *title == '\0') {
         return "The row has one field and no title, so it is not an entry. Remove it.";
     }
-    /* Such a line may continue a value that lacks its quotes, so it must not yield a name. */
+    /* A short row may be the rest of an unquoted multi-line value, which must not become a name. */
     if (*rows->row_at != '"' &&
         (rows->n_fields == 1 || (is_short && !secret_name_is_valid(title)))) {
         return "The row has fewer fields than the header. If it continues the value of the "
@@ -101,7 +101,7 @@ static bool read_row(const struct csv_header *header, struct csv_rows *rows, str
     ret->line = ret->last_line = rows->row_line;
     ret->fault = rows->fault;
     if (ret->fault != NULL) {
-        /* Chrome leaves out the last field if it is empty. */
+        /* Resume at a row that is at most one field short: Chrome omits an empty last field. */
         ret->last_line =
             csv_rows_recover(rows, header->n_columns - (header->n_columns > 3 ? 1 : 0));
         return !rows->text.failed;
@@ -158,8 +158,8 @@ static void note_dialect(const struct csv_file *file, struct moved_secret *secre
 
     if (file->header.guessed != NULL) {
         moved_secret_note(secret,
-                          "The file has no header and is read as an export of %s; --columns names "
-                          "other columns.",
+                          "The file has no header and is read as an export of %s. If that is "
+                          "wrong, name the columns with --columns.",
                           file->header.guessed);
     }
     if (rows->n_escapes > 0) {
@@ -167,8 +167,8 @@ static void note_dialect(const struct csv_file *file, struct moved_secret *secre
     }
     if (file->header.is_keepass && !rows->has_escapes &&
         memmem(rows->text.data, rows->text.len, "\\\\", 2) != NULL) {
-        moved_secret_note(secret, "Each \\\\ stays two backslashes, because the file is not quoted "
-                                  "as KeePass quotes it: compare it with the original.");
+        moved_secret_note(secret, "Each \\\\ stays two backslashes, because the file does not use "
+                                  "KeePass's escaping. Check the value against the original.");
     }
 }
 
@@ -177,7 +177,8 @@ static struct moved_secret *read_entry(struct csv_file *file, const struct row *
         [ENTRY_NAME_FROM_TITLE] = "is not a valid name",
         [ENTRY_NAME_UNTITLED] = "is missing",
         [ENTRY_NAME_EXTENDED] = "is not unique",
-        [ENTRY_NAME_NUMBERED] = "is not unique, and the number depends on the order of the rows",
+        [ENTRY_NAME_NUMBERED] =
+            "is not unique, so a number is appended that depends on the order of the rows",
     };
     char name[LIMIT_NAME + 1];
     const enum entry_name_origin origin = entry_names_get(&file->names, file->n_entries++, name);

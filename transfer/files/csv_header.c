@@ -27,7 +27,7 @@ static bool has_role(const struct csv_header *header, enum csv_role role) {
     return header->columns[role] != CSV_NO_COLUMN;
 }
 
-/* Returns the only titled column other than the name, or CSV_NO_COLUMN if there is not just one. */
+/* If exactly one titled column exists besides the name column, returns it; else CSV_NO_COLUMN. */
 static size_t find_other(const struct csv_header *header) {
     size_t other = CSV_NO_COLUMN;
 
@@ -59,7 +59,7 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
     const size_t n_roles = find_roles(header, vocabulary);
     size_t *value = &header->columns[CSV_VALUE];
 
-    /* A single match among the rarer titles may just be data in a file without a header. */
+    /* With the larger vocabulary, one matching title is not enough: the row may be data. */
     if (vocabulary == CSV_ALL_TITLES && n_roles < 2) {
         return false;
     }
@@ -73,17 +73,17 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
         *value = find_other(header);
     }
     if (*value == CSV_NO_COLUMN) {
-        /* A column "secret" is the value only if the table has no other data, such as a user
+        /* A column titled "secret" is the value only if the table has no other data, such as a user
          * name. */
         const size_t known = 2U + (has_role(header, CSV_DESCRIPTION) ? 1U : 0U) +
                              (has_role(header, CSV_TAGS) ? 1U : 0U);
         *value = header->n_columns <= known ? find_title(header, "secret") : CSV_NO_COLUMN;
     }
     if (has_title(header, "title") && *value == find_title(header, "note")) {
-        *value = CSV_NO_COLUMN; /* Dashlane's secure notes */
+        *value = CSV_NO_COLUMN; /* Dashlane's secure notes are stored as JSON objects */
     }
-    /* The value column may have any title, such as "url". It loses that other role, so that a value
-     * never becomes part of a name. */
+    /* The value column may have a title such as "url" that also gives it another role. Clear that
+     * role, because roles such as CSV_URL are used to build names, which must not reveal values. */
     for (enum csv_role role = CSV_USER; role < CSV_ROLES; role++) {
         header->columns[role] =
             header->columns[role] == *value ? CSV_NO_COLUMN : header->columns[role];
@@ -111,7 +111,7 @@ static bool take_titles(const struct csv_rows *rows, struct csv_header *header) 
     return true;
 }
 
-/* A header such as `name, value` was written by hand, so the rows are probably padded too. */
+/* If the titles have spaces around them, as in `name, value`, the data fields probably do too. */
 static bool is_padded(const struct csv_rows *rows) {
     for (size_t i = 0; i < rows->n_fields; i++) {
         size_t len;
@@ -123,7 +123,7 @@ static bool is_padded(const struct csv_rows *rows) {
     return false;
 }
 
-/* A row with a URL is an entry, even if one of its fields is a word such as "account". */
+/* A row that contains a URL is data, even if another field looks like a column title. */
 static bool has_address(const struct csv_rows *rows) {
     for (size_t i = 0; i < rows->n_fields; i++) {
         const char *field = csv_text(rows, i);
@@ -208,8 +208,8 @@ static enum errc guess(const char *text, size_t line, const char *candidates, st
         }
         header->guessed = layout->program;
         if (!layout->has_pairs) {
-            /* Five columns are weak evidence. If the guess is wrong, the user column may hold
-             * passwords, which must not become part of a name. */
+            /* A layout that was guessed from just five columns may be wrong. The supposed user
+             * column could then hold passwords, so it is not used to build names. */
             header->columns[CSV_USER] = CSV_NO_COLUMN;
         }
         return OK;
@@ -217,7 +217,8 @@ static enum errc guess(const char *text, size_t line, const char *candidates, st
     return ERR_MALFORMED;
 }
 
-/* The file is read with the delimiter of `columns`, unless its "sep=" line has set `told`. */
+/* Uses `columns` as the header. The delimiter is `told` (from a "sep=" line) if that is set, and
+ * otherwise the delimiter that `columns` uses. */
 static enum errc use_given(const char *columns, const char *text, size_t line, char told,
                            struct csv_rows *rows, struct csv_header *header) {
     const struct csv_layout *layout = csv_layout_named(columns);
@@ -251,8 +252,8 @@ static size_t count_misfits(const struct csv_rows *from, bool has_escapes) {
     return n;
 }
 
-/* KeePass quotes every field and escapes with backslashes. Other programs write KeePass's header
- * above ordinary CSV, so the dialect that yields fewer malformed rows is chosen. */
+/* KeePass escapes with backslashes, but other programs write the same header above ordinary CSV.
+ * The file is parsed both ways, and the dialect that yields fewer malformed rows is chosen. */
 static void find_keepass(struct csv_rows *rows, struct csv_header *header) {
     header->is_keepass = has_title(header, "account") && has_title(header, "loginname");
     if (header->is_keepass && rows->row_at != NULL && *rows->row_at == '"') {

@@ -20,7 +20,8 @@ enum csv_extra {
 struct csv_header {
     size_t n_columns;
     char *titles[CSV_COLUMNS_MAX]; /* owned; "" for a column without a title */
-    /* Each role's column, or CSV_NO_COLUMN. Without CSV_VALUE, each row becomes a JSON object. */
+    /* The column index for each role, or CSV_NO_COLUMN. If no column has the role CSV_VALUE, a
+     * secret's value is a JSON object of the row's fields. */
     size_t columns[CSV_ROLES];
     enum csv_extra extra;
     bool has_repeated_titles;
@@ -30,8 +31,8 @@ struct csv_header {
     const char *guessed; /* the program whose layout was assumed, or NULL; static */
 };
 
-/* Finds the header of a NUL-terminated text. For a file without one, `columns` may give the header
- * or a program's name such as "keeper"; otherwise it is NULL. On success, *rows is positioned at
+/* Finds the header of a NUL-terminated CSV text. `columns` is NULL, or gives the header of a file
+ * that has none, either literally or as a program's name such as "keeper". On success, *rows is at
  * the first entry, and the caller owns *rows and *header. Errors: ERR_MALFORMED, ERR_NO_MEMORY. */
 MUSTCHECK enum errc csv_header_find(const char *text, const char *columns, struct csv_rows *rows,
                                     struct csv_header *header, struct err *err);

@@ -70,8 +70,8 @@ static bool may_be_header(const struct csv_layout *layout, const struct csv_rows
     return false;
 }
 
-/* The first row must fit, or else it may be a header with unknown titles. Up to a third of the rows
- * may be damaged. */
+/* Returns true if the first row and at least two thirds of the sampled rows match the layout. A
+ * first row that does not match could be a header whose titles we do not recognize. */
 static bool fits(const struct csv_layout *layout, const struct csv_rows *from) {
     struct csv_rows rows;
     size_t n = 0, n_fitting = 0, n_typical = 0;

@@ -1,4 +1,4 @@
-/* Recognizes password managers' exports that have no header by the shape of their rows. */
+/* Identifies the password manager that wrote a headerless CSV file, from the shape of its rows. */
 #ifndef TRANSFER_FILES_CSV_LAYOUTS_H
 #define TRANSFER_FILES_CSV_LAYOUTS_H
 

@@ -3,7 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Recovery reads lines again. This bound keeps the time linear in a file full of open quotes. */
+/* Caps the bytes that csv_rows_recover rescans. Without the cap, a file with many unclosed quotes
+ * would take quadratic time. */
 enum { REREAD_MAX = 256 * 1024 * 1024 };
 
 void csv_rows_init(struct csv_rows *rows, const char *text, size_t line, char delimiter) {
@@ -42,7 +43,7 @@ static const char *after_line(const char *at) {
     return at + (*at == '\0' ? 0 : at[0] == '\r' && at[1] == '\n' ? 2 : 1);
 }
 
-/* `at` is at a backslash. Returns where the field continues. */
+/* Decodes the backslash escape at `at`, and returns the position after it. */
 static const char *read_escape(struct csv_rows *rows, const char *at) {
     const bool is_comment = rows->n_fields - 1 == rows->comments_column;
     char meaning = at[1];
@@ -91,8 +92,8 @@ static const char *read_quoted(struct csv_rows *rows, const char *at) {
     if (*quote != '\0' && ends_field(rows, *end)) {
         return end;
     }
-    /* A quote at the start of a field on a later line opens that field; it does not close this
-     * one. */
+    /* If the quote that we found starts a field on a later line, it is that field's opening quote,
+     * and the current field was never closed. */
     while (run > at && run[-1] == '"') {
         run--;
     }

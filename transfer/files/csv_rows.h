@@ -17,8 +17,8 @@ struct csv_rows {
     char delimiter;
     bool is_padded;       /* trim the blanks around unquoted fields */
     bool cr_is_line_feed; /* the file's lines end with CR alone, so a CR in a field means LF */
-    /* KeePass writes \" and \\ in quotes. It writes
-     *  and \r only in the Comments column. */
+    /* Decode KeePass's escapes in quoted fields: `\"` and `\\` everywhere, and `\n` and `\r` only
+     * in `comments_column`. */
     bool has_escapes;
     size_t comments_column;
     size_t n_reread; /* bytes that csv_rows_recover has read again */
@@ -33,7 +33,7 @@ struct csv_rows {
     size_t n_escapes;         /* escapes that were decoded */
     bool has_stray_backslash; /* with `has_escapes`: a backslash that begins no escape */
     bool has_stray_quote;     /* a quote inside an unquoted field */
-    bool lacks_closing_quote; /* the row has probably swallowed the rows after it */
+    bool lacks_closing_quote; /* the field has probably absorbed the following rows */
     const char *fault;        /* a static error text, or NULL */
 };
 

@@ -19,8 +19,8 @@ enum csv_role {
     CSV_ROLES
 };
 
-/* Version 0.2.0 knew fewer titles for the first four roles. A header is read with those titles
- * first, so that the files it imported keep their names and values. */
+/* CSV_BASIC_TITLES is the smaller set of titles that version 0.2.0 recognized. It is tried first,
+ * so that a file which that version could import still yields the same names and values. */
 enum csv_vocabulary { CSV_BASIC_TITLES, CSV_ALL_TITLES };
 
 /* Compares a title with `word`, ignoring case and the title's blanks, hyphens and underscores. */

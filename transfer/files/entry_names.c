@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Four parts and a number leave room for a prefix of 100 characters. */
+/* Four parts of this length and a numeric suffix leave about 100 characters for a name prefix. */
 enum { PART_MAX = 96 };
 
 /* Each candidate name is a substring of GROUP/TITLE/USER/HOST. */
@@ -30,13 +30,14 @@ struct entry {
 
 /* --- reducing text to the characters that names allow --- */
 
-/* The base letters of U+00C0 to U+017F. */
+/* The unaccented ASCII letter for each character from U+00C0 to U+017F. */
 static const char latin[] = "AAAAAAACEEEEIIIIDNOOOOO OUUUUYTsaaaaaaaceeeeiiiidnooooo ouuuuyty"
                             "AaAaAaCcCcCcCcDdDdEeEeEeEeEeGgGgGgGgHhHhIiIiIiIiIiIiJjKkkLlLlLlL"
                             "lLlNnNnNnnNnOoOoOoOoRrRrRrSsSsSsSsTtTtTtUuUuUuUuUuUuWwYyYZzZzZzs";
 static_assert(sizeof(latin) - 1 == 0x180 - 0xC0, "one letter for each character");
 
-/* Maps a character of `n` bytes to one that names allow, to a blank, or to '\0' to drop it. */
+/* Maps an `n`-byte character to one that is valid in names, to ' ' (a word break) or to NUL
+ * (omit). */
 static char reduce(const uint8_t *at, size_t n) {
     const unsigned c = n == 2 ? (at[0] & 0x1FU) << 6 | (at[1] & 0x3FU) : 0;
     const char alone[] = {(char)*at, '\0'};
@@ -54,8 +55,8 @@ static char reduce(const uint8_t *at, size_t n) {
     return ' ';
 }
 
-/* Words are joined by _ and not by -, because a name that ends with a hyphen and six characters
- * is mistaken for the end of an ARN. */
+/* Words are joined with `_` instead of `-`, because a name that ends with a hyphen and six
+ * characters can be mistaken for the random suffix of an ARN. */
 static void reduce_text(const char *text, size_t len, char out[PART_MAX + 1]) {
     size_t to = 0;
     bool has_gap = false;
@@ -126,7 +127,7 @@ static void derive_title(const char *title, struct parts *parts) {
     } else {
         reduce_text(title, len, parts->title);
     }
-    /* A title in a non-Latin script reduces to digits and punctuation, and is not used. */
+    /* A title in a non-Latin script is not used if only its digits and punctuation are left. */
     if (parts->title[0] != '\0' &&
         (has_letter(parts->title) || json_text_characters(title, len) == (int64_t)len)) {
         return;
@@ -217,7 +218,7 @@ static int compare_with_name(const void *name, const void *entry) {
     return compare_names(*(const struct name *)name, name_of(entry));
 }
 
-/* Gives each entry without a name this candidate, and sorts all entries by name. */
+/* Proposes the name form `candidate` for each unnamed entry, and sorts all entries by name. */
 static void propose(struct entry *entries, size_t n, enum candidate candidate) {
     for (size_t i = 0; i < n; i++) {
         entries[i].candidate = entries[i].is_named ? entries[i].candidate : (uint8_t)candidate;
@@ -235,8 +236,8 @@ static size_t end_of_run(const struct entry *entries, size_t n, size_t from) {
     return end;
 }
 
-/* Names each entry whose candidate is unique. A valid title wins against derived names, which
- * preserves the names that version 0.2.0 gave. Returns how many entries still have no name. */
+/* Accepts each proposed name that is unique. If a title that is a valid name collides only with
+ * derived names, the title wins, as in version 0.2.0. Returns how many entries remain unnamed. */
 static size_t accept_unique(struct entry *entries, size_t n, enum candidate candidate) {
     size_t n_left = 0;
 
@@ -266,8 +267,7 @@ static size_t write_name(const struct entry *entry, char out[LIMIT_NAME + 1]) {
     return strlen(out);
 }
 
-/* Numbered names differ from each other by construction. A number is skipped if the result is
- * another entry's name. */
+/* Appends _1, _2, ... to the names that still collide, skipping numbers that yield a taken name. */
 static void number_the_rest(struct entry *entries, size_t n) {
     char text[LIMIT_NAME + 1];
 

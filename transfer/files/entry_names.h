@@ -41,7 +41,7 @@ void entry_names_fini(struct entry_names *names);
 void entry_names_add(struct entry_names *names, const struct entry_label *label);
 /* Call once, after adding all entries. Returns false if memory ran out, now or while adding. */
 MUSTCHECK bool entry_names_assign(struct entry_names *names);
-/* `index` counts the entries in the order in which they were added. */
+/* `index` is the entry's position, from 0, in the order of the entry_names_add calls. */
 enum entry_name_origin entry_names_get(const struct entry_names *names, size_t index,
                                        char out[LIMIT_NAME + 1]);
 

@@ -1,4 +1,3 @@
-/* Reads .env files. */
 #include "model/json_text.h"
 #include "transfer/files/env_variable.h"
 #include "transfer/files/file_reader.h"

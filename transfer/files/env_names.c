@@ -5,8 +5,8 @@
 
 #include <stddef.h>
 
-/* Patterns are narrow where a prefix also begins ordinary names, such as LD_SDK_KEY, GIT_TOKEN and
- * NODE_AUTH_TOKEN. */
+/* Some prefixes are not matched as a whole, because harmless names share them: for example
+ * LD_SDK_KEY, GIT_TOKEN and NODE_AUTH_TOKEN. */
 /* clang-format off */
 static const char *const reserved[] = {
     /* The dynamic loader and the C library (ld.so(8), "Secure-execution mode"). */

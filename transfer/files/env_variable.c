@@ -51,8 +51,8 @@ static const char *read_single(const char *at, struct env_variable *variable) {
     }
     buf_append(&variable->value, at, (size_t)(end - at));
     if (end > at && end[-1] == '\\') {
-        blame(variable, "programs differ on \\' in single quotes: write the value in double "
-                        "quotes, with \\\\ for a backslash");
+        blame(variable, "parsers disagree on what \\' means in single quotes: write the value in "
+                        "double quotes, with \\\\ for a backslash");
     }
     return end_quoted(end + 1, variable);
 }
@@ -62,8 +62,8 @@ static const char *read_escape(const char *at, struct env_variable *variable) {
     const char *letter = at[1] != '\0' ? strchr(letters, at[1]) : NULL;
 
     if (letter == NULL) {
-        blame(variable, "programs differ on a backslash in double quotes: write \\\\ for each, "
-                        "or put the value in single quotes");
+        blame(variable, "parsers disagree on what this backslash means in double quotes: write it "
+                        "as \\\\, or put the value in single quotes");
         return at + 1;
     }
     variable->has_breaks = variable->has_breaks || *letter == 'n';
@@ -130,7 +130,8 @@ static const char *fault_of(const char *value, size_t len, bool is_exported) {
             return "some programs take quotes out of the middle of a value, others do not: put the "
                    "whole value in single quotes, or in double quotes with \\\" for each quote";
         case '\\':
-            return "programs differ on a backslash without quotes: put the value in single quotes";
+            return "parsers disagree on what an unquoted backslash means: put the value in single "
+                   "quotes";
         case '#':
             return "some programs begin a comment at the #, others do not: put the value in "
                    "quotes, and a comment on a line of its own";
@@ -167,9 +168,10 @@ static const char *read_plain(const char *at, bool is_exported, struct env_varia
 
 /* --- wrapped base64 --- */
 
-/* `echo "KEY=$(openssl rand -base64 64)"` writes two lines. The second ends with the padding, so it
- * looks like a variable, and a piece of the key would become a name. Programs that read such a file
- * use only the first line, so it is not certain that the whole key is the intended value. */
+/* `echo "KEY=$(openssl rand -base64 64)"` writes two lines. The second ends with `=` padding, so it
+ * parses as a variable, and part of the key would be exposed as a name. We refuse such a file
+ * instead of joining the lines, because programs that read it have been using only the first
+ * line. */
 #define BASE64 LETTERS "0123456789+/-"
 
 static const char wrapped_fault[] =
@@ -208,7 +210,7 @@ static int padding_of(const char *line, size_t *ret_len) {
                : -1;
 }
 
-/* Returns true if the value ends with base64 as long as a wrapped line of the usual encoders. */
+/* Returns true if the value ends with a base64 run of a length at which common encoders wrap. */
 static bool fills_line(const struct buf *value) {
     size_t n = 0;
 
@@ -219,13 +221,13 @@ static bool fills_line(const struct buf *value) {
            has_both_cases((const char *)value->data + value->len - n, n);
 }
 
-/* `at` is the line end of an unquoted value. Returns the end of any base64 lines that continue
- * it. */
+/* `at` is the end of an unquoted value's line. If wrapped base64 continues on the next lines,
+ * records a fault and returns the end of those lines. Otherwise returns `at`. */
 static const char *check_wrapping(const char *at, struct env_variable *variable) {
     size_t len;
     int padding = *at == '\n' && fills_line(&variable->value) ? padding_of(at + 1, &len) : -1;
 
-    /* TIMEOUT= is valid base64 too, but a name in one letter case is probably a variable. */
+    /* "TIMEOUT=" is valid base64 too, but without mixed case it is probably an empty variable. */
     if (padding == 1 && !has_both_cases(at + 1, len) && strspn(at + 1, LETTERS) > 0 &&
         strspn(at + 1, LETTERS "0123456789") == len) {
         variable->may_continue = true;
@@ -279,7 +281,8 @@ static const char *fault_of_name(const struct env_variable *variable, char next)
         return FILE_IS_SOPS;
     }
     return variable->name[variable->name_len - 1] == '+'
-               ? "+= adds to a value, which only shells do: write the whole value"
+               ? "only shells can append to a variable with +=: assign the whole value with = "
+                 "instead"
                : NULL;
 }
 

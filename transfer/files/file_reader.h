@@ -17,14 +17,14 @@ struct file_text {
     const char *data;
     size_t len;
     const char *prefix; /* prepended to each name */
-    const char *as_one; /* the name of one secret for all values, or NULL for a secret each */
-    /* The user has asked for one secret. This stays true in the pass that checks each name. */
+    const char *as_one; /* if set, all values go into one secret of this name */
+    /* True if the user gave --as, even while `as_one` is cleared for the validation pass. */
     bool is_for_one;
     bool had_mixed_line_ends; /* some lines ended with CR LF or CR, and others with LF */
     const char *columns;      /* the header for a CSV file that has none, or NULL */
 };
 
-/* Each format embeds this struct in its own. */
+/* Each format's reader embeds this struct. */
 struct file_reader {
     /* Returns the next secret, owned, or NULL after the last. The message of ERR_MALFORMED begins
      * with the line number, and never quotes the text. */

@@ -12,7 +12,7 @@ static bool find_either(const struct raw_json *object, const char *name, const c
     return raw_json_find(object, name, ret) || raw_json_find(object, other, ret);
 }
 
-/* Finds the key of an Infisical entry. Returns false if the entry has a name, or no key. */
+/* Finds the "key" member, which names an Infisical entry. Returns false if there is a "name". */
 static bool find_key(const struct raw_json *entry, struct raw_json *ret) {
     struct raw_json name;
 
@@ -256,7 +256,7 @@ static bool read_value(struct moved_secret *secret, const struct raw_json *entry
     return is_good;
 }
 
-/* A key is unique only within its folder, so the folder is part of the name. */
+/* An Infisical key is unique only within its folder, so the folder becomes part of the name. */
 static struct moved_secret *new_in_folder(const struct file_text *text,
                                           const struct raw_json *entry,
                                           const struct raw_json *key) {

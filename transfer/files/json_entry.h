@@ -11,8 +11,8 @@
 struct moved_secret *json_entry_read(const struct file_text *text, const struct raw_json *entry);
 /* Returns a refused secret for an element of BatchGetSecretValue's Errors. */
 struct moved_secret *json_entry_missing(const struct file_text *text, const struct raw_json *error);
-/* Returns a string decoded, and any other value as it is written. *ret is owned and NUL-terminated.
- * Returns false without memory. */
+/* Sets *ret to the decoded content of a JSON string, or to the source text of any other value. *ret
+ * is owned and NUL-terminated. Returns false without memory. */
 MUSTCHECK bool json_text_of(const struct raw_json *value, struct secret *ret);
 /* Creates a secret named by a JSON string. Any other value yields a refused secret without a
  * name. */

@@ -25,7 +25,7 @@ struct json_file {
     struct raw_json_items items;
     struct raw_json errors; /* the Errors that follow the entries; text is NULL if none */
     size_t n_documents;
-    /* `line` is the line number at `counted`, from which counting resumes. */
+    /* `line` is the line number at the position `counted`, so no text is scanned twice. */
     const char *counted;
     size_t line;
 };
@@ -37,7 +37,7 @@ static size_t line_of(struct json_file *file, const char *at) {
     return file->line;
 }
 
-/* These members show which program wrote a document. */
+/* One bit for each member name that helps to identify the program that wrote a document. */
 enum mark {
     SOPS = 1 << 0,
     SECRET_LIST = 1 << 1,
@@ -55,7 +55,7 @@ enum mark {
     NAME = 1 << 13,
 };
 
-/* Finds all marks in one pass, because the object may be the whole file. */
+/* Returns the `enum mark` bits of the object. It is scanned only once, because it may be large. */
 static unsigned marks_of(const struct raw_json *object) {
     static const char *const names[] = {
         "sops",  "SecretList", "NextToken", "SecretValues", "apiVersion",   "kind", "encrypted",
@@ -74,20 +74,20 @@ static unsigned marks_of(const struct raw_json *object) {
     return marks;
 }
 
-/* Returns an error text if the object comes from a program whose members are not secrets. */
+/* Returns an error text if the object is a known kind of document that cannot be imported as is. */
 static const char *judge_object(unsigned marks) {
     static const struct {
         unsigned marks;
         const char *fault;
     } signs[] = {
         {SOPS, FILE_IS_SOPS},
-        {SECRET_LIST,
-         "this list has no values: `aws secretsmanager batch-get-secret-value` prints them"},
+        {SECRET_LIST, "this list has no secret values: import the output of `aws secretsmanager "
+                      "batch-get-secret-value` instead"},
         {NEXT_TOKEN | SECRET_VALUES,
          "the list has a NextToken, so it is incomplete: fetch all of its pages"},
-        {API_VERSION | KIND, "this is a manifest: `redoubt import kubernetes` reads it"},
+        {API_VERSION | KIND, "this is a Kubernetes manifest: `redoubt import kubernetes` reads it"},
         {ENCRYPTED | ITEMS, "this is an export of Bitwarden: export it as .csv instead"},
-        {LEASE_ID | DATA, "this is a Vault response: import only its member \"data\""},
+        {LEASE_ID | DATA, "this is a Vault response: extract its \"data\" object and import that"},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(signs); i++) {
@@ -98,8 +98,9 @@ static const char *judge_object(unsigned marks) {
     return NULL;
 }
 
-/* Returns an error text for an export that nests its secrets in its own structure. Each member
- * would become one secret holding all of that structure, which only --as may ask for. */
+/* Returns an error text if the object is another program's export with deeply nested secrets.
+ * Importing it would store whole groups of secrets as single values, so it is allowed only with
+ * --as. */
 static const char *judge_export(const struct raw_json *object) {
     static const struct {
         const char *member;
@@ -169,18 +170,22 @@ static enum errc begin_document(struct json_file *file, const struct raw_json *d
     return fault == NULL ? OK : fail(file, document->text, fault, err);
 }
 
-/* An unknown program's wrapper or list is stored unchanged, with a note. */
+/* Adds a note if the value looks like a wrapper or a list that the user may have wanted
+ * unpacked. */
 static void note_structure(struct moved_secret *secret, const struct raw_json *value) {
     struct raw_json_items items = raw_json_items(value);
     struct raw_json inner;
 
     if (raw_json_member(value, "value", &inner) || raw_json_member(value, "Value", &inner)) {
-        moved_secret_note(secret, "Its value is the whole JSON object, and not only the object's "
-                                  "member \"value\".");
+        moved_secret_note(
+            secret,
+            "The secret stores the whole JSON object, not just the object's \"value\" field.");
     } else if (!items.is_object && raw_json_next(&items, NULL, &inner) &&
                raw_json_kind(&inner) == RAW_OBJECT) {
-        moved_secret_note(secret, "Its value is a whole list of JSON objects. To make a secret of "
-                                  "each object, import only the list.");
+        moved_secret_note(
+            secret,
+            "Its value is a list of JSON objects, and the whole list is stored as one secret. To "
+            "get one secret per object, save the list as a separate file and import that.");
     }
 }
 
@@ -250,9 +255,10 @@ static enum errc next(struct file_reader *reader, struct moved_secret **ret, str
     if (file->state == IN_MEMBERS) {
         *ret = read_member(file->text, &name, &value);
     } else if (raw_json_kind(&value) != RAW_OBJECT) {
-        return fail(file, value.text,
-                    "an object with Name and SecretString, or with key and value, is expected",
-                    err);
+        return fail(
+            file, value.text,
+            "expected an object with \"Name\" and \"SecretString\", or with \"key\" and \"value\"",
+            err);
     } else if (file->state == IN_ERRORS) {
         *ret = json_entry_missing(file->text, &value);
     } else {
@@ -261,7 +267,7 @@ static enum errc next(struct file_reader *reader, struct moved_secret **ret, str
     return *ret != NULL ? OK : err_default(err, ERR_NO_MEMORY);
 }
 
-/* The value is the object's text, except that the wrappers around its members are removed. */
+/* Stores the object's text as the value, with each member passed through json_unwrap. */
 static bool set_object(struct moved_secret *secret, const struct raw_json *object) {
     struct raw_json_items items = raw_json_items(object);
     struct raw_json member;

@@ -11,11 +11,11 @@
 #include <strings.h>
 
 enum { KEYS_MAX = 1024 };              /* per Secret, which Kubernetes limits to 1 MiB */
-enum { LABELS_BYTES_MAX = 64 * 1024 }; /* labels are parsed again for each binary key */
+enum { LABELS_BYTES_MAX = 64 * 1024 }; /* caps the cost of re-parsing labels per key */
 
 struct list {
     struct raw_json_items items;
-    bool is_of_secrets; /* its items need no kind */
+    bool is_of_secrets; /* a SecretList, whose items may omit `kind` */
 };
 
 struct kubernetes_file {
@@ -27,13 +27,13 @@ struct kubernetes_file {
     size_t at;                         /* the offset after the current document */
     struct list lists[RAW_JSON_DEPTH]; /* a stack of the open Lists */
     size_t n_lists;
-    /* The current Secret, whose binary keys may still have to be returned. */
+    /* The current Secret. It is kept because each binary key is returned as a separate secret. */
     struct raw_json manifest;
     struct raw_json namespace, name, labels; /* a missing namespace or name has a NULL text */
     struct raw_json_items binaries[2];       /* iterators over data and stringData */
     struct raw_json strings[KEYS_MAX];       /* the keys of its stringData */
     size_t n_strings;
-    /* `line` is the line number at `counted`, from which counting resumes. */
+    /* `line` is the line number at the position `counted`, so no text is scanned twice. */
     const char *counted;
     size_t line;
 };
@@ -185,9 +185,9 @@ static bool add_key(struct moved_secret *secret, const struct raw_json *key,
         return false;
     }
     if (fault == NULL && plain.data == NULL) {
-        fault = raw_json_kind(value) == RAW_OBJECT
-                    ? "is not base64, which !!binary requires"
-                    : "is not base64, which data requires: plain text belongs in stringData";
+        fault = raw_json_kind(value) == RAW_OBJECT ? "is not base64, which !!binary requires"
+                                                   : "is not base64, as values under `data` must "
+                                                     "be: put plain text under `stringData`";
     }
     if (fault != NULL) {
         moved_secret_refuse(secret, "Its key %.*s %s.", (int)(key->len < 80 ? key->len : 80),
@@ -255,7 +255,8 @@ static bool read_keys(struct kubernetes_file *file, struct moved_secret *secret,
     return is_good;
 }
 
-/* Reports values that are not in a mapping under data or stringData, which would be lost. */
+/* Reports members whose content would be lost: only mappings in `data` and `stringData` are
+ * read. */
 static void judge_members(const struct raw_json *manifest, struct moved_secret *secret) {
     static const char *const others[] = {"apiVersion", "kind",      "metadata",
                                          "type",       "immutable", NULL};
@@ -306,7 +307,7 @@ static const char *judge_type(const struct raw_json *manifest) {
     return NULL;
 }
 
-/* Returns a secret with the Secret's text keys, or NULL in *ret if it has only binary keys. */
+/* Sets *ret to one secret with all text keys of the manifest, or to NULL if all keys are binary. */
 static bool read_secret(struct kubernetes_file *file, struct moved_secret **ret) {
     const char *why = judge_type(&file->manifest);
     const struct raw_json data = member_of(&file->manifest, "data");
@@ -331,7 +332,7 @@ static bool read_secret(struct kubernetes_file *file, struct moved_secret **ret)
     if (keys.n_binary > 0) {
         file->binaries[0] = raw_json_items(&data);
         file->binaries[1] = raw_json_items(&strings);
-        moved_secret_note(secret, "Its binary keys become secrets of their own, NAME/KEY.");
+        moved_secret_note(secret, "Its binary keys become secrets of their own, named NAME/KEY.");
     }
     has_only_binaries = keys.n_binary > 0 && keys.object.len == 0 && secret->problem[0] == '\0';
     is_good = is_good && !keys.object.failed &&
@@ -394,9 +395,9 @@ static const char *judge_manifest(const struct raw_json *manifest) {
     }
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
         if (is_kind(manifest, kinds[i])) {
-            return "this object stands for a Secret and has no readable value: take the Secret "
-                   "from the cluster, as in `kubectl get secret NAME -o yaml | redoubt import "
-                   "kubernetes -`";
+            return "this object stands for a Secret and has no readable value: export the actual "
+                   "Secret from the cluster, as in `kubectl get secret NAME -o yaml | redoubt "
+                   "import kubernetes -`";
         }
     }
     return NULL;
@@ -431,12 +432,14 @@ static enum errc open_manifest(struct kubernetes_file *file, bool *ret, struct e
         return OK; /* an empty YAML document */
     }
     if (is_list && raw_json_find(manifest, "items", &value)) {
-        /* The depth of the JSON bounds the number of open lists. */
+        /* `lists` cannot overflow, because the parser limits the nesting to RAW_JSON_DEPTH. */
         file->lists[file->n_lists++] = (struct list){
             .items = raw_json_items(&value), .is_of_secrets = is_kind(manifest, "SecretList")};
         return raw_json_kind(&value) == RAW_ARRAY
                    ? OK
-                   : fail(file, "the items of this List are not a list: begin each with -", err);
+                   : fail(file,
+                          "the `items` of this List are not a list: begin each item with \"- \"",
+                          err);
     }
     *ret = is_kind(manifest, "Secret") ||
            (raw_json_find(manifest, "kind", &value) &&
@@ -460,8 +463,8 @@ static enum errc check_json(const struct file_text *text, struct err *err) {
     return code;
 }
 
-/* Converts YAML to JSON. Valid JSON is read directly, because it may hold characters that libyaml
- * rejects. A text that begins like JSON may still be YAML in flow style. */
+/* Converts the text from YAML to JSON. Valid JSON is used directly, because it may hold characters
+ * that libyaml rejects. Invalid JSON is still passed to libyaml: it may be YAML in flow style. */
 static enum errc begin(struct kubernetes_file *file, struct err *err) {
     /* Helm charts often repeat a label, and kubectl takes the last one. */
     static const char *const lenient[] = {"labels", "annotations", "spec", NULL};

@@ -19,7 +19,7 @@ struct secret_file {
     char *columns;       /* owned */
     struct file_text text;
     struct file_reader *reader; /* owned */
-    /* A reader does most of its work for the first secret, which is therefore read in advance. */
+    /* The first secret is read in advance, because a reader does its setup work in that call. */
     struct moved_secret *first; /* owned; NULL once it has been returned */
 };
 
@@ -135,7 +135,7 @@ static enum errc check(struct file_text text, enum secret_file_format format, ui
     return code;
 }
 
-/* Recognizes files that people mistake for an export by their first bytes. */
+/* Rejects encrypted, compressed and other unsupported formats, identified by their first bytes. */
 static enum errc check_kind(const struct secret *bytes, struct err *err) {
     static const struct {
         const char *start;
@@ -248,8 +248,8 @@ static enum errc prepare(struct secret_file *file, const struct secret_file_opti
                                     .is_for_one = file->as_one != NULL,
                                     .columns = file->columns};
     code = decode(&file->bytes, options->format, &file->text, err);
-    /* The names are first checked as separate secrets, because duplicates are also an error in a
-     * single secret. */
+    /* Validate each value as a separate secret first, even with `as_one`, so that duplicate names
+     * are detected in that mode too. */
     each = file->text;
     each.as_one = NULL;
     if (code == OK) {

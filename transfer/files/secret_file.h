@@ -1,7 +1,7 @@
 /* An import source for .env files, JSON, CSV and Kubernetes manifests.
  *
- * The whole file is validated before the first secret is returned. If programs disagree on the
- * meaning of a line, the file is refused rather than guessed at. In a CSV file, only that row is
+ * The whole file is validated before the first secret is returned. A line that common parsers
+ * interpret differently makes the whole file invalid, except in CSV, where only that row is
  * refused. One thread. */
 #ifndef TRANSFER_FILES_SECRET_FILE_H
 #define TRANSFER_FILES_SECRET_FILE_H

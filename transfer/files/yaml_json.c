@@ -79,7 +79,6 @@ static void format_binary(const struct secret *text, struct buf *json) {
     secret_fini(&bytes);
 }
 
-/* `json` is a scratch buffer. */
 static void write_scalar(struct yaml_writer *writer, size_t line, const yaml_event_t *event,
                          struct buf *json) {
     const struct secret text = {.data = event->data.scalar.value, .len = event->data.scalar.length};
@@ -136,7 +135,7 @@ static void write_event(struct yaml_writer *writer, const yaml_event_t *event, s
     }
 }
 
-/* An unrendered template is the usual reason for invalid YAML. */
+/* Adds a hint if the text contains "{{", because unrendered templates often cause YAML errors. */
 static enum errc fail(const char *text, size_t line, const char *fault, struct err *err) {
     return err_set(
         err, ERR_MALFORMED, "line %zu: %s%s", line, fault,

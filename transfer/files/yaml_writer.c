@@ -12,7 +12,7 @@ enum { COPIED_MAX = 64 * 1024 * 1024, ANCHORS_MAX = 100000 };
 
 /* A member of a mapping that is still open. */
 struct member {
-    const char *text; /* set when the mapping closes, because buffers move while they grow */
+    const char *text; /* set when the mapping closes, because the buffer may be reallocated */
     uint32_t at;      /* an offset in the output, or in the level's `merged` */
     uint32_t key_len;
     uint32_t len; /* for a merged member: the length of its key and value */
@@ -70,7 +70,8 @@ static bool may_copy(struct yaml_writer *writer, size_t len) {
     return is_usable(writer);
 }
 
-/* A copy has no line breaks, so that the lines after it keep their numbers. */
+/* Appends `json` with line breaks replaced by spaces, so that expanding it shifts no line
+ * numbers. */
 static void copy_as_line(struct yaml_writer *writer, const uint8_t *json, size_t len,
                          struct buf *to) {
     uint8_t *copy = may_copy(writer, len) ? buf_reserve(to, len + 1) : NULL;
@@ -128,7 +129,7 @@ static void list_mapping(struct yaml_writer *writer, const struct level *level,
         writer->fault = "the value of a merge key (<<) in the mapping that ends here must be a "
                         "mapping or a list of mappings";
     }
-    /* Each listed member counts as a copy, because its struct can be larger than its text. */
+    /* Charge each struct member against COPIED_MAX too, because it can be larger than its text. */
     while (may_copy(writer, sizeof(struct member)) && raw_json_next(&items, &key, &value)) {
         const struct member member = {.at = (uint32_t)(key.text - (char *)level->merged.data),
                                       .key_len = (uint32_t)key.len,
@@ -221,7 +222,7 @@ static size_t begin_node(struct yaml_writer *writer, size_t line) {
     return writer->out->len;
 }
 
-/* Moves the value of a merge key out of the output. Only its line breaks stay. */
+/* Moves the value of a merge key from the output to level->merged, leaving only its line breaks. */
 static void take_merged(struct yaml_writer *writer, struct level *level, size_t at) {
     struct buf *out = writer->out;
     size_t to = at;
@@ -330,8 +331,8 @@ void yaml_writer_alias(struct yaml_writer *writer, size_t line, const char *anch
     size_t at;
 
     if (position == NULL) {
-        writer->fault = "this alias refers to no complete anchor earlier in its document; if it is "
-                        "a value that begins with *, put it in quotes";
+        writer->fault = "this alias refers to no earlier anchor, or is inside the anchor's own "
+                        "node; if you meant a value that begins with *, put it in quotes";
         return;
     }
     json = (const char *)writer->anchored.data + json_integer_value(position);

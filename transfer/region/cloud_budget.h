@@ -23,16 +23,18 @@ struct cloud_budget {
 
 void cloud_budget_init(struct cloud_budget *budget, uint64_t per_day);
 void cloud_budget_fini(struct cloud_budget *budget);
-/* Charges the budget up to `calls`, the total since the service was opened. Returns the total that
- * the budget allows at present. */
+/* Spends one token for each call that has not been charged yet. `calls` is the cumulative number of
+ * calls to the service. Returns the cumulative number at which calls must stop: the calls charged
+ * so far plus the tokens that can be spent now. */
 uint64_t cloud_budget_most(struct cloud_budget *budget, uint64_t calls, int64_t wall_ms,
                            uint64_t mono_ms);
 /* Returns the number of calls since midnight UTC. */
 uint64_t cloud_budget_today(struct cloud_budget *budget);
 
 /* Returns the delay before retrying a secret that the service has refused `n_refusals` times in a
- * row. `n_secrets` counts the refused secrets in this direction of replication. Their retries use
- * at most a quarter of the budget, except for the first retries of a few secrets. */
+ * row. The delay is chosen so that retrying all `n_secrets` refused secrets costs at most a quarter
+ * of the budget. If only a few secrets are refused, their first retries are exempt from this
+ * cap. */
 uint64_t cloud_budget_retry_ms(const struct cloud_address *address, unsigned n_refusals,
                                size_t n_secrets);
 

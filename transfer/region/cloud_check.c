@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Stands in for the generation of a link that no longer exists. */
+/* The generation that is reported for a promotion if the replication link no longer exists. */
 enum { ANY_GENERATION = 1 };
 
 struct pair {
@@ -36,14 +36,14 @@ static enum errc pair_read(const struct cloud_context *context, const char *acco
     return code;
 }
 
-/* Returns true if the service has acknowledged the latest revision, so the replica's expected state
- * is known. Otherwise the next write finds any difference. */
+/* Returns true if AWS has acknowledged the primary's latest revision. Only then do we know what the
+ * replica should contain. An unsettled replica is checked by the next write instead. */
 static bool is_settled(const struct pair *pair) {
     return pair->secret != NULL && pair->link != NULL && !pair->link->has_failure &&
            pair->link->acked_revision == pair->secret->revision;
 }
 
-/* Takes the proposal. */
+/* Submits the proposal, waits for its result, and frees it. */
 static enum errc decide(const struct cloud_context *context, struct proposal *proposal,
                         struct err *err) {
     enum errc code;
@@ -56,8 +56,8 @@ static enum errc decide(const struct cloud_context *context, struct proposal *pr
     return code == OK ? OK : err_set(err, ERR_UNAVAILABLE, "%s", errc_sentence(code));
 }
 
-/* Reports a replica that has a change which this region lost in a restore. The command is the one
- * that a comparison of two regions uses. */
+/* Records that the replica in AWS is newer than its primary, which happens after this region was
+ * restored from a backup. The command for comparing two Redoubt regions is reused for this. */
 static enum errc tell_newer(const struct cloud_context *context, const char *account,
                             const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                             struct err *err) {
@@ -95,7 +95,7 @@ static enum errc tell_promotion(const struct cloud_context *context, const char 
     return cloud_tell_promotion(context, &promotion, err);
 }
 
-/* Records the verdict as if it were the service's response to the last item. */
+/* Records the verdict as if AWS had returned it for a write of the secret's current revision. */
 static enum errc tell_answer(const struct cloud_context *context, const char *account,
                              const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                              struct err *err) {
@@ -135,8 +135,9 @@ static enum errc tell(const struct cloud_context *context, const char *account,
                : tell_answer(context, account, pair, verdict, err);
 }
 
-/* Returns true and a verdict if the replica differs from its link. `there` is NULL if the replica
- * is missing. The mark has another revision after either side was restored to an earlier time. */
+/* Returns true, with a verdict in *ret, if the replica in AWS is not what its link last wrote.
+ * `there` is NULL if the replica is missing. The revision in the replica's mark tag differs from
+ * the link's revision if this region or the service was restored from a backup. */
 static bool judge(const struct cloud_context *context, const struct pair *pair,
                   const Redoubt__Secret *there, Redoubt__ItemVerdict *ret) {
     struct replica_mark mark;
@@ -179,8 +180,8 @@ static bool is_unchanged(const struct pair *pair, const struct followup *followu
            pair->link->generation == followup->generation;
 }
 
-/* Returns how long a link must have been settled before lag cannot explain the verdict. Lag never
- * shows a newer mark, and is the likely cause of an older one. */
+/* Returns how long a difference must persist before it is reported. A stale read cannot show a
+ * newer revision, so that case needs no wait. An older revision most likely is a stale read. */
 static uint64_t doubt_ms(const struct cloud_context *context, const Redoubt__ItemVerdict *verdict) {
     if (verdict->verdict == REDOUBT__VERDICT__VERDICT_STALE) {
         return 0;

@@ -1,8 +1,8 @@
-/* Checks that this region's replicas in AWS still match their links. If somebody else has changed,
- * deleted or promoted a replica, the link gets the verdict that a write would have returned.
+/* Checks that nobody else has changed, deleted or promoted this region's replicas in AWS. If
+ * somebody has, the replication link records the same verdict as if a write had found the change.
  *
- * AWS's reads may be older than our last write. A difference in a listing therefore only starts a
- * follow-up, and is reported if it outlasts the read lag. One thread; calls block. */
+ * A read from AWS may not reflect our last write yet. A replica that differs in a listing is
+ * therefore read again later, and reported only if it still differs. One thread; calls block. */
 #ifndef TRANSFER_REGION_CLOUD_CHECK_H
 #define TRANSFER_REGION_CLOUD_CHECK_H
 
@@ -15,7 +15,7 @@
 MUSTCHECK enum errc cloud_check(const struct cloud_context *context, struct followups *followups,
                                 const char *account, const char *name,
                                 const Redoubt__Secret *listed, bool *ret_is_own, struct err *err);
-/* Reads the replica of a due FOLLOWUP_CHECK, and ends or reschedules that entry. */
+/* Reads the replica again when its FOLLOWUP_CHECK is due, and ends or reschedules the follow-up. */
 MUSTCHECK enum errc cloud_check_again(const struct cloud_context *context,
                                       struct followups *followups, struct followup *followup,
                                       struct err *err);

@@ -29,7 +29,7 @@ static inline const char *cloud_account(const struct cloud_context *context, con
     return context->address->account != NULL ? context->address->account : there;
 }
 
-/* Returns how long after a change a read of one secret may still lack it. */
+/* Returns how long a read of a secret may keep returning the old state after a change. */
 static inline uint64_t cloud_read_lag_ms(const struct cloud_context *context) {
     const uint64_t lag_ms = (uint64_t)context->address->lag_s * 1000;
 

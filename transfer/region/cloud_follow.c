@@ -13,7 +13,7 @@
 
 /* A secret's entry in ListSecrets. */
 struct listing {
-    char account[LIMIT_ACCOUNT + 1]; /* in this region */
+    char account[LIMIT_ACCOUNT + 1]; /* the local account that owns the replica */
     char owner[LIMIT_ACCOUNT + 1];
     char name[LIMIT_NAME + 1];
     char suffix[LIMIT_ARN_SUFFIX + 1];
@@ -36,7 +36,7 @@ static bool is_same_change(const struct followup *followup, const struct listing
            strcmp(followup->suffix, listing->suffix) == 0;
 }
 
-/* Returns NULL if the table is full. */
+/* Schedules another read of the listed secret. Returns NULL if the table of follow-ups is full. */
 static struct followup *start(struct cloud_following *following, const struct listing *listing,
                               enum followup_kind kind) {
     struct followup *followup = followups_start(following->followups, following->context,
@@ -53,8 +53,9 @@ static struct followup *start(struct cloud_following *following, const struct li
     return followup;
 }
 
-/* `followup` may be NULL. A lagging read is reported only after the time for which ListSecrets can
- * still show a deleted secret. */
+/* Schedules a retry of a failed pull; `followup` may be NULL. A refusal is reported at once. A
+ * stale read is reported only once it persists, because ListSecrets may still list a deleted
+ * secret. */
 static void note_failure(struct cloud_following *following, const struct listing *listing,
                          struct followup *followup, const struct cloud_pull *pull) {
     const struct cloud_context *context = following->context;
@@ -76,9 +77,9 @@ static void note_failure(struct cloud_following *following, const struct listing
     }
 }
 
-/* Nothing shows whether a policy was read before its latest change became visible, or whether a
- * pending version really has no value. So a secret that was read soon after a change is read once
- * more. A pending value is awaited for the longest lag. */
+/* A read soon after a change may return an old policy, or an AWSPENDING version without its value,
+ * and the response does not reveal that it is stale. Such a secret is therefore read again later.
+ * Reads for a missing AWSPENDING value are repeated for SERVICE_LAG_MAX_MS. */
 static void note_success(struct cloud_following *following, const struct listing *listing,
                          struct followup *followup, const struct cloud_pull *pull) {
     const struct cloud_context *context = following->context;
@@ -132,15 +133,15 @@ enum errc cloud_follow_listed(struct cloud_following *following, struct moved_se
     followup = followups_find(following->followups, listing.account, listing.name);
     if (followup != NULL && followup->kind == FOLLOWUP_PULL) {
         if (listing.changed_ms < followup->changed_ms || is_same_change(followup, &listing)) {
-            return OK; /* the follow-up reads it when it is due */
+            return OK; /* the scheduled follow-up will read the secret */
         }
         pull.rereads = true;
     }
     return pull_and_note(following, listed, &listing, followup, &pull);
 }
 
-/* An older state is accepted after the longest lag, because the service may have been restored from
- * a backup. */
+/* If the service still returns an older state after SERVICE_LAG_MAX_MS, that state is accepted: the
+ * service may have been restored from a backup. */
 static enum errc pull_again(struct cloud_following *following, struct followup *followup) {
     const uint64_t waited_ms = world_mono_ms(following->context->world) - followup->since_ms;
     struct cloud_pull pull = {
@@ -164,7 +165,7 @@ static enum errc pull_again(struct cloud_following *following, struct followup *
     return code;
 }
 
-/* Returns an owned secret in *ret, or NULL if the name is no longer a replica from the service. */
+/* Reads the local replica into *ret (owned). *ret is NULL unless its primary is in the service. */
 static enum errc read_replica(const struct cloud_following *following, const char *account,
                               const char *name, Redoubt__Secret **ret) {
     struct view *view = view_new(following->context->engine);
@@ -222,7 +223,8 @@ static enum errc ask_if_gone(struct cloud_following *following, const Redoubt__S
     return *ret_is_gone ? OK : code;
 }
 
-/* The read lag has passed since the secret vanished from the list, so this read is trusted. */
+/* Removes the local replica if DescribeSecret confirms that the secret is deleted. The response
+ * cannot be stale, because the follow-up has waited for the read lag. */
 static enum errc drop_if_gone(struct cloud_following *following, struct followup *followup) {
     Redoubt__Secret *replica = NULL;
     bool is_gone = false;

@@ -1,5 +1,5 @@
-/* Keeps the local replicas of AWS's secrets up to date, although reads can lag or be refused. A
- * secret that cannot be settled at once gets a follow-up, and is read again when that is due.
+/* Keeps the local replicas of AWS's secrets up to date. If a read is refused or may be stale, the
+ * secret gets a "follow-up", which is a scheduled repetition of the read.
  *
  * Only errors that affect all secrets are returned. One thread; calls block. */
 #ifndef TRANSFER_REGION_CLOUD_FOLLOW_H
@@ -18,15 +18,15 @@ struct cloud_following {
     struct err *err;
 };
 
-/* Updates the replica of a listed secret. `rereads` reads the secret even if the replica matches
- * the listing. May replace *listed with the fresh read. */
+/* Updates the local replica of a secret that ListSecrets returned. If `rereads` is set, the secret
+ * is read even if the replica matches the listing. May replace *listed with the fresh read. */
 MUSTCHECK enum errc cloud_follow_listed(struct cloud_following *following,
                                         struct moved_secret **listed, bool rereads);
 /* Handles a replica whose secret is missing from the list. The replica is removed when the service
  * confirms the deletion, or at once if the configured patterns no longer select its name. */
 MUSTCHECK enum errc cloud_follow_missing(struct cloud_following *following, const char *account,
                                          const char *name, bool is_wanted);
-/* Reads the secret of a due follow-up again. May end that follow-up, but changes no other. */
+/* Performs the read that `followup` scheduled. May free `followup`, but changes no other entry. */
 MUSTCHECK enum errc cloud_follow_up(struct cloud_following *following, struct followup *followup);
 
 #endif

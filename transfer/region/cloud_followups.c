@@ -105,7 +105,7 @@ int64_t followups_complete_ms(const struct followups *followups) {
     return complete_ms;
 }
 
-/* Outdated replicas come first, because they stop a promotion. */
+/* Secrets with an outdated replica are listed first, because they block a promotion. */
 void followups_report(const struct followups *followups, struct ship_unreadable *ret) {
     ret->n = count_refused(followups) + followups->n_untracked_refused;
     ret->n_outdated = followups->n_untracked_refused;

@@ -1,5 +1,5 @@
-/* The table of AWS secrets that the reader must read again, because the service has refused them or
- * its response may have lagged. Later polls might never list them as changed again.
+/* The table of "follow-ups": AWS secrets that must be read again because a read was refused or may
+ * have been stale. Polling alone would miss them, since it reads only newly changed secrets.
  *
  * The table is kept only in memory. A new leader finds the same secrets in its first full scan. One
  * thread. */
@@ -14,29 +14,29 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Secrets beyond this limit are only counted, and are read again by the hourly full scan. */
+/* Secrets that do not fit into the table are only counted. The hourly full scan retries them. */
 enum { FOLLOWUPS_MAX = 4096 };
 
 enum followup_kind {
     FOLLOWUP_PULL,    /* a listed change has not reached the replica yet */
-    FOLLOWUP_CONFIRM, /* a change has arrived, but its policy or pending value may have lagged */
+    FOLLOWUP_CONFIRM, /* a change was copied, but its policy or pending value may be stale */
     FOLLOWUP_DROP,    /* the list lacks a secret that has a local replica */
     FOLLOWUP_CHECK,   /* our replica in AWS is listed with an unexpected state */
 };
 
 struct followup {
-    char account[LIMIT_ACCOUNT + 1]; /* in this region */
+    char account[LIMIT_ACCOUNT + 1]; /* the local account */
     char name[LIMIT_NAME + 1];
     enum followup_kind kind;
     uint64_t since_ms, due_ms; /* monotonic */
     unsigned n_refusals; /* consecutive refusals; above 0, the secret is reported as unreadable */
     char reason[SHIP_ERROR + 1];
     int64_t complete_ms; /* the replica has all changes up to this wall-clock time */
-    /* The listed secret, for PULL and CONFIRM. */
+    /* The secret's entry in ListSecrets, for FOLLOWUP_PULL and FOLLOWUP_CONFIRM. */
     char owner[LIMIT_ACCOUNT + 1]; /* its account in the service */
     char suffix[LIMIT_ARN_SUFFIX + 1];
     int64_t changed_ms;
-    /* The state of the link, for CHECK. */
+    /* For FOLLOWUP_CHECK: the link's generation and the primary's revision at `since_ms`. */
     uint64_t generation, revision;
 };
 
@@ -55,8 +55,8 @@ void followups_clear(struct followups *followups);
 /* Returns a borrowed entry, or NULL. */
 struct followup *followups_find(const struct followups *followups, const char *account,
                                 const char *name);
-/* Starts or replaces the secret's entry, which becomes due after the read lag. Returns it borrowed,
- * or NULL if the table is full. */
+/* Creates or replaces the secret's entry, and schedules it for cloud_read_lag_ms from now. Returns
+ * the entry (borrowed), or NULL if the table is full. */
 struct followup *followups_start(struct followups *followups, const struct cloud_context *context,
                                  const char *account, const char *name, enum followup_kind kind);
 /* Accepts NULL. */
@@ -65,7 +65,7 @@ void followups_end(struct followups *followups, struct followup *followup);
 void followups_refuse(struct followups *followups, const struct cloud_context *context,
                       struct followup *followup, const char *reason);
 
-/* Returns the time up to which all changes have arrived, taking open follow-ups into account. */
+/* Returns the latest wall-clock time before which every change in AWS has been applied locally. */
 int64_t followups_complete_ms(const struct followups *followups);
 void followups_report(const struct followups *followups, struct ship_unreadable *ret);
 

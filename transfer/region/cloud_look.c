@@ -20,8 +20,8 @@ enum {
     WHOLE_MS = 3600 * 1000,
     SECOND_MS = 1000,
     OVERLAP_MS = 60 * 1000, /* a margin on top of the configured lag */
-    NAMES_PAGE = 256,       /* local names that are collected from one view */
-    MANY = 10,              /* a mass deletion exceeds this number, and half of all replicas */
+    NAMES_PAGE = 256,       /* local names that are collected per storage snapshot */
+    MANY = 10,              /* this many deletions are never a mass deletion */
     AUDIT_HOURS = 24,       /* each replica is re-read this often, if the budget allows */
     AUDIT_CALLS = 2,        /* calls to re-read one replica */
     AUDIT_SHARE = 8,        /* re-reads use at most 1/8 of the budget */
@@ -79,8 +79,9 @@ static bool is_wanted(const struct cloud_context *context, const char *name) {
     return false;
 }
 
-/* A list does not show a policy, so a replica with a wrong policy would keep it until the secret
- * changes. Each hour a share of the replicas is therefore read again. */
+/* ListSecrets does not return policies, so a replica's wrong policy would go unnoticed until the
+ * secret changes again. To correct it, a different fraction of the secrets is re-read every
+ * hour. */
 static bool is_audited(const struct looking *looking, const char *name) {
     const struct cloud_context *context = looking->context;
     const uint64_t hour = (uint64_t)(world_wall_ms(context->world) / WHOLE_MS);
@@ -90,8 +91,8 @@ static bool is_audited(const struct looking *looking, const char *name) {
     return looking->audits && (hash_name(name) + hour) % (days * AUDIT_HOURS) == 0;
 }
 
-/* The previous leader may have read the secret too soon after its change, and its follow-up is
- * lost. */
+/* A new leader's first scan re-reads recently changed secrets. The previous leader may have read a
+ * stale state of them, and its scheduled re-reads were kept only in its memory. */
 static bool is_unconfirmed(const struct looking *looking, const Redoubt__Secret *there) {
     const struct cloud_look *look = looking->look;
 
@@ -123,7 +124,7 @@ static int64_t lag_ms(const struct cloud_context *context) {
     return (int64_t)context->address->lag_s * SECOND_MS;
 }
 
-/* Sets *ret_is_over if the rest of the list is older than the previous poll and is not needed. */
+/* Handles one ListSecrets entry. Sets *ret_is_over if the remaining, older ones can be skipped. */
 static enum errc look_at_entry(struct looking *looking, const json_t *entry, bool *ret_is_over) {
     struct moved_secret *secret = service_secret_read(entry);
     int64_t changed_ms;
@@ -251,8 +252,8 @@ static bool count_replica(void *arg, const struct name_place *place,
     return true;
 }
 
-/* Refuses a mass deletion. Credentials for the wrong account, or an emptied account, must not wipe
- * out the replicas that exist for just such a disaster. */
+/* Fails if most secrets are missing from the list. Otherwise credentials for the wrong account, or
+ * an emptied account, would delete the replicas that exist for just such a disaster. */
 static enum errc check_many(struct looking *looking) {
     struct tally tally = {.looking = looking};
     struct view *view = view_new(looking->context->engine);
@@ -338,8 +339,8 @@ static bool forget_unlisted(struct looking *looking) {
     return followups->n < n;
 }
 
-/* Follows up on the replicas and links whose secrets have left the list. This is skipped while the
- * set of names is unchanged. */
+/* Handles the local replicas and the replication links whose secrets AWS no longer lists. An
+ * incremental poll skips this work if the set of listed names is unchanged. */
 static enum errc look_for_gone(struct looking *looking) {
     uint64_t *seen = (void *)looking->seen.data;
     const size_t n_seen = looking->seen.len / sizeof(*seen);
@@ -363,7 +364,8 @@ static enum errc look_for_gone(struct looking *looking) {
     return code;
 }
 
-/* With this delay, reads to the list's end cost about as many calls as all other polls together. */
+/* Returns the delay until the whole list is read again. Waiting one poll interval per page makes
+ * these reads cost about as many calls as the one-page polls in between. */
 static uint64_t rest_ms(const struct looking *looking) {
     const uint64_t ms =
         (uint64_t)looking->pages * looking->context->address->interval_s * SECOND_MS;
@@ -371,7 +373,7 @@ static uint64_t rest_ms(const struct looking *looking) {
     return ms < WHOLE_MS ? ms : WHOLE_MS;
 }
 
-/* Only entries that were due when the poll began are read, so that none is read twice. */
+/* Runs the follow-ups that were due at `began_ms`, so that no secret is read twice in a poll. */
 static enum errc follow_up(struct looking *looking, uint64_t began_ms) {
     struct followups *followups = &looking->look->followups;
     enum errc code = OK;

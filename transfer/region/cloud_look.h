@@ -19,7 +19,7 @@ struct cloud_look {
     /* The monotonic times of the next read to the list's end, and of the next full scan. */
     uint64_t end_at_ms, whole_at_ms;
     uint64_t names;      /* a checksum of the names, from the last read to the list's end */
-    int64_t complete_ms; /* all changes up to this time have arrived */
+    int64_t complete_ms; /* all changes before this time have been applied locally */
     bool cannot_sort;
     uint64_t audit_at_ms;       /* monotonic time of the next re-read of some replicas */
     size_t n_listed;            /* the length of the list when it was last read to its end */

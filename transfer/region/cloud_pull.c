@@ -75,8 +75,9 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     if (code == OK) {
         code = view_tombstone(view, account, name, suffix, &dead);
     }
-    /* A removed replica returns under the next generation. A replica that was promoted and then
-     * deleted keeps its generation, so its tombstone blocks it. */
+    /* A replica that is created again after its removal needs the next generation number. If the
+     * replica was promoted and then deleted, the old number is used, so that its tombstone prevents
+     * the replica from being created again. */
     *ret_generation = 1;
     for (size_t i = 0; dead != NULL && i <= dead->n_others; i++) {
         const Redoubt__Tombstone *one = i == 0 ? dead : dead->others[i - 1];
@@ -89,7 +90,7 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     return code;
 }
 
-/* The replica may lack an AWSPENDING version, because such a version may have no value yet. */
+/* Ignores an AWSPENDING version that the replica lacks: a version without a value is not copied. */
 static bool labels_are_equal(const Redoubt__Secret *local, const Redoubt__Secret *there) {
     size_t n = 0;
 
@@ -120,8 +121,8 @@ static bool notes_are_equal(const Redoubt__Secret *local, const Redoubt__Secret 
     return strcmp(found, wanted) == 0;
 }
 
-/* The date alone is not enough: some services round it to seconds, or keep it when labels or tags
- * change. */
+/* Comparing the last-changed date is not enough: some services round the date to seconds, or do not
+ * update it when labels or tags change. */
 static bool is_as_listed(const Redoubt__Secret *local, const Redoubt__Secret *there) {
     return local->changed_ms == there->changed_ms && labels_are_equal(local, there) &&
            notes_are_equal(local, there);
@@ -205,7 +206,7 @@ static enum errc send_secret(const struct cloud_context *context, struct moved_s
     return code;
 }
 
-/* Removes the replica mark, which has no meaning in this region. Returns true if there was one. */
+/* Removes REPLICA_TAG, which has no meaning in this region. Returns true if the secret had it. */
 static bool take_mark_off(Redoubt__Secret *record) {
     for (size_t i = 0; i < record->n_tags; i++) {
         if (strcmp(record->tags[i]->key, REPLICA_TAG) == 0) {
@@ -217,9 +218,9 @@ static bool take_mark_off(Redoubt__Secret *record) {
     return false;
 }
 
-/* Writes the secret that was read to its local replica. A secret that is itself another region's
- * replica is skipped, because it should be replicated directly, unless a local replica already
- * exists. */
+/* Creates or updates the local replica of `secret`. No replica is created for a secret that is
+ * itself a replica of another Redoubt region's secret, because that region should replicate it
+ * directly. An existing local replica is still updated. */
 static enum errc replace(const struct cloud_context *context, struct moved_secret *secret,
                          struct bringing *bringing, Redoubt__Verdict *ret, struct err *err) {
     const bool is_replica = take_mark_off(secret->record);
@@ -244,8 +245,8 @@ static void fail(struct cloud_pull *pull, enum cloud_pull_outcome outcome, const
     (void)snprintf(pull->reason, sizeof(pull->reason), "%s", reason);
 }
 
-/* Returns false if the read must not replace the local replica. A replica without the secret's
- * policy would lack its Deny statements. */
+/* Returns false if `secret` is incomplete or stale, and so must not replace the local replica. An
+ * unreadable policy makes it incomplete, because the replica would lose the Deny statements. */
 static bool is_usable(const struct cloud_context *context, struct moved_secret *secret,
                       const struct bringing *bringing, struct cloud_pull *pull) {
     const Redoubt__Secret *here = bringing->local != NULL ? bringing->local : bringing->other;

@@ -11,8 +11,8 @@
 
 enum cloud_pull_outcome {
     PULL_SKIPPED, /* nothing was read: the replica is current, or another secret has the name */
-    PULL_READ,    /* the secret was read, and its replica, if it may have one, matches it */
-    PULL_BEHIND, /* the service's reads lack the listed change; the replica may have a part of it */
+    PULL_READ,    /* the secret was read, and stored unless it must not be replicated */
+    PULL_BEHIND,  /* the read was older than the listing; the replica may be partly updated */
     PULL_REFUSED, /* the service refuses to return the secret, or this region rejects it */
 };
 
@@ -46,7 +46,7 @@ MUSTCHECK enum errc cloud_tell_promotion(const struct cloud_context *context,
 /* Removes a local replica. */
 MUSTCHECK enum errc cloud_drop(const struct cloud_context *context, const char *account,
                                const Redoubt__Secret *replica, struct err *err);
-/* Records that all changes up to `complete_ms` have arrived from the service. */
+/* Records that every change made in AWS before `complete_ms` has been applied locally. */
 MUSTCHECK enum errc cloud_say_complete(const struct cloud_context *context, int64_t complete_ms,
                                        struct err *err);
 

@@ -19,7 +19,7 @@ enum {
     AGAIN_MS = 10 * 1000, /* the longest delay after a failed poll */
     FIRST_LOOK_MS = 3000, /* how long a batch waits for a new leader's first poll */
     PAUSE_MS = 20,
-    RETRY_GAP_MS = 100, /* each request for retries makes the shipper scan its outbox */
+    RETRY_GAP_MS = 100, /* limits how often retries make the shipper scan its outbox */
     STATUS_OK = 200,
     STATUS_BUSY = 429,
     STATUS_AWAY = 503,
@@ -42,7 +42,7 @@ struct cloud_region {
     /* Only the reader thread uses these members. */
     struct cloud_look look;
     struct service_client *reader_client;
-    int64_t seen_ms;    /* all changes up to this time have arrived */
+    int64_t seen_ms;    /* all changes before this time have been applied locally */
     unsigned decisions; /* the last value of ship_board_decisions */
     bool is_second;     /* a second full scan is due */
     struct ship_unreadable unreadable;
@@ -178,7 +178,7 @@ static void tell(struct cloud_region *region) {
     metric_set_at(METRIC_CLOUD_UNREADABLE, place, (int64_t)region->unreadable.n);
 }
 
-/* Returns the watermark that a former leader, or this node before a restart, has recorded. */
+/* Returns the stored watermark: the time before which all changes in AWS have been applied. */
 static int64_t seen_before(const struct cloud_region *region) {
     struct view *view = view_new(region->options->engine);
     Redoubt__Watermark *watermark = NULL;
@@ -203,7 +203,7 @@ static bool wants_whole(struct cloud_region *region) {
     return is_wanted;
 }
 
-/* A leader that is paused or sealed keeps its list of unreadable secrets. */
+/* Suspends polling. The list of unreadable secrets is cleared only if leadership was lost. */
 static void stand_by(struct cloud_region *region) {
     region->look.since_ms = 0;
     atomic_store(&region->has_listed, false);
@@ -279,7 +279,7 @@ static bool is_unseen(struct cloud_region *region) {
     return is_unseen;
 }
 
-/* A new leader's first batch can arrive before its first poll has finished. */
+/* Waits briefly for a new leader's first poll, because batches are refused until it succeeds. */
 static void await_look(struct cloud_region *region) {
     if (is_unseen(region)) {
         ticker_wake(&region->reader);
@@ -290,7 +290,7 @@ static void await_look(struct cloud_region *region) {
     }
 }
 
-/* Another leader may have written replicas between two terms of this node. */
+/* Resets the write history in a new Raft term: another leader may have written in between. */
 static void check_term(struct cloud_region *region) {
     struct node_status status;
 
@@ -324,7 +324,8 @@ static void write_batch(struct cloud_region *region, struct peer_call *call) {
     call->code = OK;
     call->status = code == OK ? STATUS_OK : STATUS_AWAY;
     if (code != OK && is_unseen(region) && atomic_load(&region->has_listed)) {
-        /* A long first poll must not make a promotion conclude that the service is lost. */
+        /* AWS is reachable, and the first poll is merely slow. Answer "busy", so that a promotion
+         * does not treat AWS as lost. */
         call->status = STATUS_BUSY;
     }
     if (code != OK) {
@@ -353,7 +354,7 @@ static uint64_t write_turn(void *arg) {
     now_ms = world_mono_ms(region->options->world);
     due = replica_history_take_due(&region->history, now_ms);
     if (due.has_failed || due.has_waiting) {
-        /* Without a region's name the shipper also sends failed links again. */
+        /* Passing NULL instead of the region's name makes the shipper retry failed links too. */
         shipper_dirty(region->options->shipper, due.has_failed ? NULL : region->name);
     }
     if (due.next_ms - now_ms < RETRY_GAP_MS) {

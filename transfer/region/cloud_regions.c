@@ -63,8 +63,8 @@ static struct cloud_region *find(const struct cloud_regions *regions, const char
     return NULL;
 }
 
-/* Frees the regions that are not in `wish`. They leave the table first, so that they get no new
- * calls while their threads are joined outside the lock. */
+/* Frees the regions that are not in `wish`. Each is removed from `regions->items` first, so that it
+ * gets no new calls while its threads are joined outside the lock. */
 static void end_others(struct cloud_regions *regions, const struct wish *wish) {
     struct cloud_region *ended[REGIONS];
     size_t n = 0;
@@ -138,7 +138,8 @@ static void answer(struct cloud_regions *regions, struct peer_call *call, int st
     peer_client_give_back(regions->options.client, call);
 }
 
-/* The caller holds the lock. The region may have been added since the last tick. */
+/* Opens the region if the ticker has not seen it in the peer list yet. The caller holds the
+ * lock. */
 static struct cloud_region *find_or_open(struct cloud_regions *regions, const char *name) {
     struct cloud_region *region = find(regions, name);
     struct wish wish = {.n = 0};

@@ -35,7 +35,7 @@ struct cloud_regions *cloud_regions_new(const struct cloud_regions_options *opti
 void cloud_regions_start(struct cloud_regions *regions);
 /* Cancels the calls to AWS without waiting. Accepts NULL. */
 void cloud_regions_stop(struct cloud_regions *regions);
-/* Returns all calls to the peer client, and refuses new ones. Call before the node stops. */
+/* Hands all pending calls back to the peer client, and refuses new ones. Call before node_stop. */
 void cloud_regions_join(struct cloud_regions *regions);
 /* Call after the peer client's thread has ended. Accepts NULL. */
 void cloud_regions_free(struct cloud_regions *regions);

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A removal is abandoned after this many refusals. It would otherwise block its name for ever if
- * the credentials are not allowed to see that name. */
+/* The removal of a replica is abandoned after AWS has refused it this many times. Otherwise
+ * credentials without access to that secret would block the reuse of its name for ever. */
 enum { REMOVAL_REFUSALS_MAX = 24 };
 
 /* The state of an item's link in this region. */
@@ -47,7 +47,7 @@ static bool is_removal(const Redoubt__WireItem *item) {
     return item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE;
 }
 
-/* A new item starts without the delays of the previous one. */
+/* Prepares the secret's memo for `item`. The retry state of a different, earlier item is reset. */
 static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
                        const struct link_state *link, uint64_t now_ms) {
     if (now_ms > memo->retry_ms + SERVICE_LAG_MAX_MS) {
@@ -72,9 +72,9 @@ static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
     }
 }
 
-/* If the item's retry is not due yet, returns a verdict that costs no AWS call. Otherwise returns
- * 0. A refused item whose link is no longer Failed is due, because a client has requested it
- * again. */
+/* Returns the verdict to give without calling AWS while the item's retry is not due yet, or 0 if
+ * the item should be written now. A refused item is written at once if its link has left the Failed
+ * state, because that means that a client has requested the replication again. */
 static Redoubt__Verdict early_verdict(const struct replica_memo *memo,
                                       const struct link_state *link, uint64_t now_ms) {
     if (!memo->is_scheduled || now_ms >= memo->retry_ms) {
@@ -97,7 +97,7 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     if (verdict == REDOUBT__VERDICT__VERDICT_LATER) {
         memo->retry_ms = now_ms + service_lag_pause_ms(now_ms - memo->waiting_ms);
     } else if (memo->refusal != 0) {
-        /* Retries are aligned to ticks, because each makes the shipper resend all failed links. */
+        /* Round up to the poll interval to group retries: each one resends all failed links. */
         const uint64_t tick_ms = (uint64_t)context->address->interval_s * 1000;
         const uint64_t at_ms =
             now_ms + cloud_budget_retry_ms(context->address, ++memo->n_refusals,
@@ -109,7 +109,7 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     }
 }
 
-/* Maps a refusal to a verdict that the state machine can record at the region's level. */
+/* Maps a refusal to a verdict that this region's feature level allows it to record. */
 static Redoubt__Verdict recordable(const struct cloud_context *context, struct replica_memo *memo,
                                    const struct link_state *link, Redoubt__Verdict verdict) {
     if (!outgoing_is_refusal(verdict)) {
@@ -175,13 +175,13 @@ static enum errc run_item(const struct replica_batch *batch, Redoubt__WireItem *
     }
     redoubt__item_verdict__init(ret);
     ret->has_verdict = true;
-    /* Force ends with the link's first acknowledgement, also for an item that has waited. */
+    /* The link's `force` flag may have been cleared while the item was queued. */
     item->force = item->force && link.has_force;
     if (is_removal(item) || (is_upsert && !link.is_over)) {
         return write_item(batch, item, &link, ret, err);
     }
-    /* The service needs no notice of a read or a promotion. An UPSERT is stale if its link is
-     * gone. */
+    /* Items that announce a read or a promotion need no call to AWS. An UPSERT gets here only if
+     * its link was removed or replaced. */
     ret->verdict = is_upsert ? REDOUBT__VERDICT__VERDICT_STALE : REDOUBT__VERDICT__VERDICT_APPLIED;
     return OK;
 }

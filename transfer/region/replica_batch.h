@@ -7,7 +7,7 @@
 #include "transfer/region/cloud_context.h"
 #include "transfer/region/replica_history.h"
 
-/* Below this level the verdicts TOO_MANY_TAGS and QUOTA_THERE are recorded as DENIED_THERE. */
+/* Below this feature level, TOO_MANY_TAGS and QUOTA_THERE are recorded as DENIED_THERE. */
 enum { LEVEL_OF_CLOUD_REFUSALS = 8 };
 
 /* The pointers are borrowed. */

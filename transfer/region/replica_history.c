@@ -8,10 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A memo outlives the longest lag, and a retry that waits for a busy or unreachable service. */
+/* An idle memo is kept well past the longest read lag, since its retry may be delayed by an
+ * outage. */
 enum { KEPT_MS = 10 * SERVICE_LAG_MAX_MS };
 
-/* A secret has a fact for each version, each tag, and its description. */
+/* A "fact" is the hash of one attribute of a secret: a version, a tag, or the description. */
 static size_t count_facts(const Redoubt__Secret *secret) {
     return secret->n_versions + secret->n_tags + 1;
 }
@@ -27,7 +28,7 @@ static uint32_t fact_at(const Redoubt__Secret *secret, size_t at) {
     return replica_fact('d', "", secret->description != NULL ? secret->description : "");
 }
 
-/* The fact 0 stands for the mark tag, which always counts as known. */
+/* fact_at returns 0 for REPLICA_TAG, so that tag is always treated as known. */
 static bool is_known(const struct replica_facts *facts, uint32_t fact) {
     for (size_t i = 0; i < facts->n; i++) {
         if (facts->hashes[i] == fact) {
@@ -110,7 +111,7 @@ struct replica_memo *replica_history_get(struct replica_history *history, const 
     (void)snprintf(memo->name, sizeof(memo->name), "%s", name);
     memo->written_ms = history->unknown_ms;
     if (history->n == REPLICA_HISTORY_MAX) {
-        /* No retry is lost, because the shipper resends all failed links together. */
+        /* The evicted memo's retry still happens: any other retry resends all failed links. */
         forget(history, oldest);
     }
     history->memos[history->n++] = memo;

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 enum {
-    /* At AWS's request rates fewer secrets than this are written within its longest lag. */
+    /* AWS's rate limits allow fewer secrets than this to be written in SERVICE_LAG_MAX_MS. */
     REPLICA_HISTORY_MAX = 4096,
     /* Room for two secrets with AWS's maximum of tags and labelled versions, and a description. */
     REPLICA_FACTS_MAX = 2 * (LIMIT_TAGS + LIMIT_STAGES_PER_SECRET + 1),
@@ -30,10 +30,10 @@ struct replica_facts {
 
 void replica_facts_add(struct replica_facts *facts, const Redoubt__Secret *secret);
 bool replica_facts_have_version(const struct replica_facts *facts, const char *id);
-/* Returns true if the secret has a fact that is not in the set, unless the set is partial. */
+/* Returns true if `facts` is not partial and the secret has an attribute that is not in it. */
 bool replica_facts_are_exceeded(const struct replica_facts *facts, const Redoubt__Secret *secret);
 
-/* A position in the sequence of a replica's marks. */
+/* The parts of a mark tag (replica_mark.h) that tell which of two marks was written later. */
 struct replica_progress {
     uint64_t generation, revision;
     bool is_complete;
@@ -46,10 +46,10 @@ struct replica_memo {
     char name[LIMIT_NAME + 1];
     uint64_t written_ms; /* nothing was written to the replica after this time */
     bool has_written;    /* if false, `written_ms` is only an assumption */
-    /* The latest mark that the service has acknowledged. */
+    /* `mark` is the last mark tag that we have written successfully. */
     bool has_mark;
     bool is_unseen;   /* the replica is new, and no read has shown it yet */
-    bool is_reopened; /* this mark has replaced a complete one of the same revision */
+    bool is_reopened; /* `mark` begins a rewrite of a revision that was already complete */
     struct replica_progress mark;
     struct replica_facts facts;
     bool has_seen_others; /* a read has shown a change by somebody else, last at `others_ms` */
@@ -61,7 +61,7 @@ struct replica_memo {
     uint64_t waiting_ms;
     bool was_refused; /* refused since `refused_ms`, possibly because of a lagging read */
     uint64_t refused_ms;
-    /* The next attempt. */
+    /* The retry state. */
     uint32_t refusal; /* the Redoubt__Verdict of the last attempt, if it was a refusal; else 0 */
     unsigned n_refusals;
     uint64_t retry_ms;
@@ -73,10 +73,10 @@ struct replica_memo {
 struct replica_history {
     struct replica_memo *memos[REPLICA_HISTORY_MAX]; /* owned */
     size_t n;
-    uint64_t unknown_ms; /* a replica without a memo may have been written until this time */
+    uint64_t unknown_ms; /* upper bound on the last write to any replica that has no memo */
 };
 
-/* Forgets everything, and frees all that the history owns. */
+/* Frees all memos, and assumes that any replica may have been written until `now_ms`. */
 void replica_history_reset(struct replica_history *history, uint64_t now_ms);
 /* Returns the secret's memo, borrowed until the next call with the history; NULL without memory. A
  * new memo replaces the oldest one if the history is full. */
@@ -88,7 +88,8 @@ struct replica_retries {
     bool has_waiting, has_failed; /* a retry is due for a link that is InProgress, or Failed */
     uint64_t next_ms;             /* the time of the next retry; UINT64_MAX if none */
 };
-/* Reports each scheduled retry once, and drops old memos unless their change is unfinished. */
+/* Returns which kinds of retries have become due since the last call. Also frees old memos, except
+ * those of unfinished changes. */
 struct replica_retries replica_history_take_due(struct replica_history *history, uint64_t now_ms);
 
 #endif

@@ -79,7 +79,7 @@ void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]) {
     hex_encode(digest, REPLICA_KEY / 2, out);
 }
 
-/* The sum of the hashes of facts, which does not depend on their order. */
+/* The attribute hashes are added up, so that the result does not depend on their order. */
 struct sum {
     uint8_t bytes[DIGEST_SIZE];
 };

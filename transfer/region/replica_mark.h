@@ -1,6 +1,7 @@
-/* The mark is the tag that identifies a secret in AWS as a Redoubt replica. It holds the primary,
- * the revision, and a fingerprint of the replica's content. This region therefore stores nothing
- * about the replica, and can still detect changes by others. Pure. */
+/* The "mark" is the tag that identifies a secret in AWS as a Redoubt replica. It holds the
+ * primary's identity, the revision, and a fingerprint of the replica's content. Comparing that
+ * fingerprint with the content detects changes by others, without any state in this region.
+ * Pure. */
 #ifndef TRANSFER_REGION_REPLICA_MARK_H
 #define TRANSFER_REGION_REPLICA_MARK_H
 
@@ -22,16 +23,15 @@ struct replica_mark {
     uint64_t generation, revision; /* the link's generation, the replica's revision */
     /* The hexadecimal fingerprint is empty during a change, and after an interrupted change. */
     char fingerprint[REPLICA_FINGERPRINT + 1];
-    /* The hash of the KMS key that the link set last, in hexadecimal. It is empty if unknown. */
+    /* A hexadecimal hash of the KMS key that Redoubt last set on the replica; "" if unknown. */
     char key[REPLICA_KEY + 1];
 };
 
 /* Returns false if the secret has no mark, or the mark is malformed. */
 bool replica_mark_read(const Redoubt__Secret *secret, struct replica_mark *ret);
-/* Formats the mark as the tag's value. */
 void replica_mark_write(const struct replica_mark *mark, char out[REPLICA_MARK]);
 
-/* Hashes a KMS key's name as the link spells it. NULL means the default key. */
+/* Hashes a KMS key id, ARN or alias without resolving it. NULL means the default key. */
 void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]);
 /* Hashes the labels with their version ids, the description, and all tags except the mark. */
 void replica_fingerprint(const Redoubt__Secret *secret, char out[REPLICA_FINGERPRINT + 1]);

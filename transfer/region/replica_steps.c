@@ -15,14 +15,15 @@ uint64_t writing_now_ms(const struct writing *writing) {
     return world_mono_ms(writing->write->world);
 }
 
-/* AWS reports an unknown key as InvalidParameterException, so only the message identifies it. */
+/* AWS reports an unknown KMS key as InvalidParameterException, so the message text is checked. */
 static bool is_about_key(const struct writing *writing, enum errc code) {
     return code == ERR_ENCRYPTION_FAILURE ||
            (code == ERR_INVALID_PARAMETER &&
             strstr(writing->err->message, "invalid KMS key") != NULL);
 }
 
-/* AWS's error for too many tags is not known exactly, so the tags are counted instead. */
+/* We do not know which error AWS returns for too many tags, so it is inferred from the tag
+ * count. */
 static bool is_about_tags(const struct writing *writing, const char *operation, enum errc code) {
     const Redoubt__Secret *there = writing->there != NULL ? writing->there->record : NULL;
     const bool is_full = writing->target.n_tags >= LIMIT_TAGS ||
@@ -55,8 +56,8 @@ enum errc writing_refuse(struct writing *writing, const char *operation, enum er
     return OK;
 }
 
-/* AWS may refuse a change that is already done, because the first response was lost or the change
- * was planned from a lagging read. Such a refusal counts only if it persists. */
+/* AWS may refuse a change because it is already applied, after a lost response or a stale read.
+ * Such a refusal is only noted in `doubted`, and fails the link if later attempts get it too. */
 static enum errc judge_change(struct writing *writing, const char *operation, enum errc code) {
     const bool may_be_done = code == ERR_INVALID_PARAMETER || code == ERR_INVALID_REQUEST ||
                              code == ERR_RESOURCE_EXISTS || code == ERR_RESOURCE_NOT_FOUND;
@@ -94,8 +95,8 @@ bool writing_may_lag(const struct writing *writing) {
     return writing->read_ms < writing->memo->written_ms + writing->write->lag_ms;
 }
 
-/* A mark that is older than ours proves that the read lags. A missing mark proves nothing once a
- * read has shown ours, because somebody may have removed it since. */
+/* Returns true if the last read is stale, as shown by a mark tag older than the one we last wrote.
+ * A missing tag is weaker evidence: once a read has shown our tag, somebody may have removed it. */
 static bool is_behind(const struct writing *writing) {
     const struct replica_memo *memo = writing->memo;
     const struct replica_progress found = {.generation = writing->mark.generation,
@@ -143,7 +144,7 @@ enum errc writing_look(struct writing *writing) {
     return OK;
 }
 
-/* Takes `in`. A change whose response is lost may still have been made. */
+/* Takes ownership of `in`. A call without a response is recorded as a write: it may have worked. */
 static enum errc request(struct writing *writing, const char *operation, json_t *in) {
     const enum errc code = service_do(writing->write->client, operation, in, writing->err);
 
@@ -200,7 +201,7 @@ static json_t *value_of(const struct writing *writing, const char *id, const cha
     return json;
 }
 
-/* A removal has no revision of its own. */
+/* A REMOVE item carries no revision, so the revision in the existing mark tag is kept. */
 static uint64_t marked_revision(const struct writing *writing) {
     return writing->item->secret != NULL ? writing->item->revision : writing->mark.revision;
 }
@@ -279,8 +280,8 @@ bool writing_is_single(const struct writing *writing) {
              version_carries(target->versions[0], STAGE_CURRENT)));
 }
 
-/* A replica is created with its mark, so its owner is always known. A copy carries the mark only
- * until it is complete. */
+/* Returns the tags for CreateSecret. They include the mark tag, so that even a half-written secret
+ * is recognized as ours. A standalone copy carries that tag only until it is complete. */
 static json_t *first_tags(const struct writing *writing) {
     json_t *tags = json_array();
     char text[REPLICA_MARK];
@@ -302,7 +303,7 @@ static json_t *first_tags(const struct writing *writing) {
 
 enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     const Redoubt__WireItem *item = writing->item;
-    /* A secret that has to be protected first is created without a value. */
+    /* If a resource policy has to be set first, the secret is created without a value. */
     const Redoubt__Version *current =
         writing->write->protect == NULL ? version_labelled(&writing->target, STAGE_CURRENT) : NULL;
     const char *key = kms_key_or_default(item->kms_key_id);
@@ -340,8 +341,8 @@ enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     return code == ERR_RESOURCE_EXISTS ? OK : judge_required(writing, "CreateSecret", code);
 }
 
-/* A version without a value in the item is skipped. AWS may still have that version without labels,
- * and move_label finds out. */
+/* Skips the version if the item lacks its value. AWS may already have that version, unlabelled. If
+ * it does not, move_label fails and asks for the values. */
 static enum errc put_version(struct writing *writing, const Redoubt__Version *version) {
     const char *member = NULL;
     json_t *value = value_of(writing, version->id, &member);
@@ -470,8 +471,8 @@ enum errc writing_change_description(struct writing *writing) {
                                           "Description", target, "ClientRequestToken", token));
 }
 
-/* The key is changed only when the link asks for another key. Until then, a key that somebody has
- * chosen for the replica in AWS stays. */
+/* Sets the KMS key only if the link asks for a different key than the one that we last set. A key
+ * that somebody has chosen for the replica directly in AWS is therefore left alone. */
 enum errc writing_change_key(struct writing *writing) {
     const char *key = kms_key_or_default(writing->item->kms_key_id);
     char wanted[REPLICA_KEY + 1], token[LIMIT_TOKEN + 1];
@@ -481,7 +482,7 @@ enum errc writing_change_key(struct writing *writing) {
     if (writing->write->is_copy || strcmp(writing->key, wanted) == 0) {
         return OK;
     }
-    /* A link that names no key leaves an overwritten secret under its present key. */
+    /* If we overwrite an existing secret and the link names no KMS key, keep the secret's key. */
     if (key == NULL && writing->key[0] == '\0') {
         memcpy(writing->key, wanted, sizeof(wanted));
         return OK;

@@ -11,13 +11,14 @@
 
 enum {
     RECOVERY_DAYS = 7, /* AWS's shortest recovery window, for removed replicas */
-    /* An item may wait for the previous change, for its own, and for a correction of its own. */
+    /* Allows three read lags: for the previous item's write, this item's, and one correction. */
     WAITING_MAX_MS = 3 * SERVICE_LAG_MAX_MS,
 };
 
 /* --- deciding whether the replica may be written --- */
 
-/* The primary may have pruned a version since we wrote it, so the memo is checked too. */
+/* Returns true if the replica has a labelled version that we did not write. The memo is checked
+ * too, because the primary may have pruned a version since we wrote it. */
 static bool has_strange_version(const struct writing *writing) {
     const Redoubt__Secret *there = writing->there->record, *ours = writing->item->secret;
 
@@ -31,8 +32,8 @@ static bool has_strange_version(const struct writing *writing) {
     return false;
 }
 
-/* Returns true if somebody else has changed the replica to something other than the target. During
- * our own change, only a version that the primary does not know reveals that. */
+/* Returns true if somebody else has changed the replica, unless it now equals the target. While our
+ * own change is unfinished there is no fingerprint to compare, so only versions are checked. */
 static bool is_changed(const struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
 
@@ -58,8 +59,8 @@ static void judge_copy(struct writing *writing) {
     }
 }
 
-/* Returns true if the replica has this change, or at least part of a later one that this region has
- * lost. */
+/* Returns true if the replica already has the item's revision, or all or part of a later revision.
+ * A later revision is possible if this region has lost changes in a restore. */
 static bool is_up_to_date(const struct writing *writing) {
     const struct replica_mark *mark = &writing->mark;
     const Redoubt__WireItem *item = writing->item;
@@ -99,8 +100,9 @@ static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY; /* even with force */
     } else if (writing_is_ours(writing) &&
                gaps_have(item->gaps, item->n_gaps, writing->mark.revision)) {
-        writing->verdict =
-            REDOUBT__VERDICT__VERDICT_LOST_CHANGE; /* an item that is forced later has no gaps */
+        /* The replica has a revision that the primary lost. A client overrides this by forcing the
+         * replication again, after which the item no longer lists that gap. */
+        writing->verdict = REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
     } else if (is_up_to_date(writing)) {
         say_up_to_date(writing, ret);
     } else if (item->force) {
@@ -124,8 +126,9 @@ static bool is_under_way(const struct writing *writing) {
     return writing_is_ours(writing) && writing->mark.fingerprint[0] == '\0';
 }
 
-/* Keeps a change by somebody else. Our unfinished change is marked as finished, so that later
- * attempts detect the difference too. A deleted secret cannot be tagged. */
+/* Leaves somebody else's change in place and reports the conflict. The target's fingerprint is
+ * written into our unfinished mark tag, so that later attempts detect the conflict too. That step
+ * is skipped for a deleted secret, which cannot be tagged. */
 static enum errc give_way(struct writing *writing) {
     enum errc code = OK;
 
@@ -139,15 +142,16 @@ static enum errc give_way(struct writing *writing) {
     return code;
 }
 
-/* Returns true if an earlier read showed a change by somebody else that the last read may lack. */
+/* Returns true if somebody else changed the replica so recently that the last read may be stale. */
 static bool may_hide_others(const struct writing *writing) {
     const struct replica_memo *memo = writing->memo;
 
     return memo->has_seen_others && writing->read_ms < memo->others_ms + writing->write->lag_ms;
 }
 
-/* Calls judge, allowing for lag. No conflict is reported from a read that may lack our own last
- * change, and nothing is written after a read that may lack somebody else's. */
+/* Calls judge, but postpones the item if the read may be stale. No conflict is reported within
+ * `lag_ms` of our own last write, and nothing is written within `lag_ms` of seeing a change by
+ * somebody else. */
 static enum errc judge_patiently(struct writing *writing, Redoubt__ItemVerdict *ret) {
     if (writing->there != NULL) {
         judge(writing, ret);
@@ -167,8 +171,8 @@ static enum errc judge_patiently(struct writing *writing, Redoubt__ItemVerdict *
     return OK;
 }
 
-/* Adds the replica's present and target attributes to the facts. The facts of earlier attempts are
- * kept while the change is under way. */
+/* Records the replica's present and target attributes in memo->facts, so that any other attribute
+ * must have come from somebody else. Earlier entries are kept while our change is unfinished. */
 static void note_facts(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
 
@@ -195,8 +199,8 @@ static enum errc meet_others(struct writing *writing) {
     return has_others ? give_way(writing) : OK;
 }
 
-/* Reads the secret again if a change was requested. If the secret or its mark has gone, the next
- * attempt decides what that means. */
+/* Reads the secret again if we have tried to change it since the last read. If the secret or its
+ * mark tag has disappeared, the item is postponed and the next attempt handles that case. */
 static enum errc look_again(struct writing *writing) {
     enum errc code;
 
@@ -228,8 +232,8 @@ static bool make_target(struct writing *writing) {
     return writing->versions != NULL;
 }
 
-/* The temporary mark of a copy takes the place of a tag. If the copy has as many tags as AWS
- * allows, its last one is set after the mark is removed. */
+/* While a standalone copy is written, its temporary mark tag counts against AWS's tag limit. If the
+ * secret is at that limit, its last tag is held back until the mark tag has been removed. */
 static void make_room_for_mark(struct writing *writing) {
     const bool gets_mark =
         writing->there != NULL ? writing->is_marked : !writing_is_single(writing);
@@ -278,13 +282,14 @@ static enum errc create(struct writing *writing, Redoubt__ItemVerdict *ret) {
     return code;
 }
 
-/* If the mark names this very item, the read also shows everything written for earlier items. */
+/* Returns true if the mark tag shows this item in progress. Such a read is recent enough to include
+ * all writes for earlier items. */
 static bool has_own_mark(const struct writing *writing) {
     return is_under_way(writing) && writing->mark.generation == writing->item->generation &&
            writing->mark.revision == writing->item->revision;
 }
 
-/* New values move labels, so the secret is read again before the labels are corrected. */
+/* PutSecretValue also moves labels, so the secret is read again before its labels are corrected. */
 static enum errc put_versions(struct writing *writing) {
     const bool had_changed = writing->has_changed;
     enum errc code;
@@ -322,8 +327,8 @@ static enum errc make_equal(struct writing *writing) {
     return code;
 }
 
-/* The result is read back before it is marked as done, because somebody else may have changed
- * it. */
+/* The replica is read back and compared with the target before the mark tag declares it complete,
+ * because somebody else may have changed the replica meanwhile. */
 static enum errc write_all(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
     enum errc code;
@@ -366,8 +371,8 @@ static enum errc upsert(struct writing *writing, Redoubt__ItemVerdict *ret) {
     return code;
 }
 
-/* After an interrupted change, the replica's present fingerprint is recorded before the deletion. A
- * later link needs that fingerprint to see that nobody else has changed the replica. */
+/* An interrupted change leaves the mark tag without a fingerprint, so one is written before the
+ * deletion. A later link that restores the replica needs it to detect changes by others. */
 static enum errc delete_replica(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
     enum errc code = OK;
@@ -382,8 +387,8 @@ static enum errc delete_replica(struct writing *writing) {
                       : code;
 }
 
-/* Deletes the replica of a removed link. A replica that somebody else has changed only loses its
- * mark. */
+/* Deletes the replica after its replication link was removed. If somebody else has changed the
+ * replica, it is kept and only its mark tag is removed. */
 static enum errc remove_replica(struct writing *writing) {
     const struct replica_facts *facts = &writing->memo->facts;
     const char *name = writing->item->name;
@@ -419,14 +424,15 @@ static enum errc remove_replica(struct writing *writing) {
 
 /* --- attempts and retries --- */
 
-/* After a secret is created, some operations may fail to find it for up to the longest lag. */
+/* Returns how long a refused call is retried. "Not found" gets the longest time, because AWS can
+ * take that long to find a secret that was just created. */
 static uint64_t doubt_ms(const struct writing *writing) {
     return writing->doubted.code == ERR_RESOURCE_NOT_FOUND ? SERVICE_LAG_MAX_MS
                                                            : writing->write->lag_ms;
 }
 
-/* Limits the wait for a lagging service. The link fails if a refusal outlasts the lag, or if the
- * service never shows an accepted change. */
+/* Bounds how long an item is postponed. The item fails if AWS keeps refusing it for longer than
+ * doubt_ms, or if reads still lack an accepted change after WAITING_MAX_MS. */
 static enum errc limit_waiting(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
     const uint64_t now_ms = writing_now_ms(writing);
@@ -446,9 +452,10 @@ static enum errc limit_waiting(struct writing *writing) {
     if (now_ms < memo->waiting_ms + WAITING_MAX_MS) {
         return OK;
     }
-    return writing_refuse(writing, "DescribeSecret",
-                          err_set(writing->err, ERR_INVALID_REQUEST,
-                                  "the service does not show the changes that it has accepted"));
+    return writing_refuse(
+        writing, "DescribeSecret",
+        err_set(writing->err, ERR_INVALID_REQUEST,
+                "the service accepted the changes, but reads still return the old state"));
 }
 
 static enum errc attempt(const struct replica_write *write, Redoubt__ItemVerdict *ret,
@@ -473,7 +480,7 @@ static enum errc attempt(const struct replica_write *write, Redoubt__ItemVerdict
     return code;
 }
 
-/* A copy is written by a command, which can afford to block until the service catches up. */
+/* Copies are written by a CLI command, so this function can block until AWS's reads catch up. */
 static enum errc write_copy(const struct replica_write *write, Redoubt__ItemVerdict *ret,
                             struct err *err) {
     struct replica_memo memo = {.has_written = false};

@@ -8,7 +8,7 @@
 #include "transfer/region/replica_mark.h"
 #include "transfer/region/replica_writer.h"
 
-/* No link has this generation. */
+/* The generation in the temporary mark tag of a standalone copy. No replication link uses it. */
 enum { COPY_GENERATION = 0 };
 
 struct writing {
@@ -26,7 +26,7 @@ struct writing {
     struct stages labels;      /* the present labels in AWS; borrows from `there` and the item */
     bool has_changed;          /* a change was requested since the last read */
     char key[REPLICA_KEY + 1]; /* the KMS key hash for the mark */
-    /* The first refusal that a lagging read or a lost response may explain, or NULL. */
+    /* The first operation that AWS refused although it may already have been applied, or NULL. */
     const char *doubted_operation;
     struct err doubted;
     Redoubt__Verdict verdict; /* 0 while the attempt continues */
@@ -34,23 +34,23 @@ struct writing {
 };
 
 uint64_t writing_now_ms(const struct writing *writing);
-/* Returns whether the secret that was read has the mark of the item's replica. */
+/* Returns true if the mark tag of the secret in AWS names the item's primary. */
 bool writing_is_ours(const struct writing *writing);
-/* Returns whether our last change may have been invisible to the last read. */
+/* Returns true if the last read came so soon after our last write that it may be stale. */
 bool writing_may_lag(const struct writing *writing);
 
 /* The following functions return only errors that concern the whole service. An error that concerns
- * this secret becomes the verdict, so that other secrets go on. */
+ * only this secret is stored in writing->verdict, so that the rest of the batch continues. */
 
 /* Turns the error in writing->err into the verdict. */
 MUSTCHECK enum errc writing_refuse(struct writing *writing, const char *operation, enum errc code);
 /* Reads the secret. The verdict becomes LATER if the response lacks our own last change. */
 MUSTCHECK enum errc writing_look(struct writing *writing);
-/* Requests one change, unless there is a verdict already. Takes `in`. */
+/* Makes one modifying call, unless writing->verdict is already set. Takes ownership of `in`. */
 MUSTCHECK enum errc writing_change(struct writing *writing, const char *operation, json_t *in);
-/* Like writing_change, for a change without which the attempt cannot go on. */
+/* Like writing_change, but any refusal sets writing->verdict and so ends the attempt. */
 MUSTCHECK enum errc writing_require(struct writing *writing, const char *operation, json_t *in);
-/* Writes the item's mark. An empty fingerprint says that a change is under way. */
+/* Writes the mark tag for the item. An empty `fingerprint` means that a change is in progress. */
 MUSTCHECK enum errc writing_mark(struct writing *writing, const char *fingerprint);
 
 /* Returns true if one CreateSecret call can write the whole target. */

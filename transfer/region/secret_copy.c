@@ -4,7 +4,7 @@
 #include "transfer/moved_item.h"
 #include "transfer/region/replica_writer.h"
 
-/* With `may_lag`, the caller retries if the destination does not find the new copy yet. */
+/* If `may_lag` is set, ERR_RESOURCE_NOT_FOUND does not fail the secret: the caller retries. */
 static enum errc copy_policy(const struct secret_copy *copy, bool may_write, bool may_lag,
                              bool *ret_was_same, struct err *err) {
     const struct policy_copy policy = {.client = copy->client,
@@ -28,8 +28,8 @@ static enum errc protect(void *copy, struct err *err) {
     return copy_policy(copy, true, true, &was_same, err);
 }
 
-/* The destination has the secret's versions already. Its policy may still differ, for example
- * because former releases exported none. */
+/* Called if the destination already has the secret's versions. The policy may still differ, for
+ * example because earlier releases did not export policies. */
 static enum errc check_policy(struct secret_copy *copy, struct err *err) {
     bool was_same = true;
     const enum errc code = copy_policy(copy, copy->replaces, false, &was_same, err);

@@ -13,10 +13,10 @@ struct secret_copy {
     const char *region;            /* the source's region */
     struct moved_secret *secret;
     bool replaces;           /* overwrite a different secret or policy at the destination */
-    enum copy_result result; /* is valid afterwards, unless the secret has a `problem` */
+    enum copy_result result; /* set by secret_copy_run; ignore it if secret->problem is set */
 };
 
-/* A failure that affects only this secret sets its `problem`. An error affects all secrets. */
+/* Returns only errors that affect all secrets. Other failures set copy->secret->problem. */
 MUSTCHECK enum errc secret_copy_run(struct secret_copy *copy, struct err *err);
 
 #endif

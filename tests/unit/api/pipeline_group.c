@@ -18,8 +18,8 @@
 #define NO_MAJORITY                                                                                \
     UNAVAILABLE "The region has no quorum: a majority of its nodes cannot be reached.\"}"
 #define NOT_CURRENT                                                                                \
-    UNAVAILABLE "Whether this node's state is current cannot be told now. Try again, or accept "   \
-                "an older state with the header x-redoubt-consistency: stale.\"}"
+    UNAVAILABLE "This node cannot confirm that its data is up to date. Try again, or allow a "     \
+                "stale read with the header x-redoubt-consistency: stale.\"}"
 #define EXISTS                                                                                     \
     "{\"__type\":\"ResourceExistsException\",\"Message\":\"A resource with the ID you requested "  \
     "already exists.\"}"

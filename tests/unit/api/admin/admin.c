@@ -129,7 +129,7 @@ static void wait_for_the_retry(void) {
 
 static void expect_the_search_to_end(void) {
     expect(503, "\"error\":\"unavailable\"");
-    expect(503, "reaches no leader of us-east-1");
+    expect(503, "cannot reach the leader of us-east-1");
     assert_in_range(fake.passed_ms, LIMIT_ELECTION_WAIT_MS, LIMIT_ELECTION_WAIT_MS + 100);
 }
 

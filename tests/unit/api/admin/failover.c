@@ -356,7 +356,7 @@ static void test_a_region_that_still_tells(void **state) {
 static void test_a_region_of_a_former_release(void **state) {
     hear(404, "no such path");
     expect(200, "\"state\":\"unknown\"");
-    expect(200, "its release cannot say");
+    expect(200, "its release cannot report promotions");
 }
 
 static void test_a_region_that_is_cut_off(void **state) {

@@ -45,7 +45,7 @@ static void test_what_programs_differ_on(void **state) {
     expect("A=`id`\n", NULL, "single quotes");
     expect("A={\"a\":1}\n", NULL, "quotes out of the middle");
     expect("A=C:\\dir\n", NULL, "backslash");
-    expect("A=\"C:\\dir\"\n", NULL, "write \\\\ for each");
+    expect("A=\"C:\\dir\"\n", NULL, "write it as \\\\");
     expect("A='C:\\dir\\'\n", NULL, "double quotes");
     expect("A='it'\\''s'\n", NULL, "follows the value's closing quote");
     expect("A=\"a\"b\n", NULL, "follows the value's closing quote");

@@ -64,7 +64,7 @@ static void test_other_documents(void **state) {
     expect("{\"encrypted\": false, \"items\": []}", NULL, "Bitwarden");
     expect("{\"a\": \"ENC[]\", \"sops\": {}}", NULL, "sops");
     expect("{\"lease_id\": \"\", \"data\": {}}", NULL, "Vault");
-    expect("\n[\"hunter2\"]", NULL, "line 2: an object with Name");
+    expect("\n[\"hunter2\"]", NULL, "line 2: expected an object with");
     expect("\"hunter2\"", NULL, "line 1: an object of names");
     expect("{\"a\": \"hunter2\",\n\"a\": 1}", NULL, "line 2, column 1: duplicate name");
     expect("[{\"Name\": \"a\", \"SecretString\": \"b\"},\n{\"Name\": \"a\", \"value\": \"c\"}]",
