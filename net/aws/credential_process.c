@@ -82,7 +82,8 @@ static enum errc run_words(struct child_run run, const char *command, char *room
     size_t n;
 
     if (!aws_split_words(command, room, words, CHILD_ARGUMENTS_MAX, &n) || n == 0) {
-        return err_set(err, ERR_IO, "the command has an unclosed quote or more than %d words",
+        return err_set(err, ERR_IO,
+                       "the command is empty, or has an unclosed quote or more than %d words",
                        CHILD_ARGUMENTS_MAX);
     }
     if (!find_program(words[0], path)) {

@@ -34,7 +34,7 @@ static enum errc import_begin(struct import_job *job, bool needs_account, struct
                        credentials_account(credentials));
     } else if (code == OK && needs_account && !arg_given(job->cli, "account")) {
         code = err_set(err, ERR_INVALID_PARAMETER,
-                       "region %s has several accounts. Choose one with --account", server->region);
+                       "region %s has no default account. Name one with --account", server->region);
     }
     credentials_free(credentials);
     job->is_cancelled = cancel_on_signals();

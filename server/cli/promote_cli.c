@@ -199,10 +199,11 @@ const struct command promote_commands[] = {
      .description = "Run this in the region that takes over. Changes that the lost region had not "
                     "replicated yet are missing, and rotation is off afterwards. The command is "
                     "refused while any peer reaches REGION. It is safe to repeat.",
-     .args = ARGS(
-         OPERAND(ARG_REGION, "region", "REGION", "The lost region", .member = "region"), OPT_SERVER,
-         OPT_DRY_RUN, OPT_SWITCH("force", "Promote even if REGION still answers"),
-         OPT_SWITCH("at-once", "If REGION is AWS, do not wait for its latest changes"), OPT_JSON),
+     .args =
+         ARGS(OPERAND(ARG_REGION, "region", "REGION", "The lost region", .member = "region"),
+              OPT_SERVER, OPT_DRY_RUN, OPT_SWITCH("force", "Promote even if REGION still answers"),
+              OPT_SWITCH("at-once", "With --force for AWS: do not wait for its latest changes"),
+              OPT_JSON),
      .example = "us-east-1 --dry-run\nus-east-1",
      .run = run_promote},
     {0}};
