@@ -1,15 +1,15 @@
 #!/usr/bin/python3
 """Refuses comments whose first word shows that the subject is missing, such as "Of the leader." or "What was sent."
 
-All comments are checked in files that were added after BEGAN, except in tests. In other files, a comment is checked unless some file had it
-at RULE_BEGAN. Line breaks and paths are ignored in that comparison, so a comment that was only moved or reflowed is still old.
+All comments are checked in files that were added after linters.BEGAN, except in tests. In other files, a comment is checked unless some file
+had it at RULE_BEGAN. Line breaks and paths are ignored in that comparison, so a comment that was only moved or reflowed is still old.
 """
 import re
 import subprocess
 import sys
 from collections.abc import Iterator
 
-from linters import BEGAN, ROOT, files_since, git
+from linters import ROOT, files_since, git, new_files
 
 RULE_BEGAN = "5ef6b52f"
 OPENING = re.compile(r"(of|what|who|those|that|likewise|as|where|the same)(?![\w-])", re.I)
@@ -58,7 +58,7 @@ def texts_at(commit: str, paths: list[str]) -> dict[str, str]:
 
 def main() -> int:
     """Arguments limit the report to the paths that begin with one of them."""
-    new_paths = files_since(BEGAN, "A")
+    new_paths = new_files()
     paths = [path for path in new_paths | files_since(RULE_BEGAN, "AMR") if syntax_of(path) and path.startswith(tuple(sys.argv[1:]) or "")]
     former_paths = [path for path in git("ls-tree", "-r", "--name-only", RULE_BEGAN) if syntax_of(path)]
     found = findings({path: (ROOT / path).read_text(errors="replace") for path in paths}, texts_at(RULE_BEGAN, former_paths), new_paths)

@@ -35,12 +35,28 @@ def files_since(commit: str, kinds: str) -> set[str]:
     return {path for path in paths if (ROOT / path).is_file()}
 
 
+def follow(paths: set[str], changes: list[str]) -> set[str]:
+    """Returns where the files are after the moves and deletions in `changes`, which are lines of git's --name-status, oldest first."""
+    paths = set(paths)
+    for _, source, *destination in (line.split("\t") for line in changes):
+        if source in paths:
+            paths.remove(source)
+            paths.update(destination)
+    return paths
+
+
+def new_files() -> set[str]:
+    """Moves are followed commit by commit. A single diff would report an old file as new once it has been moved and half of it has changed."""
+    changes = git("log", "--reverse", "--format=", "--name-status", "--diff-filter=RD", "-M", "-l0", f"{BEGAN}..HEAD")
+    return files_since(BEGAN, "A") - follow(set(git("ls-tree", "-r", "--name-only", BEGAN)), changes)
+
+
 def new_scripts(suffix: str, interpreter: bytes) -> list[str]:
     """A script is known by its suffix, or by the interpreter in its first line."""
     def is_script(path: str) -> bool:
         with open(ROOT / path, "rb") as file:
             return path.endswith(suffix) or re.match(rb"#!.*\b(%s)\b" % interpreter, file.readline(200)) is not None
-    return sorted(path for path in files_since(BEGAN, "A") if not path.startswith("tests/fuzz/corpus/") and is_script(path))
+    return sorted(path for path in new_files() if not path.startswith("tests/fuzz/corpus/") and is_script(path))
 
 
 def report(commands: list[list[str]], folder: pathlib.Path) -> int:
@@ -66,7 +82,7 @@ def clang(options: argparse.Namespace) -> int:
 
 
 def clang_tidy(options: argparse.Namespace) -> int:
-    paths = sorted(c_sources(options) & files_since(BEGAN, "A"))
+    paths = sorted(c_sources(options) & new_files())
     return report([["clang-tidy-14", "--quiet", f"--extra-arg={GCC_ONLY}", "-p", str(options.build), path] for path in paths], ROOT)
 
 

@@ -2,6 +2,7 @@
 import pytest
 
 from comments import findings
+from linters import follow
 
 
 def lines(path, text, old_texts=None, is_new=False):
@@ -33,3 +34,8 @@ def test_only_added_comments_count_in_old_files_and_tests():
     assert lines("state/a.c", moved + "/* Of a follower, see state/fsm.h for more. */", old) == [3]
     assert lines("tests/a.c", moved, old, is_new=True) == []
     assert lines("state/a.c", moved, old, is_new=True) == [1]
+
+
+def test_an_old_file_stays_old_through_its_moves():
+    changes = ["R100\ta.c\tone/a.c", "D\tb.c", "R090\tnew.c\tone/new.c", "R055\tone/a.c\ttwo/a.c"]
+    assert follow({"a.c", "b.c", "c.c"}, changes) == {"two/a.c", "c.c"}
