@@ -50,8 +50,8 @@ MUSTCHECK bool recovery_is_key_name(const char *name);
 MUSTCHECK bool recovery_looks_intact(const struct recovery_written *written, const char *object,
                                      const struct buf *content, uint64_t size);
 
-/* Allocate this struct with base/locked.h, because it holds plaintext root keys. */
 enum { RECOVERED_MAX = 128 };
+/* Allocate this struct with base/locked.h, because it holds plaintext root keys. */
 struct recovered {
     size_t n;
     struct {

@@ -197,7 +197,7 @@ static enum errc add_change(struct changes_walk *walk, const struct name_place *
     return OK;
 }
 
-/* The page ends only where the secret changes, so that a secret's rows stay on one page. */
+/* A page ends only between two secrets, so that all rows of a secret are on one page. */
 static bool look_at_link(void *arg, const struct name_place *place, const Redoubt__Link *link) {
     struct changes_walk *walk = arg;
 

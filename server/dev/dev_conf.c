@@ -108,8 +108,8 @@ static enum errc take_own(void *arg, const struct ini_setting *given, struct err
 static void print_nothing_yet(FILE *out, const struct dev *dev, const struct dev_region *region,
                               const struct dev_node *node) {
     (void)fprintf(out,
-                  "; Settings of your own for every node of this `redoubt dev`, from its next "
-                  "start on.\n"
+                  "; Put your own settings here. They apply to every node when `redoubt dev` "
+                  "starts again.\n"
                   "; `redoubt config example` lists them all. Paths are relative to this folder.\n"
                   ";\n"
                   "; [identity]\n"

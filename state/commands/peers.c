@@ -97,9 +97,8 @@ static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
            time_is_valid(remove->has_now_ms, remove->now_ms);
 }
 
-/* Marks the peer as removed, and drops its addresses. The `isolated` flag, which denies the peer
- * access to this region's identities, is kept: the peer's certificates would be accepted again as
- * soon as it is added back. */
+/* Marks the peer as removed, and drops its addresses. The `isolated` flag is kept. Otherwise a peer
+ * that is added back would get access to this region's identities. */
 static bool forget_peer(struct txn *txn, const struct apply_context *context,
                         const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
     AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);

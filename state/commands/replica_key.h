@@ -22,7 +22,8 @@ Redoubt__ReplicaKey *replica_key_copy(const Redoubt__ReplicaKey *report);
 
 /* Stores a copy of the report in the link and returns true, unless the report is stale. */
 bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *report);
-/* Records that the replica used the link's key at `revision`, by dropping any older report. */
+/* Call this when the replica has used the link's own key at `revision`. It drops an older report,
+ * because a link without a report stands for a replica that uses the link's key. */
 void link_drop_replica_key(Redoubt__Link *link, uint64_t revision);
 /* Returns the name of the replica's key as the API shows it, borrowed from the link or static. */
 const char *link_key_name(const Redoubt__Link *link);

@@ -23,7 +23,7 @@ enum key_space {
     KEY_SPACE_CONTACT = 'n',     /* region */
     KEY_SPACE_ORDER = 'o',       /* account created-seq (u64, big endian) */
     KEY_SPACE_PEER = 'p',        /* region */
-    KEY_SPACE_COPYING = 'q',     /* 0 or 1 (failed), account name */
+    KEY_SPACE_COPYING = 'q',     /* 1 if the copy has failed, else 0; account name */
     KEY_SPACE_REGION = 'r',      /* a single row */
     KEY_SPACE_SECRET = 's',      /* account name */
     KEY_SPACE_TOKENS = 't',      /* a single row */
