@@ -38,7 +38,8 @@ def test_by_hand(tmp_path):
         machines.follow(page["Make the authority and the first access key"], prepare, begin)
         machines.follow(prepare.replace("node1", "node2"), page["Add a node"])
         machines.wait_voters("node1", 2)
-        begin = begin.replace("    No problems.\n", f"     ! {WEST}: it gets no changes of users, keys and policies from their home region\n    …\n")
+        problem = "The region cannot update its users, keys and policies from their home region."
+        begin = begin.replace("    No problems.\n", f"     ! {WEST}: {problem}\n    …\n")
         machines.follow(*(re.sub(f"(?<!home = ){EAST}", WEST, text.replace("node1", "west1")) for text in (prepare, begin)))
         machines.follow(page["Add a region"])
         east = machines.client("node2", EAST)
