@@ -246,7 +246,7 @@ static enum step_result go_to_node(struct request *request, uint64_t node) {
     }
     if (node_status_member(status, node) == NULL) {
         return request_fail(request, err_set(&request->err, ERR_RESOURCE_NOT_FOUND,
-                                             "Node %016" PRIx64 " is no member of %s.", node,
+                                             "Node %016" PRIx64 " is not a member of %s.", node,
                                              request->service->region));
     }
     request->leader = node;

@@ -165,7 +165,7 @@ static enum errc check_request(struct task *task) {
     enum errc code = admin_check_how(task, in->how, COMPARE_WORDS);
     code = code == OK ? admin_check_other_region(task, in->region) : code;
     if (code == OK && !peer_regions_know(task->service->regions, in->region)) {
-        return err_set(task->err, ERR_INVALID_PARAMETER, "%s is no peer of %s.", in->region,
+        return err_set(task->err, ERR_INVALID_PARAMETER, "%s is not a peer of %s.", in->region,
                        task->service->region);
     }
     return code == OK && !compare_place_of(in->after, &after) ? admin_bad_cursor(task) : code;

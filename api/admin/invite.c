@@ -32,7 +32,7 @@ static enum errc read_removals(struct task *task, struct invitation_row *row) {
     enum errc code = view_peer(task->view, row->region, &peer);
 
     if (code == OK && (peer == NULL || peer->removed)) {
-        code = err_set(task->err, ERR_INVALID_REQUEST, "%s is no peer of %s: invite it again.",
+        code = err_set(task->err, ERR_INVALID_REQUEST, "%s is not a peer of %s: invite it again.",
                        row->region, task->service->region);
     } else if (code == OK) {
         row->removals = peer->removals;

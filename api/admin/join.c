@@ -288,8 +288,8 @@ static enum errc rejoin_node(struct task *task) {
         return task->service->joins_by_certificate
                    ? add_node(task)
                    : err_set(task->err, ERR_ACCESS_DENIED,
-                             "Node %016" PRIx64 " is no member of the region. Let it join with a "
-                             "token.",
+                             "Node %016" PRIx64
+                             " is not a member of the region. Let it join with a token.",
                              id);
     }
     if (in->token[0] == '\0' ||

@@ -110,7 +110,7 @@ static enum errc set_paused(struct task *task) {
     peer.paused = task->context->op == &op_admin_pause_region;
     return peer_regions_know(task->service->regions, in->region)
                ? set_peer(task, &peer)
-               : err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is no peer of this region.",
+               : err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is not a peer of this region.",
                          in->region);
 }
 

@@ -15,7 +15,7 @@ static enum errc read_report(struct task *task, const struct replication_query *
 
     if (code == OK && query->region[0] != '\0' && !first->is_peer && first->waiting == 0 &&
         first->failed == 0) {
-        return err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is no peer of this region.",
+        return err_set(task->err, ERR_RESOURCE_NOT_FOUND, "%s is not a peer of this region.",
                        query->region);
     }
     return code;

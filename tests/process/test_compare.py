@@ -194,7 +194,7 @@ def test_a_region_that_cannot_be_compared(two):
     done = region_diff(two, EAST, WEST, "eu-west-1")
     assert done.returncode == 2 and "us-east-1" in done.stderr
     done = region_diff(two, EAST, EAST, "eu-west-1")
-    assert done.returncode == 2 and "eu-west-1 is no other region known here" in done.stderr
+    assert done.returncode == 2 and "eu-west-1 is not a peer of us-east-1" in done.stderr
 
 
 def test_any_node_can_be_asked():

@@ -281,7 +281,7 @@ def test_a_managed_policy_allows_no_other_service_but_for_metadata(running, poli
 
 def test_a_viewer_who_asks_for_the_backup_of_an_unknown_node_does_not_stop_the_server(running):
     status, answer = call(running, "ReadBackup", make_user(running, allow("redoubt:Read*"))[1], id="00000000000000ab", backup="00000000000000ab")
-    assert status == 400 and "is no member of the region" in json.dumps(answer)
+    assert status == 400 and "is not a member of us-east-1" in json.dumps(answer)
     assert call(running, "ReadNode")[0] == 200
 
 

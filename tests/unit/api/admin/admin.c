@@ -588,7 +588,7 @@ static void test_a_member_comes_back_with_a_token(void **state) {
 static void test_who_is_no_member_does_not_come_back(void **state) {
     knock("us-east-1", NEW, "POST", "/v1/rejoin", "{\"address\":\"" LISTENERS "\"}");
     leader_is(OK, SELF);
-    expect(403, "no member");
+    expect(403, "not a member");
     assert_int_equal(setup(NULL), 0);
     add_new(true, LISTENERS);
     knock("us-east-1", NEW, "POST", "/v1/rejoin", "{\"address\":\"" LISTENERS "\"}");

@@ -321,7 +321,7 @@ static void expect_refused(const char *body, int status, const char *part) {
 static void test_what_is_no_question(void **state) {
     expect_refused("{}", 400, "the name of another region");
     expect_refused("{\"region\":\"us-east-1\"}", 400, "is this region itself");
-    expect_refused("{\"region\":\"ap-south-1\"}", 400, "ap-south-1 is no peer of us-east-1");
+    expect_refused("{\"region\":\"ap-south-1\"}", 400, "ap-south-1 is not a peer of us-east-1");
     expect_refused("{\"region\":\"eu-west-1\",\"after\":\"12/a\"}", 400, "after");
     expect_refused("{\"region\":\"eu-west-1\",\"after\":\"" ACCOUNT_TEXT "/\"}", 400, "after");
 }

@@ -79,7 +79,7 @@ static void test_what_it_refuses(void **state) {
         "at most 10000");
     ask(faults, "{\"links\":[{\"region\":\"us-west-2\",\"to\":{\"loss\":-1}}]}", 400, "each");
     ask(faults, "{\"links\":[{\"region\":\"us-west-2\",\"to\":{\"loss\":1.5}}]}", 400, "each");
-    ask(faults, "{\"links\":[{\"region\":\"us-east-9\"}]}", 400, "us-east-9 is no peer");
+    ask(faults, "{\"links\":[{\"region\":\"us-east-9\"}]}", 400, "us-east-9 is not a peer");
     ask(faults, "{\"links\":[{\"region\":\"us-west-2\"},{\"region\":\"us-west-2\"}]}", 400,
         "twice");
     assert_true(link_faults_find(faults, "us-west-2", 0).to.is_cut); /* the table is unchanged */
