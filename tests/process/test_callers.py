@@ -149,7 +149,7 @@ def test_a_members_certificate_alone_changes_nothing(running):
         return call("/v1/admin", f"{method} {path} HTTP/1.1\r\nHost: leader\r\nContent-Length: {len(body)}\r\n\r\n{body}")
     assert pass_on("GET", "/v1/status") == 200
     assert pass_on("POST", "/v1/identities/call", how="CreateAccessKey", account=ACCOUNT, document="{}") == 403
-    assert pass_on("POST", "/v1/console/link") == 403
+    assert pass_on("POST", "/v1/console/link") == 404  # this operation is never forwarded
     assert pass_on("GET", "/v1/status", signer='"userIdentity":{"type":"Root"}') == 403
     assert pass_on("POST", "/v1/rejoin", id=running.node_id(leader), address="127.0.0.1:1,127.0.0.1:2") == 503
     assert call(f"/v1/replicate/for?region={WEST}", b"") == 403
