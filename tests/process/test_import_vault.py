@@ -154,8 +154,8 @@ def test_a_token_with_less_rights(vault, region):
     tls = {"VAULT_ADDR": vault.tls_address, "VAULT_CACERT": str(vault.ca), "VAULT_TOKEN": token}
     said = bring(region, vault, "--path", "less", status=1, **tls)
     assert summary(came=1, cannot=2) in said
-    assert "secret/metadata/less/private/: Vault says 403, permission denied; the token's policy needs \"list\" there." in said
-    assert "secret/data/less/theirs: Vault says 403, permission denied; the token's policy needs \"read\" there." in said
+    assert "secret/metadata/less/private/: Vault says 403, permission denied; the token's policy needs \"list\" on that path." in said
+    assert "secret/data/less/theirs: Vault says 403, permission denied; the token's policy needs \"read\" on that path." in said
     assert "certificate is not from a trusted CA" in bring(region, vault, status=1, VAULT_ADDR=vault.tls_address)
     assert "no engine at nowhere, or the token" in bring(region, vault, "--mount", "nowhere", status=1, **tls)
     assert "invalid token" in bring(region, vault, status=1, VAULT_TOKEN="hvs.none")
