@@ -1,8 +1,8 @@
 /* Stores the links that sign people in to the console. A link works once, for CONSOLE_LINK_MS, and
  * only at the node that created it.
  *
- * Each link maps to temporary credentials, which are kept in wiped memory. A restart invalidates
- * all links. Any thread. */
+ * Each link maps to temporary credentials, whose memory is wiped after use. A restart invalidates
+ * all links. Thread-safe. */
 #ifndef API_CONSOLE_LINKS_H
 #define API_CONSOLE_LINKS_H
 
@@ -16,7 +16,7 @@ enum { CONSOLE_LINK_TEXT = 64, CONSOLE_LINK_MS = 5 * 60 * 1000, CONSOLE_LINKS = 
 
 struct console_links;
 
-/* Returns owned; NULL without memory. */
+/* The caller owns the result. Returns NULL if memory runs out. */
 struct console_links *console_links_new(const struct world *world);
 void console_links_free(struct console_links *links); /* accepts NULL */
 

@@ -18,8 +18,9 @@ struct write {
     size_t n_sharers;
 };
 
-/* A hash table with one command in each slot. A command that collides is proposed on its own, so an
- * attacker's choice of names cannot slow down a lookup. */
+/* A hash table with one command in each slot. If a slot holds a different command, the new command
+ * is proposed without deduplication. There are no chains, so an attacker cannot slow down lookups
+ * by choosing names that collide. */
 struct first_reads {
     pthread_mutex_t lock;
     size_t n_sharers;

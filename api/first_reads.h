@@ -1,7 +1,8 @@
 /* Deduplicates the commands that record a secret's first read of the day. While such a command is
  * in flight, other readers of the secret wait for it instead of proposing their own.
  *
- * A command is forgotten only after it is applied, when readers see the new date. Thread-safe. */
+ * A command stays in the table until it is applied. From then on, readers see the new
+ * LastAccessedDate and propose nothing. Thread-safe. */
 #ifndef API_FIRST_READS_H
 #define API_FIRST_READS_H
 
@@ -9,7 +10,7 @@
 
 struct first_reads;
 
-/* Returns owned; NULL without memory. */
+/* The caller owns the result. Returns NULL if memory runs out. */
 struct first_reads *first_reads_new(void);
 /* Call after node_stop, which completes the commands in flight. Accepts NULL. */
 void first_reads_free(struct first_reads *reads);

@@ -15,8 +15,8 @@
 #define FOLDER "invitations"
 
 /* A file holds the expiry time, the length of the description, the description as JSON, and the
- * encrypted invitation. Files written by 0.2.0 have no description. They are never handed out,
- * because the server cannot check whether their region has been removed. */
+ * encrypted invitation. Files written by 0.2.0 have no description. Their invitations are never
+ * handed out, because the server cannot check whether the invited region has been removed. */
 enum { EXPIRES = 8, HEAD = EXPIRES + 4, DESCRIPTION_MAX = 4096, NAME = 2 * DIGEST_SIZE };
 
 const char *invitation_kind_word(unsigned kind) {
@@ -69,7 +69,7 @@ struct head {
     struct invitation_row row;
     bool is_described; /* `row` is valid */
     bool has_expired;
-    size_t len; /* the offset of the sealed bytes */
+    size_t len; /* the file offset of the encrypted invitation */
 };
 
 static enum errc read_head(const struct service *service, const char *path, struct head *ret,
@@ -83,7 +83,7 @@ static enum errc read_head(const struct service *service, const char *path, stru
     if (fd >= 0) {
         (void)close(fd);
     }
-    if (got < 0) { /* a file that is gone was taken or revoked a moment ago */
+    if (got < 0) { /* ENOENT means that the invitation was just used or revoked */
         return why == ENOENT ? OK : err_set(err, ERR_IO, "cannot read %s: %s", path, strerror(why));
     }
     if (got >= HEAD) {
@@ -106,8 +106,9 @@ static enum errc delete_file(const char *path, struct err *err) {
 }
 
 /* Checks whether the invited region was removed. After a restart the local state may predate the
- * invitation, so a missing peer counts as removed only if `is_current`. Below level 8 there is no
- * removal counter, so the invitation must be deleted before its region is added again. */
+ * invitation, so a missing peer is treated as removed only if `is_current` is set. Below level 8
+ * there is no removal counter, so a removal is detected only until the region is added again. The
+ * invitation must be deleted before then. */
 static enum errc check_region(const struct service *service, const struct invitation_row *row,
                               bool is_current, bool *ret_is_removed) {
     struct view *view;

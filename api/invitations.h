@@ -25,7 +25,7 @@ struct invitation_row {
     char region[LIMIT_REGION_NAME + 1];
     char address[LIMIT_ADDRESS + 1]; /* the peer listener of the invited machine */
     /* The server fills in the rest. */
-    uint64_t node; /* the node that holds the invitation */
+    uint64_t node; /* The server fills in the remaining members. */
     char by[ADMIN_BY_TEXT + 1];
     int64_t expires_ms;
     uint64_t removals; /* the invited region's Peer.removals at the time of the invitation */
@@ -38,25 +38,25 @@ extern const struct json_struct invitation_row_json, invitation_rows_json;
 
 uint64_t invitation_id(const uint8_t ticket[DIGEST_SIZE]);
 
-/* Stores an invitation that `ticket` can fetch. Only the ticket's digest is stored. ERR_IO. */
+/* Stores an invitation under the digest of `ticket`, never the ticket itself. May return ERR_IO. */
 MUSTCHECK enum errc invitations_put(const char *data, const uint8_t ticket[DIGEST_SIZE],
                                     const struct invitation_row *row, const struct buf *sealed,
                                     struct err *err);
-/* Lists the invitations that can still be fetched. ERR_IO. */
+/* Lists the invitations that can still be fetched. May return ERR_IO. */
 MUSTCHECK enum errc invitations_list(const struct service *service, struct invitation_rows *ret,
                                      struct err *err);
 /* Deletes the invitations that have expired, or whose region was removed. Returns how many files
  * are left. */
 size_t invitations_sweep(const struct service *service);
-/* Deletes an invitation, and describes it in *ret. ERR_RESOURCE_NOT_FOUND, ERR_IO. */
+/* Deletes an invitation, and describes it in *ret. May return ERR_RESOURCE_NOT_FOUND or ERR_IO. */
 MUSTCHECK enum errc invitations_revoke(const struct service *service, uint64_t id,
                                        struct invitation_row *ret, struct err *err);
 /* Returns true if `ticket` belongs to an invitation that has not expired. */
 bool invitations_find(const struct service *service, const uint8_t ticket[DIGEST_SIZE],
                       struct invitation_row *ret);
-/* Deletes the invitation and appends its sealed bytes. Only one of several callers succeeds. The
- * local state must be current, because it decides whether the invited region was removed.
- * ERR_RESOURCE_NOT_FOUND, ERR_IO. */
+/* Appends the encrypted invitation to `sealed` and deletes its file. Only one of several concurrent
+ * callers succeeds. Call this after a read barrier, because the local state is used to check
+ * whether the invited region was removed. May return ERR_RESOURCE_NOT_FOUND or ERR_IO. */
 MUSTCHECK enum errc invitations_take(const struct service *service,
                                      const uint8_t ticket[DIGEST_SIZE], struct buf *sealed,
                                      struct err *err);

@@ -18,10 +18,10 @@ enum node_trust {
     NODE_UNTRUSTED,
 };
 
-/* The exchange must be a call from a node of this region. */
+/* `exchange` must be an HTTP request from another node of this region. */
 enum node_trust node_trust_of(const struct exchange *exchange, const struct service *service);
-/* Checks the sender of a relayed request. Answers the exchange and returns false if the region's
- * level requires a proof and the call has no valid proof. */
+/* Checks the sender of a relayed request. If the region's level requires proof of the root key and
+ * the request has no valid proof, sends an error response and returns false. */
 MUSTCHECK bool node_trust_admit(struct exchange *exchange, const struct service *service);
 
 #endif

@@ -164,7 +164,7 @@ static const char *consistency(const struct op *op) {
         return "a write through the log";
     }
     if (op->gives_credentials) {
-        return "a linearizable read, whatever the request accepts";
+        return "a linearizable read, even if the request allows a stale read";
     }
     return op->stateless
                ? "no state is read"

@@ -219,7 +219,8 @@ static enum errc complete_members(struct task *task, const struct shape *shape) 
 }
 
 /* A sealed node may forward unsigned reads, so that its administrator can diagnose it. Changes and
- * signed requests need an unsealed sender, because the audit trail trusts the reported signer. */
+ * signed requests are accepted only from an unsealed node, because the audit trail records the
+ * caller's identity as the forwarding node reports it. */
 static enum errc admit(struct request *request) {
     const struct op *op = request->op;
     struct task *task = request->task;
@@ -253,8 +254,9 @@ static enum step_result go_to_node(struct request *request, uint64_t node) {
     return request_next(request, AT_FORWARD);
 }
 
-/* Finds the identities' home region. A sealed node refuses the change itself, because the home
- * region cannot detect that. A request that was already forwarded stays in this region. */
+/* Finds the home region, which manages identities. A sealed node refuses the change instead of
+ * forwarding it, because the home region cannot tell that the sender is sealed. A request that was
+ * already forwarded is not sent on to another region. */
 static enum errc find_home(struct request *request) {
     const bool is_passed_on = (request->task->via & (VIA_NODE | VIA_PEER)) != 0;
 

@@ -3,8 +3,9 @@
 #include "api/request_state.h"
 #include "base/log.h"
 
-/* Only the leader can store the date, so a follower forwards the whole request. If anything fails,
- * the node sends the reply that it has already built, without retrying. */
+/* Only the leader can store the date, so a follower forwards the whole request. If forwarding or
+ * storing fails, there is no retry: the read still succeeds, with the reply that was already
+ * built. */
 enum step_result step_note_read(struct request *request) {
     const struct service *service = request->service;
 

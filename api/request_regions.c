@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-/* Returns true if every peer region has compared its replication state with this region's since the
- * start (view_is_confirmed). Paused peers are skipped, because they cannot be contacted. */
+/* Returns true if every peer region has compared its replication state with this region's since
+ * this region started (view_is_confirmed). Paused peers are skipped: they cannot be contacted. */
 static bool all_have_heard(const struct view *view, struct peer_regions *regions) {
     char region[LIMIT_REGION_NAME + 1] = "", next[LIMIT_REGION_NAME + 1];
     bool has_heard = true;

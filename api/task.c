@@ -1,4 +1,3 @@
-/* The step TASK, and the waits that tasks can start. */
 #include "api/task.h"
 
 #include "api/request_state.h"

@@ -3,12 +3,12 @@
  * A task is a chain of functions. Each function sees a new view of the state in `view`,
  * and ends in one of three ways:
  *
- * - It returns an error, which is the answer. Without a sentence in `err`, the code's own is used.
+ * - It returns an error, which is the answer. If `err` has no message, a default is used.
  * - It returns the result of one of the waits below, which names the next function.
  * - It returns OK without a wait. The answer is then `out`, or `body` if the task has written one.
  *
  * A task starts again from its first function if this node loses the leadership before a command is
- * taken, or if a command was made from outdated state. Everything runs on the request's worker. */
+ * accepted, or if a command was built from outdated state. Tasks run on the request's worker. */
 #ifndef API_TASK_H
 #define API_TASK_H
 
@@ -20,13 +20,13 @@
 
 /* Details that a task adds to its audit record. Texts must live as long as the request. */
 struct task_record {
-    bool is_skipped;        /* the request changes nothing, so it is recorded like a read */
+    bool is_skipped;        /* the request changes nothing, so it is audited like a read */
     bool is_quiet;          /* do not log a refusal, because anybody can cause one */
     const struct op *as;    /* an operation of another service to record in place of this one */
     const char *account;    /* the account whose resources the request is about */
     const char *identity;   /* JSON for userIdentity, if the caller came through VIA_PEER */
     const char *parameters; /* JSON for requestParameters, in place of the request's members */
-    struct buf results;     /* lines of JSON for responseElements; each line becomes an event */
+    struct buf results;     /* complete audit events that the request has caused, one per line */
     struct buf events;      /* lines with whole events that the request has caused */
 };
 
@@ -38,22 +38,22 @@ struct task {
     struct err *err;
     const struct http_request *http;
 
-    void *in;         /* the decoded request, in which a missing text is "" */
-    void *out;        /* a zeroed struct of the operation's `out` or `report` */
+    void *in;         /* the decoded request, in which a missing string is "" */
+    void *out;        /* the reply; a zeroed struct of the operation's `out` or `report` type */
     struct buf *body; /* the reply as raw bytes, if the task does not use `out` */
     void *work;       /* for the task's own use; NULL at its start */
     struct task_record record;
     bool is_committed; /* a change was made, so later errors must not imply otherwise */
 
     enum op_via via;
-    enum op_site site;       /* the operation's `check` may change it */
+    enum op_site site;       /* which node runs the task; the operation's `check` may change it */
     const char *by;          /* the caller's address or "uid N", a slash, and the user's name */
     const char *signer;      /* JSON members that identify a signed caller for auditing, or NULL */
     const char *peer_region; /* from the certificate of a caller at the peer listener, or "" */
     uint64_t peer_node;      /* from the same certificate, or 0 */
     const char *from_region; /* the region that forwarded a change of identities, or NULL */
 
-    /* The outcomes of the last waits. */
+    /* The wait functions below store their results in these members. */
     const Redoubt__Result *result;
     struct proposal **proposals;
     size_t n_proposals;
@@ -72,10 +72,10 @@ struct task {
     struct node_status status;
 };
 
-/* Sets `work` to zeroed memory that lives as long as the request, and returns it. Returns NULL
- * without memory. `fini` may be NULL. */
+/* Sets task->work to zeroed memory that lives as long as the request, and returns that memory.
+ * Returns NULL if memory runs out. `fini` may be NULL. */
 void *task_work_new(struct task *task, size_t size, void (*fini)(void *work));
-/* Moves a text into the arena and frees the buffer. Returns NULL without memory. */
+/* Copies `text` into the request's arena and frees the buffer. Returns NULL if memory runs out. */
 char *task_keep_text(struct task *task, struct buf *text);
 /* Returns the node's current status, which stays valid until the next call. */
 const struct node_status *task_status(struct task *task);
@@ -94,7 +94,8 @@ MUSTCHECK enum errc task_pause(struct task *task, unsigned ms, task_fn *then);
 /* Proposes a command. On success, `then` runs with task->result; otherwise the task fails. */
 MUSTCHECK enum errc task_propose(struct task *task, enum command_type type,
                                  const ProtobufCMessage *command, task_fn *then);
-/* Works like task_propose, but takes ownership of `proposal`. NULL gives ERR_NO_MEMORY. */
+/* Works like task_propose, but takes ownership of `proposal`. Returns ERR_NO_MEMORY if it is
+ * NULL. */
 MUSTCHECK enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then);
 /* Proposes several commands together, and borrows them. `then` checks the outcome of each. */
 MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n,
@@ -102,10 +103,10 @@ MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposa
 /* Changes the Raft membership or leader. `address` may be NULL. An error fails the task. */
 MUSTCHECK enum errc task_change(struct task *task, enum node_change_kind kind, uint64_t id,
                                 const char *address, task_fn *then);
-/* Asks this node's root key manager. `then` checks `root.code`. */
+/* Sends a request to this node's root key manager. `then` must check task->root.code. */
 MUSTCHECK enum errc task_root(struct task *task, enum root_ask_kind kind, const char *typed,
                               task_fn *then);
-/* Asks whether a rotation function can be called. `then` checks `probe.code`. */
+/* Tests whether a rotation function can be called. `then` must check task->probe.code. */
 MUSTCHECK enum errc task_probe(struct task *task, const char *account, const char *function,
                                task_fn *then);
 /* Pass this function as `then` if nothing remains to be done after a wait. */
@@ -114,18 +115,18 @@ task_fn task_done;
 /* A call to another region, or to another node of this region. */
 struct task_call {
     const char *region;  /* copied; NULL for a call to `node` */
-    uint64_t node;       /* only with `op` */
+    uint64_t node;       /* a call to a node requires `op` */
     const struct op *op; /* if set, the path and the body are built from `op` and `in` */
     const void *in;      /* may be NULL */
-    const char *path;    /* needed without `op`, and otherwise replaces the operation's path */
+    const char *path;    /* required if `op` is NULL; otherwise an optional override */
     struct buf *body;    /* ownership is taken; required if `op` is NULL */
     unsigned timeout_ms; /* 0 for LIMIT_PEER_CALL_MS */
     bool names_caller;   /* also send task->by and task->signer, for the audit record */
 };
 
-/* Returns a call that lives as long as the request, or NULL without memory. */
+/* Returns a call that lives as long as the request, or NULL if memory runs out. */
 struct peer_call *task_call_new(struct task *task, const struct task_call *spec);
-/* Makes one call. `then` checks `call`. */
+/* Makes one call. `then` must check its outcome in task->call. */
 MUSTCHECK enum errc task_call(struct task *task, const struct task_call *spec, task_fn *then);
 /* Makes the calls in parallel, and borrows the array. `then` checks the outcome of each. Returns
  * ERR_NO_MEMORY if any of the calls is NULL. */

@@ -10,9 +10,10 @@
 
 enum { UNSERVED_HEADERS = 256 };
 
-/* Returns false unless the request is signed for such a service. Otherwise fills in *ret, using
- * `body` and `headers`; the caller must check body->failed. The signature is not verified, because
- * the response reveals only the list of services. */
+/* Returns false unless the request is signed for an AWS service that this server lacks. Otherwise
+ * builds the error response in *ret, with `body` and `headers` as its storage. The caller must
+ * check body->failed. The signature is not verified, because the response reveals only the list of
+ * services. */
 bool unserved_answer(const struct http_request *http, const char *request_id, struct buf *body,
                      char headers[UNSERVED_HEADERS], struct http_response *ret);
 

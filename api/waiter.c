@@ -206,7 +206,7 @@ void waiter_read(struct waiter *waiter) {
 }
 
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n) {
-    begin(waiter, n + 1); /* the extra count keeps the wait open until the loop ends */
+    begin(waiter, n + 1); /* n + 1, so that the wait cannot complete inside the loop */
     for (size_t i = 0; i < n; i++) {
         proposals[i]->done_cb = on_proposal;
         proposals[i]->arg = waiter;
@@ -246,7 +246,7 @@ void waiter_call(struct waiter *waiter, struct peer_call *call) {
 }
 
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n) {
-    begin(waiter, n + 1); /* the extra count keeps the wait open until the loop ends */
+    begin(waiter, n + 1); /* n + 1, so that the wait cannot complete inside the loop */
     for (size_t i = 0; i < n; i++) {
         enum errc code;
         calls[i]->done_cb = on_call;

@@ -53,16 +53,17 @@ struct waiter {
     struct worker_task on_record;
 };
 
-/* Allocates a zeroed owner of `size` bytes, which the waiter frees later. Without memory, the
- * function answers the exchange and returns NULL. */
+/* Allocates `size` zeroed bytes for the handler's state, which the waiter frees later. If memory
+ * runs out, sends an error response and returns NULL. */
 void *waiter_new(size_t size, const struct waiter_kind *kind, struct exchange *exchange,
                  const struct service *service);
-/* Runs the first turn. The waiter may have been freed when the function returns. */
+/* Calls `run` as the handler's first step. The waiter may have been freed when this returns. */
 void waiter_start(struct waiter *waiter, waiter_fn *run);
 
 /* --- answering --- */
 
-/* Returns the exchange, which the caller must answer now. The owner lives until the turn ends. */
+/* Returns the HTTP request, which the caller must answer now. The handler's state stays valid until
+ * the current callback returns. */
 struct exchange *waiter_end(struct waiter *waiter);
 /* Answers another node with 200 and `body`, or with the status and the message of `code`. */
 void waiter_answer(struct waiter *waiter, enum errc code, const struct buf *body);
@@ -76,7 +77,7 @@ void waiter_give_up(struct waiter *waiter);
 void waiter_ask(struct waiter *waiter, enum ticket_kind kind, uint64_t deadline_ms);
 /* Waits for a read barrier: until the local state has every write acknowledged so far. */
 void waiter_read(struct waiter *waiter);
-/* Each proposal gets its own result. In all waits, the owner keeps ownership of the arguments. */
+/* Waits for all proposals. Each gets its own result. No wait takes ownership of its arguments. */
 void waiter_propose(struct waiter *waiter, struct proposal **proposals, size_t n);
 /* Proposes an update of LastAccessedDate, or joins an identical one (api/first_reads.h). */
 void waiter_first_read(struct waiter *waiter, struct proposal *proposal);

@@ -17,8 +17,8 @@ enum errc admin_target(struct op_context *context, const void *in, struct op_tar
 
     if (name[0] == '\0') {
         name = is_node ? "" : context->region;
-    } else if (is_node && admin_id(name) !=
-                              0) { /* an id may have capitals, but policies must see one spelling */
+    } else if (is_node &&
+               admin_id(name) != 0) { /* normalize the id, which may have capitals, for policies */
         name = node_id_text(admin_id(name), id);
     }
     *ret = (struct op_target){.arn = arena_printf(context->arena, "arn:%s:redoubt:%s:%s:%s/%s",
@@ -67,8 +67,8 @@ enum errc admin_check_how(struct task *task, const char *how, const char *words)
 
         if (n > 0 && !has_word(words, at, n)) {
             return err_set(task->err, ERR_MALFORMED,
-                           "\"how\" has the unknown word \"%.*s\". The known words are: %s", (int)n,
-                           at, words);
+                           "\"how\" has the unknown option \"%.*s\". The valid options are: %s",
+                           (int)n, at, words);
         }
         at += n;
     }

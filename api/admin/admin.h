@@ -20,14 +20,15 @@
 #define FOR_SOCKET         (VIA_SOCKET | VIA_NODE)
 #define FOR_PEERS          (VIA_PEER | VIA_NODE)
 
-/* These macros list what an operation does to secrets (struct op_effect). */
+/* These macros list the Secrets Manager actions that an operation is equivalent to, so that a Deny
+ * of such an action also refuses the operation (struct op_effect). */
 #define EFFECTS(...)       ((const struct op_effect[]){__VA_ARGS__, {.action = NULL}})
 #define ON_NAMED(name, member_)                                                                    \
     { .action = "secretsmanager:" name, .member = (member_) }
 #define ON_ANY(name, word_)                                                                        \
     { .action = "secretsmanager:" name, .word = (word_) }
 
-/* Members have the same name in C and in JSON. */
+/* These macros declare request (IN_) and reply (OUT_) fields, named alike in C and in JSON. */
 #define IN_TEXT(X, member, flags, max) X(STR, member, #member, flags, 0, max, NULL)
 #define IN_ID(X, member, flags)        IN_TEXT(X, member, (flags) | F_HEX_ID, 16)
 #define IN_REGION(X, flags)            IN_TEXT(X, region, flags, LIMIT_REGION_NAME)
@@ -57,7 +58,7 @@ static inline bool admin_filter_matches(const char *filter, const char *text) {
     return filter[0] == '\0' || strcmp(filter, text) == 0;
 }
 
-/* Makes an empty list in a reply, with room for `room` elements of the shape. */
+/* Allocates an empty list for a reply, with capacity for `room` elements of type `shape`. */
 MUSTCHECK enum errc admin_list_new(struct task *task, struct shape_list *list,
                                    const struct shape *shape, size_t room);
 
@@ -72,7 +73,7 @@ MUSTCHECK enum errc admin_check_how(struct task *task, const char *how, const ch
 /* Refuses a malformed name, and the name of this region. */
 MUSTCHECK enum errc admin_check_other_region(struct task *task, const char *region);
 
-/* Returns the error for a cursor that cannot be read. */
+/* Returns the error for an invalid pagination cursor (the request's `after`). */
 enum errc admin_bad_cursor(struct task *task);
 
 /* Finds a secret by its name or ARN, and refuses a replica. Replaces *account by the secret's

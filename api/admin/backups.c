@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-/* `target` makes the node write to any folder or bucket, which is too much power for a policy to
- * grant. F_LOCAL therefore makes the server ignore this member in signed requests. */
+/* `target` makes the node write to any folder or bucket, which is too dangerous to allow through an
+ * IAM policy. F_LOCAL therefore makes the server ignore this member in signed requests. */
 #define CREATE_IN(X) IN_TEXT(X, target, F_LOCAL, LIMIT_BACKUP_TARGET - 1)
 #define JOB_IN(X)    IN_ID(X, backup, F_REQ) IN_ID(X, id, F_NONE)
 #define IN(X)        CREATE_IN(X) JOB_IN(X)
@@ -67,7 +67,7 @@ static enum errc read_backup(struct task *task) {
     return backup_manager_job(task->service->backups, admin_id(in->backup), task->out)
                ? OK
                : err_set(task->err, ERR_RESOURCE_NOT_FOUND,
-                         "This node does not know that backup. The node has restarted, or has "
+                         "This node has no record of that backup. The node has restarted, or has "
                          "taken other backups since.");
 }
 

@@ -152,7 +152,8 @@ static enum errc compare_replicas(struct task *task) {
                : ERR_NO_MEMORY;
 }
 
-/* A request from another region is limited to that region's replicas, and cannot repair them. */
+/* If another region sends the request, only the replicas in that region are compared, and the
+ * "heal" option is ignored. */
 static enum errc check_request(struct task *task) {
     struct in *in = task->in;
     struct name_place after;

@@ -1,8 +1,8 @@
 /* Searches the audit trail of a region.
  *
- * Each node keeps the records of its own requests. The node that a client asks therefore asks the
- * other nodes too, and merges their answers. A page holds what was found within a few seconds, so
- * it can be empty and still have a `next`. */
+ * Each node stores the audit records of its own requests. The node that receives a search therefore
+ * queries the other nodes too, and merges their results. Each page has a time limit of a few
+ * seconds, so a page can be empty and still have a `next` cursor. */
 #include "api/admin/admin.h"
 #include "audit/events_merge.h"
 #include "audit/events_scan.h"
@@ -15,7 +15,7 @@ enum { SCAN_MS = 3000, NODE_MS = 2 * SCAN_MS };
 /* A node sends this in `how` to show that it accepts cursors that are positions in the audit file.
  * Former releases accept only timestamps as cursors. */
 #define HOW_POSITIONS "positions"
-#define NO_FILE       "keeps its audit trail in no file ([audit] to_file)"
+#define NO_FILE       "does not write its audit trail to a file ([audit] to_file)"
 
 #define IN(X)                                                                                      \
     IN_TEXT(X, since, F_NONE, 23)                                                                  \
@@ -33,7 +33,8 @@ struct search {
     /* The members below are used only at the node that received the client's request. */
     struct events_source sources[LIMIT_PEERS];
     size_t n_sources;
-    struct events_source *own; /* NULL if the page has no part from this node */
+    /* this node's entry in `sources`; NULL if its trail is not scanned */
+    struct events_source *own;
     struct peer_call *calls[LIMIT_PEERS];
     struct events_source *called[LIMIT_PEERS];
     size_t n_calls;
@@ -138,7 +139,7 @@ static void plan_source(struct task *task, const struct node_status *status,
     } else if (source->node == status->id) {
         search->own = source;
     } else if (node_status_member(status, source->node) == NULL) {
-        note_missing(source, "it is no node of this region");
+        note_missing(source, "it is not a node of this region");
     } else {
         search->called[search->n_calls] = source;
         search->calls[search->n_calls++] = task_call_new(task, &spec);

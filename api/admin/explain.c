@@ -22,7 +22,8 @@ enum { STATEMENTS = 64 };
     IN_TEXT(X, action, F_REQ, 127) IN_TEXT(X, resource, F_NONE, LIMIT_SECRET_ID)
 OP_IN(IN)
 
-/* `kind` is own, group, attached, boundary or resource. `number` counts statements from 1. */
+/* `kind` is the kind of policy that holds the statement: "own", "group", "attached", "boundary" or
+ * "resource". `number` is the statement's position in that policy, starting at 1. */
 #define STATEMENT(X)                                                                               \
     OUT_MEMBER(X, STR, policy)                                                                     \
     OUT_MEMBER(X, STR, kind)                                                                       \
@@ -30,9 +31,9 @@ OP_IN(IN)
     OUT_MEMBER(X, INT, number) OUT_MEMBER(X, BOOL, denies) OUT_MEMBER(X, STR, group)
 OP_PART(STATEMENT)
 
-/* `lacks` is "deny" after an explicit Deny. Otherwise it names the policy that lacks an Allow
- * ("identity", "boundary", "session", "resource", or "key" for the value's KMS key), or it is
- * "account" if the caller's account does not administer the region. */
+/* `lacks` tells why access is refused. It is "deny" for an explicit Deny, and "account" if the
+ * caller's account does not administer the region. Otherwise it names the policy that has no Allow:
+ * "identity", "boundary", "session", "resource", or "key" for the value's KMS key. */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, BOOL, allowed)                                                                   \
     OUT_MEMBER(X, STR, reason) OUT_MEMBER(X, STR, lacks) OUT_LIST(X, statements, part_shape)

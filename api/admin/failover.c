@@ -44,7 +44,6 @@ static enum errc load_page(struct task *task, enum failover_list list, const cha
     return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
 }
 
-/* References to a page's secrets, for use in a command. The strings are borrowed from the page. */
 struct refs {
     Redoubt__SecretRef items[LIMIT_BATCH_ITEMS];
     Redoubt__SecretRef *pointers[LIMIT_BATCH_ITEMS];
@@ -63,8 +62,8 @@ static Redoubt__SecretRef **refs_of(struct failover_page *page, struct refs *ref
 
 /* --- The replicas of a lost region --- */
 
-/* Before the first page is built, this region probes the lost region. If the probe fails, the other
- * peers (the witnesses) are asked to probe it too. */
+/* The state of the check whether a region is really lost, which precedes the first page of results.
+ * If this region's own probe fails, the other peers (the witnesses) are asked to probe too. */
 struct inquiry {
     unsigned probes;
     struct witnesses *witnesses; /* NULL if none were asked */
@@ -89,7 +88,8 @@ static enum errc region_probed(struct task *task) {
     }
     if (probe_was_not_made(task->call)) {
         return err_set(task->err, task->call->code,
-                       "Region %s could not be asked whether it is alive. Try again.", in->region);
+                       "This node is too busy to check whether region %s is alive. Try again.",
+                       in->region);
     }
     return probe_says_alive(task->call)
                ? inquiry_done(task)
@@ -151,7 +151,6 @@ const struct op op_admin_list_lost_secrets = {
     .admin.run = list_lost_secrets,
 };
 
-/* The answer lists only the secrets that this command has promoted. */
 static enum errc reply_promoted(struct task *task) {
     const struct in *in = task->in;
     struct failover_page *page = task->out;
@@ -174,10 +173,11 @@ static enum errc check_lost(struct task *task) {
     const struct testimony *testimony = &((const struct inquiry *)task->work)->testimony;
 
     if (page->answers) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "Region %s answers: it is not lost. After a promotion both regions would "
-                       "take writes. To promote anyway, use --force.",
-                       in->region);
+        return err_set(
+            task->err, ERR_INVALID_REQUEST,
+            "Region %s is not lost: it still responds. After a promotion both regions would "
+            "take writes. To promote anyway, use --force.",
+            in->region);
     }
     if (page->n > 0 && page->reached_by[0] != '\0') {
         return err_set(task->err, ERR_INVALID_REQUEST,
@@ -230,8 +230,9 @@ const struct op op_admin_promote_region = {
 
 /* --- Secrets that a request names --- */
 
-/* Adds a row to the page for each secret that the request names. If a secret does not belong to
- * `list`, its row gets `otherwise` as the `reason`, which makes later steps skip the row. */
+/* Adds a row to the reply for each secret that the request names. If a secret is not in the
+ * category `list`, the message `otherwise` is stored in the row's `reason`. Later steps skip rows
+ * that have a `reason`. */
 static enum errc load_named(struct task *task, enum failover_list list, const char *region,
                             const char *otherwise) {
     const struct in *in = task->in;
@@ -274,10 +275,10 @@ static void free_proposal(void *proposal) {
     proposal_free(proposal);
 }
 
-/* Returns an owned proposal for one row of the page, or NULL without memory. */
+/* Returns a proposal for one row, which the caller owns, or NULL if memory runs out. */
 typedef struct proposal *propose_fn(const struct task *task, size_t row, Redoubt__SecretRef *ref);
 
-/* Proposes a command for every row whose `reason` is empty. */
+/* Proposes a command for each row of the reply, except rows already rejected with a `reason`. */
 static enum errc propose_each(struct task *task, propose_fn *propose) {
     struct failover_page *page = task->out;
     struct proposal **proposals = arena_alloc(task->arena, page->n * sizeof(struct proposal *));
@@ -360,7 +361,7 @@ static struct proposal *propose_deletion(const struct task *task, size_t row,
     return proposal_new(COMMAND_SECRET_DELETE, &command.base);
 }
 
-/* If the secret was promoted in AWS, a replica of the AWS secret then takes over the local name. */
+/* If a deleted secret had been promoted in AWS, it is replaced by a replica of the AWS secret. */
 static enum errc delete_stale_secrets(struct task *task) {
     struct failover_page *page = task->out;
     enum errc code = load_stale(task);
@@ -431,14 +432,15 @@ static enum errc list_lost_changes(struct task *task) {
 
 const struct op op_admin_list_lost_changes = {
     FAILOVER_OP(READ, "ListLostChanges", "POST /v1/stale/changes", page),
-    .summary = "List the replicas in other regions that have changes which this region has lost",
+    .summary = "List the replicas in other regions that have changes which their primaries in this "
+               "region have lost, for example in a restore from a backup",
     .admin.site = RUNS_HERE,
     .admin.run = list_lost_changes,
 };
 
 static enum errc overwrite_lost_changes(struct task *task) {
     return overwrite_named(task, FAILOVER_CHANGED,
-                           "The replica has no change that this region has lost.");
+                           "The replica has no changes that are missing from its primary.");
 }
 
 const struct op op_admin_overwrite_lost_changes = {

@@ -20,8 +20,8 @@
 #include <string.h>
 
 enum {
-    ANSWER_END = 64,     /* bytes after the list of changes */
-    EVENT_CHANGES = 200, /* in one audit event */
+    ANSWER_END = 64,     /* bytes reserved for the JSON that follows the list of changes */
+    EVENT_CHANGES = 200, /* the maximum number of changes in one audit event */
     /* The timeout for asking a region about an account's secrets. It is below LIMIT_PEER_CALL_MS,
      * so that a region that forwarded the change gets the error before its own call times out. */
     SECRETS_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
@@ -273,7 +273,7 @@ struct iam_call {
     struct op_context context;
 };
 
-/* Takes the account and the user from the access key that the call names. */
+/* Sets the account and the user of `call` to the owner of the access key `call->in.key_id`. */
 static enum errc find_owner(struct task *task, struct iam_call *call) {
     Redoubt__DirectoryEntry *entry = NULL;
     struct directory_name name;
@@ -294,7 +294,7 @@ static enum errc find_owner(struct task *task, struct iam_call *call) {
     return OK;
 }
 
-/* Decodes the call, and records it as if it had come through IAM's API. */
+/* Decodes the embedded IAM request, and has it audited as if it had been sent to the IAM API. */
 static enum errc read_call(struct task *task, struct iam_call *call) {
     const struct in *in = task->in;
     struct buf parameters;
@@ -403,7 +403,7 @@ static enum errc change_identities(struct task *task) {
     code = code == OK ? check_account(task, call->root.account) : code;
     code = code == OK ? call->op->prepare(&call->context, &call->in, &command) : code;
     call->context.made = command.made;
-    call->context.view = NULL; /* the view ends with this step */
+    call->context.view = NULL; /* the view is invalid once this function returns */
     return code == OK ? task_propose(task, command.type, command.message, call_committed)
                       : refusal_of(task, code);
 }

@@ -41,8 +41,9 @@ static enum errc read_removals(struct task *task, struct invitation_row *row) {
     return code;
 }
 
-/* Revokes older invitations for `region`. The region's removal normally invalidates them, but below
- * level 8 removals are not counted, so this node may have missed the removal. */
+/* Revokes older invitations for `region`. Removing a region normally invalidates its invitations.
+ * Below level 8, however, there is no removal counter, so this node cannot detect that the region
+ * was removed and then added again. */
 static enum errc revoke_earlier(struct task *task, const char *region) {
     struct invitation_rows *rows = arena_alloc(task->arena, sizeof(*rows));
     enum errc code =
@@ -149,7 +150,8 @@ static enum errc check_ticket(struct task *task) {
     return task->record.identity != NULL ? record_row(task, &row) : ERR_NO_MEMORY;
 }
 
-/* This runs after a read barrier, so a partitioned or removed node hands out no invitation. */
+/* This runs after a read barrier, which fails on a partitioned or removed node. Such a node
+ * therefore cannot hand out an invitation. */
 static enum errc fetch_invitation(struct task *task) {
     const uint8_t *ticket = task->http->body.data;
     const enum errc code = invitations_take(task->service, ticket, task->body, task->err);

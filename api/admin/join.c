@@ -176,9 +176,8 @@ static enum errc sign_certificate(struct task *task) {
                          strlen(in->request), service->region, admin_id(in->id), &pem, &cause);
     task->work = code == OK ? arena_strndup(task->arena, (const char *)pem.data, pem.len) : NULL;
     buf_fini(&pem);
-    return code == OK
-               ? op_done(task->context)
-               : err_set(task->err, code, "The certificate cannot be made: %s", cause.message);
+    return code == OK ? op_done(task->context)
+                      : err_set(task->err, code, "Cannot issue the certificate: %s", cause.message);
 }
 
 static enum errc admit_node(struct task *task) {
@@ -271,9 +270,9 @@ static enum errc bind_token(struct task *task) {
 }
 
 /* A node that has lost its data has forgotten its votes and log entries, so it is removed and added
- * again as a learner. If the leader dies between these two changes, the node needs a token to join.
- * The token in its request is therefore registered first, for this node only and for a short
- * time. */
+ * again as a learner. If the leader dies between these two changes, the node is no longer a member
+ * and needs a token to join. The token in its request is therefore registered first. That token is
+ * short-lived, and valid only for this node. */
 static enum errc rejoin_node(struct task *task) {
     const struct in *in = task->in;
     const uint64_t id = admin_id(in->id);
@@ -299,7 +298,7 @@ static enum errc rejoin_node(struct task *task) {
     return set_token(task, in->token, REJOIN_SECONDS, bind_token);
 }
 
-/* A node can rejoin only itself, even while sealed: the id is taken from its certificate. */
+/* A sealed node may request a rejoin only for itself. Its id is taken from its certificate. */
 static enum errc check_rejoin(struct task *task) {
     struct in *in = task->in;
     const char *own = arena_printf(task->arena, "%016" PRIx64, task->peer_node);

@@ -27,7 +27,7 @@ static enum errc read_root_keys(struct task *task) {
 
 const struct op op_admin_read_root_keys = {
     ADMIN_OP(READ, "ReadRootKeys", "GET /v1/key/status", FOR_ADMINISTRATORS),
-    .summary = "List the root keys of the node, and count what each of them seals",
+    .summary = "List the root keys of the node, and count the keys that each of them encrypts",
     .in = &op_nothing_shape,
     .admin.report = &key_status_json,
     .admin.site = RUNS_HERE,
@@ -69,7 +69,7 @@ const struct op op_admin_seal_node = {
 
 struct rotation {
     uint8_t from[KEYRING_ROOT_ID], to[KEYRING_ROOT_ID];
-    struct peer_call *calls[LIMIT_PEERS]; /* to the other members */
+    struct peer_call *calls[LIMIT_PEERS]; /* one call to each other node of the region */
     size_t n_calls;
 };
 
@@ -115,8 +115,8 @@ static enum errc check_members(struct task *task) {
         if (!has_answered && !in->force.value) {
             return err_set(
                 task->err, ERR_INVALID_REQUEST,
-                "Node %016" PRIx64 " cannot be asked whether it has the new root key. "
-                "Try again when it runs, or use --force if you know that it has the key.",
+                "Node %016" PRIx64 " did not report whether it has the new root key. "
+                "Try again when it is up, or use --force if you know that it has the key.",
                 call->node);
         }
         if (has_answered && !key_status_has(&status, rotation->to)) {

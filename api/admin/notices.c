@@ -32,7 +32,7 @@ static enum errc read_waiting(struct task *task) {
 
 const struct op op_admin_read_waiting_notices = {
     ADMIN_OP(READ, "ReadWaitingNotices", "POST /v1/promotions/notices", VIA_PEER),
-    .summary = "Say whether a notice of a promotion waits for the asking region",
+    .summary = "Report whether a promotion notice is still queued for the calling region",
     .out = &waiting_shape,
     .admin.site = RUNS_HERE,
     .admin.run = read_waiting,
@@ -46,8 +46,9 @@ static enum errc reply_state(struct task *task, const char *state, const char *r
     return OK;
 }
 
-/* After a restore of either region, the links must be confirmed again (replication/PROTOCOL.md).
- * That does not happen while the peer is paused. */
+/* After either region was restored from a backup, the peer's replicas must be compared with their
+ * primaries again (replication/PROTOCOL.md). That comparison does not run while the peer is
+ * paused. */
 static enum errc check_links(struct task *task) {
     const char *region = ((const struct out *)task->out)->region;
     bool is_confirmed = false;

@@ -16,7 +16,7 @@
 /* REGION_MS exceeds NODE_MS, because a region's leader must first wait for its nodes. */
 enum { NODE_MS = 1000, REGION_MS = 2500, POLL_MS = 10 };
 
-/* A node sends this `how` when it queries its own leader. Calls for a peer region lack it. */
+/* The value of `how` with which a node queries its own leader. Other regions never send it. */
 #define FOR_OWN_REGION "own"
 
 #define IN(X)          IN_HOW(X, F_NONE)
@@ -29,8 +29,8 @@ struct gathering {
     const struct node_status *status; /* a snapshot from when the calls were made */
     struct peer_call *calls[OVERVIEW_REGIONS + OVERVIEW_NODES];
     size_t n;
-    struct overview_refresh refresh; /* used on the leader */
-    task_fn *reply;                  /* runs when the calls are back and the refresh is over */
+    struct overview_refresh refresh; /* used only on the leader */
+    task_fn *reply;                  /* runs once all calls and `refresh` have completed */
     struct overview_region *region;  /* the answer of ReadRegionStatus, or NULL */
     struct overview *overview;       /* the answer of ReadStatus, or NULL */
     struct witnesses *witnesses;
@@ -180,7 +180,7 @@ static void fill_node(const struct gathering *gathering, const struct service *s
     }
     ret->id = member->id;
     (void)snprintf(ret->address, sizeof(ret->address), "%s", member->address);
-    ret->answers = has_reported || (member->is_live && !is_gone); /* 0.1.0 reports nothing */
+    ret->answers = has_reported || (member->is_live && !is_gone); /* 0.1.0 sends no report */
     ret->is_voter = member->is_voter;
     ret->is_leader = member->is_leader;
     ret->is_sealed = ret->is_sealed || member->is_sealed;
@@ -318,7 +318,7 @@ static enum errc merge_regions(struct task *task) {
         struct overview_region *region = &overview->regions[overview->n_regions];
 
         if (call->node != 0 && call->node != gathering->status->leader) {
-            continue; /* fill_region reads the answers of single nodes */
+            continue; /* a follower's report, which fill_region reads */
         }
         fill_asked(call, region);
         if (call->node != 0 && !region->answers) {

@@ -15,7 +15,8 @@ enum { CHECK_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS, CHECK_TRIES = 
 
 OP_IN(IN_SECRETS)
 
-/* The target region's secret of the same name. All members are empty if it has no such secret. */
+/* Describes a secret in the target region that would be overwritten. All members are empty if the
+ * target region has no secret of the requested name. */
 struct target {
     char suffix[LIMIT_ARN_SUFFIX + 1];
     uint64_t revision;
@@ -60,7 +61,7 @@ static enum errc describe(const struct view *view, const struct failover_ref *re
     (void)snprintf(ret->suffix, sizeof(ret->suffix), "%s", secret->suffix);
     ret->revision = secret->revision;
     if (strcmp(secret->suffix, ref->suffix) != 0) {
-        return OK; /* the asking region learns nothing more about an unrelated secret */
+        return OK; /* the name matches but the ARN does not, so reveal nothing more */
     }
     if (secret->replica_of == NULL && kms_key_or_default(secret->kms_key_id) != NULL) {
         (void)snprintf(ret->kms_key_id, sizeof(ret->kms_key_id), "%s", secret->kms_key_id);
@@ -89,7 +90,8 @@ static enum errc check_overwrite(struct task *task) {
 
 const struct op op_admin_check_overwrite = {
     ADMIN_OP(READ, "CheckOverwrite", "POST /v1/overwritten/check", VIA_PEER),
-    .summary = "Say whether this region keeps overwritten secrets, or else describe the secrets",
+    .summary =
+        "Report whether this region keeps overwritten secrets. If not, describe the named secrets",
     .in = &in_shape,
     .admin.report = &check_json,
     .admin.site = RUNS_HERE,
@@ -112,7 +114,8 @@ char *overwrite_guard_key(const struct task *task, size_t row) {
     return row < guard->check.n && key[0] != '\0' ? key : NULL;
 }
 
-/* Returns true if the target has not changed since this region promoted its replica of it. */
+/* Returns true if `secret` was promoted from `region`, and its former primary in that region
+ * (`target`) still has the revision that was promoted. */
 static bool is_unchanged(const Redoubt__Secret *secret, const char *region,
                          const struct target *target) {
     return secret != NULL && origin_is(secret->promoted_from, region) &&

@@ -38,7 +38,7 @@ OP_PART(ROW)
     OUT_MEMBER(X, BOOL, is_keeping) OUT_MEMBER(X, STR, next) OUT_LIST(X, secrets, part_shape)
 OP_OUT(OUT)
 
-/* Compares digests, so it also finds the value under another version id. */
+/* Returns true if any version of `secret` has the value of `version`, whatever its version id. */
 static bool has_value(const Redoubt__Secret *secret, const Redoubt__Version *version) {
     for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
         if (version_has_digest(secret->versions[i], &version->digest)) {
@@ -124,8 +124,9 @@ static enum errc list_overwritten(struct task *task) {
 
 const struct op op_admin_list_overwritten_secrets = {
     ADMIN_OP(READ, "ListOverwrittenSecrets", "POST /v1/overwritten/list", FOR_ADMINISTRATORS),
-    .summary = "List the secrets that a return or a forced replication has overwritten in this "
-               "region",
+    .summary =
+        "List the secrets that `region return` or a forced replication has overwritten in this "
+        "region",
     .in = &list_shape,
     .out = &out_shape,
     .admin.run = list_overwritten,

@@ -240,13 +240,14 @@ static enum errc add_region(struct task *task) {
 }
 
 /* A peer's address decides where secret values are sent, and an `aws:` address can name local files
- * and programs. That is too much power for a policy to grant. The leader repeats the check, because
- * the forwarding node may run an earlier release. */
+ * and programs. That is too dangerous to allow through an IAM policy, so signed requests are
+ * refused. The leader repeats this check, because the forwarding node may run an earlier
+ * release. */
 static enum errc refuse_signed(struct task *task) {
     return task->signer == NULL
                ? OK
                : err_set(task->err, ERR_ACCESS_DENIED,
-                         "AddRegion is not served to signed requests, whatever the caller's "
+                         "AddRegion is refused for all signed requests, whatever the caller's "
                          "policies allow. Run `redoubt region add` on a node of %s.",
                          task->service->region);
 }
@@ -292,7 +293,7 @@ static enum errc check_introducer(struct task *task) {
         task->record.is_skipped = true;
         return err_set(
             task->err, ERR_ACCESS_DENIED,
-            "The region keeps its own identities, so its peers cannot add regions to it.");
+            "This region does not share identities, so other regions cannot add peers to it.");
     }
     task->record.identity =
         arena_printf(task->arena, "{\"type\":\"Region\",\"principalId\":\"%s\"}", in->principal);
@@ -352,8 +353,8 @@ static enum errc reply_removed(struct task *task) {
     return OK;
 }
 
-/* The first request only removes the peer, so that no new link can be created. The later pages mark
- * the existing links as Failed. */
+/* A removal takes several requests. The first only removes the peer, so that no new replication
+ * link to it can be created. Each later request marks one page of the existing links as Failed. */
 static enum errc remove_region(struct task *task) {
     const struct in *in = task->in;
     struct peer_regions *regions = task->service->regions;

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The number of secrets that a task plans before it yields to the worker's other requests. */
+/* The number of secrets that are processed before the task yields to other requests. */
 enum { TURN = 16 };
 
 /* With `force`, a restored secret's replicas overwrite same-named secrets in other regions. */
@@ -24,7 +24,7 @@ OP_IN(IN)
 struct work {
     struct wire_memory memory;
     Redoubt__PastSecrets *past; /* owned, in `memory` */
-    struct view *view;          /* owned; all turns plan from the same state */
+    struct view *view;          /* owned; kept across yields, so that all secrets see one state */
     struct restore_commands commands;
     size_t starts[RESTORE_ROWS + 1]; /* row i's commands are in [starts[i], starts[i + 1]) */
     bool has_made_key;
@@ -63,7 +63,8 @@ static bool versions_are_valid(const Redoubt__Secret *secret) {
     return secret->n_versions <= LIMIT_VERSIONS;
 }
 
-/* Checks only what the plan relies on, because the state machine checks the commands. */
+/* Validates only the fields that are needed to build the commands. The state machine validates the
+ * commands themselves. */
 static bool is_valid(const struct task *task, const Redoubt__PastSecret *past) {
     const struct in *in = task->in;
     const Redoubt__Secret *secret = past->secret;
@@ -84,7 +85,7 @@ static bool is_valid(const struct task *task, const Redoubt__PastSecret *past) {
             return false;
         }
     }
-    /* Only a secret from another system may lack the suffix of an ARN. */
+    /* Only an imported secret may lack the random suffix that ends an ARN. */
     return secret->suffix == NULL || secret->suffix[0] == '\0'
                ? is_import(task)
                : strlen(secret->suffix) == LIMIT_ARN_SUFFIX;
@@ -165,7 +166,8 @@ static enum errc finish(struct task *task) {
     return OK;
 }
 
-/* Lists the affected secrets in the audit record first, in case the outcome stays unknown. */
+/* Adds the affected secrets to the audit record before proposing the commands, so that the record
+ * names them even if the outcome is never known. */
 static enum errc propose(struct task *task) {
     const struct in *in = task->in;
     const struct restore_page *page = task->out;

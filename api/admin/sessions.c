@@ -53,9 +53,9 @@ static void write_credentials(struct buf *out, const struct sts_credentials *cre
 
 /* --- Links to the console --- */
 
-/* Makes the session valid only as long as the access key that signed the request. For a key in the
- * credentials file, a fingerprint is stored too, because its secret can change under the same
- * id. */
+/* Makes the session end when the access key that signed the request stops being valid. For a key in
+ * the credentials file, a fingerprint is stored too, because the file can give the same key id a
+ * new secret key. */
 static void bind_to_signer(const struct task *task, uint8_t fingerprint[DIGEST_SIZE],
                            Redoubt__Session *session) {
     const struct caller *caller = task->context->caller;
@@ -91,7 +91,8 @@ static void write_grant(struct buf *out, const Redoubt__Session *session, const 
     buf_printf(out, ",\"Region\":\"%s\"}", region);
 }
 
-/* Over the socket, the link signs in as root of the first account in [api] administrators. */
+/* A link that is requested over the Unix socket signs its user in as root of the first account in
+ * [api] administrators. */
 static enum errc create_link(struct task *task) {
     const struct service *service = task->service;
     char *link = arena_alloc(task->arena, CONSOLE_LINK_TEXT + 1);
@@ -110,8 +111,8 @@ static enum errc create_link(struct task *task) {
     }
     if (task->context->caller->is_temporary) {
         return err_set(task->err, ERR_INVALID_REQUEST,
-                       "Temporary credentials cannot create a link. Sign in with them on the "
-                       "console's page.");
+                       "Temporary credentials cannot create a console link. Enter them on the "
+                       "console's sign-in page instead.");
     }
     if (task->via == VIA_SIGNATURE) {
         bind_to_signer(task, fingerprint, &session);

@@ -1,4 +1,3 @@
-/* Probes a region, asks other regions to probe it, and answers such questions. */
 #include "api/admin/witnesses.h"
 
 #include "api/admin/admin.h"
@@ -12,15 +11,15 @@
 enum {
     BODY = 1024,
     WORD = 16,
-    /* Before a promotion, a witness probes up to PROBES times. For a status report it sends one
-     * short probe (QUICK_*), because a user is waiting. The *QUESTION_MS timeouts of the asking
-     * region cover the witness's probes. */
+    /* Before a promotion, a witness sends at most PROBES probes. For a status report it sends one
+     * short probe (QUICK_*), because a user is waiting. QUESTION_MS and QUICK_QUESTION_MS limit the
+     * asking region's wait for a witness, so they must exceed the time for the probes. */
     PROBE_MS = 3000,
     PROBES = 2,
     QUESTION_MS = PROBES * PROBE_MS + LIMIT_PEER_CONNECT_MS,
     QUICK_PROBE_MS = 1200,
     QUICK_QUESTION_MS = 2000,
-    /* The limit on calls to witnesses. Each unreachable region gets one before any gets two. */
+    /* The limit on calls to witnesses. The calls are spread evenly over the regions to probe. */
     QUESTIONS_MAX = 4 * LIMIT_PEERS,
 };
 
@@ -134,7 +133,7 @@ static void take_answer(const struct peer_call *call, struct testimony *ret) {
     char state[WORD];
     char *name = ret->unknown;
 
-    /* A former release answers 404. */
+    /* A witness on a release without ProbeRegion responds with 404. */
     if (call->code != OK || call->status != 200 ||
         !admin_text_read(&call->response, "state", state, sizeof(state))) {
         state[0] = '\0';

@@ -18,7 +18,9 @@ MUSTCHECK enum errc probe_region(struct task *task, const char *region, unsigned
 bool probe_says_alive(const struct peer_call *call);
 /* Returns true if the probe was sent but got no response. The region's other nodes may work. */
 bool probe_has_hung(const struct peer_call *call);
-/* Returns true if this node was too busy to send the probe. */
+/* Call this after a failed probe. Returns true if the probed node did respond, and the region's
+ * last message (at `heard_ms`) is recent. The region may then still work, with only the probed node
+ * cut off from it. */
 bool probe_was_not_made(const struct peer_call *call);
 /* For a probe that failed, returns true if a node did respond and the region's last message
  * (`heard_ms`) is recent. That node may only be cut off from the rest of a working region. */
@@ -46,7 +48,7 @@ MUSTCHECK enum errc witnesses_ask(struct task *task, const char *region, struct 
 MUSTCHECK enum errc witnesses_ask_about_silent(struct task *task, const struct overview *overview,
                                                struct witnesses **ret, task_fn *then);
 
-/* With NULL for `witnesses`, the testimony is empty. */
+/* Collects the answers about `region`. If `witnesses` is NULL, *ret is empty. */
 void witnesses_read(const struct witnesses *witnesses, const char *region, struct testimony *ret);
 
 #endif

@@ -22,7 +22,7 @@
 enum {
     REST_MS = 1000, /* time between two scans while the copier is idle */
     COPIER_ARENA = 1024 * 1024,
-    COPIER_ROWS = 64, /* rows that are read from one view */
+    COPIER_ROWS = 64, /* the number of stale copies that are read from one view */
 };
 
 struct copier {
@@ -246,8 +246,9 @@ static enum errc read_both(struct work *work) {
     return code;
 }
 
-/* A permanent error is recorded as the link's failure. A transient error is retried by a later
- * scan. */
+/* Finishes an attempt that ended with `code`, and returns whether a command was applied. A
+ * permanent error is stored as the copy's failure. After a transient error, a later scan
+ * retries. */
 static bool settle(struct work *work, enum errc code) {
     char failure[LINK_MESSAGE + 1];
 
@@ -282,7 +283,7 @@ static bool copy_one(struct copier *copier, struct view *view, const struct name
     bool is_settled = false;
 
     arena_init(&work.arena, COPIER_ARENA);
-    if (code != OK || work.copy != NULL) { /* otherwise the row is out of date */
+    if (code != OK || work.copy != NULL) { /* skip a copy that no longer exists */
         code = code == OK ? ask(&work) : code;
         code = code == OK ? gather(&work) : code;
         is_settled = settle(&work, code);
@@ -299,8 +300,8 @@ static bool take_row(void *arg, const struct name_place *place, int64_t since_ms
     return copier->n_rows < COPIER_ROWS;
 }
 
-/* Processes the rows after `after`, and adds the applied commands to *ret_done. Returns whether the
- * scan should continue. */
+/* Updates the next batch of stale copies, starting after `after`. Adds the number of applied
+ * commands to *ret_done. Returns whether the scan should continue. */
 static bool look_behind(struct copier *copier, const struct name_place *after, unsigned *ret_done) {
     struct view *view = view_new(copier->options.engine);
     enum errc code;

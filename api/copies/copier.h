@@ -27,7 +27,7 @@ struct copier_options {
     const struct world *world;
 };
 
-/* Does not start the thread. Returns owned, or NULL without memory. */
+/* Does not start the thread. The caller owns the result. Returns NULL if memory runs out. */
 struct copier *copier_new(const struct copier_options *options);
 /* Starts the thread. Borrows `node` and `clock`. */
 void copier_start(struct copier *copier, struct node *node, const struct region_clock *clock);

@@ -5,9 +5,10 @@
 
 #include "api/operations/op.h"
 
-/* `primary` belongs to context->account and is linked to `copy`. If the link has a role, the role
- * must be allowed to use both keys. Otherwise, for a change that the service made, the primary's
- * account must be allowed to use the copy's key. Sets context->caller. Error: ERR_ACCESS_DENIED. */
+/* `primary` belongs to context->account and is linked to `copy`. If the link names an IAM role, the
+ * role must be allowed to use the KMS keys of both secrets. Without a role, if the server itself
+ * changed `primary`, the primary's account must be allowed to use the copy's key. Sets
+ * context->caller. Fails with ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc copy_right_ask(struct op_context *context, const Redoubt__Secret *primary,
                                    const Redoubt__Secret *copy);
 

@@ -1,17 +1,18 @@
-/* Runs work that may block between two turns of a worker's event loop (see worker_aside).
+/* Runs work that may block between two iterations of a worker's event loop (see worker_aside).
  *
- * A thread must hold the worker's `seat` mutex to touch the worker. The worker's thread releases
- * the seat during such work. If the work takes long, the stand-in thread takes the seat and runs
- * the loop until the worker's thread returns. A hanging disk therefore cannot stall connections. */
+ * A thread must hold the worker's `seat` mutex to access the worker. The worker's thread releases
+ * the mutex during blocking work. If that work is slow, a second thread (the stand-in) locks the
+ * mutex and runs the loop until the worker's thread returns. A hanging disk therefore cannot stall
+ * connections. */
 #include "api/http/http_internal.h"
 
 #include <stdatomic.h>
 
 enum { LOOK_MS = 200 };
 
-/* The tasks that this thread has posted to its own worker while it did not hold the seat. */
+/* The tasks that this thread has posted to its own worker while it did not hold `worker->seat`. */
 static _Thread_local struct {
-    const struct worker *of; /* NULL while the thread holds its seat */
+    const struct worker *of; /* NULL while the thread holds `worker->seat` */
     struct message *first, **last;
 } away;
 
@@ -70,7 +71,7 @@ struct message *aside_run(struct worker *worker) {
     aside.run(aside.arg, aside.first, true);
     (void)atomic_fetch_add(&worker->absences, 1);
     if (pthread_mutex_trylock(&worker->seat) != 0) {
-        mailbox_wake(worker->mailbox); /* makes the stand-in thread release the seat */
+        mailbox_wake(worker->mailbox); /* makes the stand-in thread unlock `seat` */
         CHECK(pthread_mutex_lock(&worker->seat) == 0);
     }
     away.of = NULL;

@@ -65,7 +65,7 @@ static void write_operation(struct buf *out, const struct op *op) {
     buf_printf(out, "\n### %s\n\n%s.\n\n* Action: `%s`, on `%s`\n* %s\n", op->name, op->summary,
                op->iam_action, op->admin.is_about_node ? "node/ID" : "region/NAME",
                op->class == OP_WRITE     ? "Changes the region"
-               : op->admin.skips_barrier ? "Any node answers, also without a leader"
+               : op->admin.skips_barrier ? "Any node answers, even without a leader"
                                          : "Reads the latest state");
     if (op->equals_root) {
         buf_append_str(out, "* Equals root: also needs `iam:*` on `*`\n");

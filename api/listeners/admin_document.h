@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-/* Returns false without memory, or if writing failed. */
+/* Returns false if memory runs out or writing fails. */
 MUSTCHECK bool admin_markdown_print(FILE *out);
 
 #endif

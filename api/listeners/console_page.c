@@ -60,7 +60,8 @@ static void send_text(struct exchange *exchange, int status, const char *headers
                                                      .body_len = strlen(text)});
 }
 
-/* A page of another origin cannot send JSON without a preflight request, which is refused. */
+/* Requiring JSON prevents cross-site requests: a browser first sends a CORS preflight request for
+ * that content type, and this server refuses the preflight. */
 static void open_session(struct exchange *exchange, const struct service *service) {
     static const char json[] = "application/json";
     const struct http_request *request = exchange_request(exchange);

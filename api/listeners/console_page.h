@@ -7,7 +7,7 @@
 
 /* Written by console/build.mjs; empty in a build without npm. */
 struct console_file {
-    const char *path; /* follows /console/; "" for the page itself */
+    const char *path; /* relative to /console/; "" for the main page */
     const char *type;
     const char *etag;
     const uint8_t *plain, *gzip;

@@ -1,4 +1,4 @@
-/* Scans all secrets in short turns, so that the worker can serve other requests in between. */
+/* Scans all secrets in small batches, so that the worker can serve other requests in between. */
 #include "api/peer/primaries_endpoint.h"
 
 #include "api/waiter.h"
@@ -32,7 +32,7 @@ int primary_fingerprint_order(const void *a, const void *b) {
 
 struct lookup {
     struct waiter waiter;    /* must be the first member */
-    const struct view *view; /* valid during the current turn */
+    const struct view *view; /* valid only while one batch is scanned */
     struct name_place last;
     size_t n_in_turn;
     uint64_t duplicates, kept;

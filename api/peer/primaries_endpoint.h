@@ -27,7 +27,7 @@ enum {
 
 /* Returns whether clients can write: the secret is not a replica and not scheduled for deletion. */
 bool primary_is_writable(const Redoubt__Secret *secret);
-/* The fingerprint of a writable secret. It is equal in all regions that have the secret. Pure. */
+/* Returns the fingerprint of a writable secret, which is the same in every region. Pure. */
 uint64_t primary_fingerprint(const struct name_place *place, const Redoubt__Secret *secret);
 /* Compares two little-endian fingerprints, for qsort and bsearch. Pure. */
 int primary_fingerprint_order(const void *a, const void *b);

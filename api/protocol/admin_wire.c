@@ -20,7 +20,6 @@ static const struct word {
     {ERR_INTERNAL_SERVICE, 503, "failed"},
 };
 
-/* Returns the entry of `words` for `code`, or the last entry if `code` is not listed. */
 static const struct word *word_of(enum errc code) {
     size_t i = 0;
 
