@@ -24,8 +24,8 @@ struct invitation_row {
     enum invitation_kind kind;
     char region[LIMIT_REGION_NAME + 1];
     char address[LIMIT_ADDRESS + 1]; /* the peer listener of the invited machine */
-    /* The server fills in the rest. */
-    uint64_t node; /* The server fills in the remaining members. */
+    /* The server fills in the remaining members. */
+    uint64_t node; /* the node that holds the invitation */
     char by[ADMIN_BY_TEXT + 1];
     int64_t expires_ms;
     uint64_t removals; /* the invited region's Peer.removals at the time of the invitation */

@@ -20,7 +20,7 @@ struct confirmation {
     atomic_uint_fast64_t begun_ms; /* monotonic; the time of the first check, or 0 */
 };
 
-/* Returns true if reads may proceed, or if `confirmation` is NULL. Call after a read barrier. */
+/* Returns true if reads may proceed or `confirmation` is NULL. The local state must be current. */
 bool confirmation_is_over(struct confirmation *confirmation, struct engine *engine,
                           struct peer_regions *regions, const struct world *world);
 

@@ -26,8 +26,8 @@ struct task_record {
     const char *account;    /* the account whose resources the request is about */
     const char *identity;   /* JSON for userIdentity, if the caller came through VIA_PEER */
     const char *parameters; /* JSON for requestParameters, in place of the request's members */
-    struct buf results;     /* complete audit events that the request has caused, one per line */
-    struct buf events;      /* lines with whole events that the request has caused */
+    struct buf results;     /* lines of JSON for responseElements; each line becomes an event */
+    struct buf events;      /* complete audit events that the request has caused, one per line */
 };
 
 struct task {
@@ -94,8 +94,8 @@ MUSTCHECK enum errc task_pause(struct task *task, unsigned ms, task_fn *then);
 /* Proposes a command. On success, `then` runs with task->result; otherwise the task fails. */
 MUSTCHECK enum errc task_propose(struct task *task, enum command_type type,
                                  const ProtobufCMessage *command, task_fn *then);
-/* Works like task_propose, but takes ownership of `proposal`. Returns ERR_NO_MEMORY if it is
- * NULL. */
+/* Like task_propose, but takes ownership of `proposal`. A NULL proposal fails with ERR_NO_MEMORY.
+ */
 MUSTCHECK enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then);
 /* Proposes several commands together, and borrows them. `then` checks the outcome of each. */
 MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n,

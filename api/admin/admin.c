@@ -17,8 +17,8 @@ enum errc admin_target(struct op_context *context, const void *in, struct op_tar
 
     if (name[0] == '\0') {
         name = is_node ? "" : context->region;
-    } else if (is_node &&
-               admin_id(name) != 0) { /* normalize the id, which may have capitals, for policies */
+    } else if (is_node && admin_id(name) != 0) {
+        /* Hex digits may be in either case, but policies must always see the same spelling. */
         name = node_id_text(admin_id(name), id);
     }
     *ret = (struct op_target){.arn = arena_printf(context->arena, "arn:%s:redoubt:%s:%s:%s/%s",

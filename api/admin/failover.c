@@ -173,11 +173,10 @@ static enum errc check_lost(struct task *task) {
     const struct testimony *testimony = &((const struct inquiry *)task->work)->testimony;
 
     if (page->answers) {
-        return err_set(
-            task->err, ERR_INVALID_REQUEST,
-            "Region %s is not lost: it still responds. After a promotion both regions would "
-            "take writes. To promote anyway, use --force.",
-            in->region);
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Region %s answers, so it is not lost. After a promotion both regions would "
+                       "take writes. To promote anyway, use --force.",
+                       in->region);
     }
     if (page->n > 0 && page->reached_by[0] != '\0') {
         return err_set(task->err, ERR_INVALID_REQUEST,

@@ -298,7 +298,7 @@ static enum errc rejoin_node(struct task *task) {
     return set_token(task, in->token, REJOIN_SECONDS, bind_token);
 }
 
-/* A sealed node may request a rejoin only for itself. Its id is taken from its certificate. */
+/* A node may ask to rejoin even while sealed, but only for the node id in its certificate. */
 static enum errc check_rejoin(struct task *task) {
     struct in *in = task->in;
     const char *own = arena_printf(task->arena, "%016" PRIx64, task->peer_node);

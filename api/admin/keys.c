@@ -27,7 +27,7 @@ static enum errc read_root_keys(struct task *task) {
 
 const struct op op_admin_read_root_keys = {
     ADMIN_OP(READ, "ReadRootKeys", "GET /v1/key/status", FOR_ADMINISTRATORS),
-    .summary = "List the root keys of the node, and count the keys that each of them encrypts",
+    .summary = "List the root keys of the node, and count the KMS keys that they encrypt",
     .in = &op_nothing_shape,
     .admin.report = &key_status_json,
     .admin.site = RUNS_HERE,

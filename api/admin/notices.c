@@ -46,7 +46,7 @@ static enum errc reply_state(struct task *task, const char *state, const char *r
     return OK;
 }
 
-/* After either region was restored from a backup, the peer's replicas must be compared with their
+/* After a restore of either region, the peer's replicas must be compared with their
  * primaries again (replication/PROTOCOL.md). That comparison does not run while the peer is
  * paused. */
 static enum errc check_links(struct task *task) {

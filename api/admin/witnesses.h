@@ -18,12 +18,11 @@ MUSTCHECK enum errc probe_region(struct task *task, const char *region, unsigned
 bool probe_says_alive(const struct peer_call *call);
 /* Returns true if the probe was sent but got no response. The region's other nodes may work. */
 bool probe_has_hung(const struct peer_call *call);
+/* Returns true if this node was too busy to send the probe. */
+bool probe_was_not_made(const struct peer_call *call);
 /* Call this after a failed probe. Returns true if the probed node did respond, and the region's
  * last message (at `heard_ms`) is recent. The region may then still work, with only the probed node
  * cut off from it. */
-bool probe_was_not_made(const struct peer_call *call);
-/* For a probe that failed, returns true if a node did respond and the region's last message
- * (`heard_ms`) is recent. That node may only be cut off from the rest of a working region. */
 bool probe_is_unsure(const struct task *task, int64_t heard_ms);
 
 /* --- Asking the witnesses --- */

@@ -283,7 +283,7 @@ static bool copy_one(struct copier *copier, struct view *view, const struct name
     bool is_settled = false;
 
     arena_init(&work.arena, COPIER_ARENA);
-    if (code != OK || work.copy != NULL) { /* skip a copy that no longer exists */
+    if (code != OK || work.copy != NULL) { /* skip a copy that was deleted or unlinked */
         code = code == OK ? ask(&work) : code;
         code = code == OK ? gather(&work) : code;
         is_settled = settle(&work, code);

@@ -95,7 +95,7 @@ def test_a_deny_for_either_region_refuses_the_change(running, name, denial):
 def test_an_unknown_word_in_how_is_an_error(running, path, request_members):
     Shell(running, EAST).apply({"accounts": {ACCOUNT: {"users": {"stays": {}}}}})
     status, answer = ask_socket(running, EAST, "POST", path, "cem", **request_members)
-    assert status == 400 and f'unknown word "{request_members["how"].split()[-1]}"' in answer["reason"], answer
+    assert status == 400 and f'unknown option "{request_members["how"].split()[-1]}"' in answer["reason"], answer
     assert "stays" in user_names(running)
 
 

@@ -27,7 +27,7 @@ EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 # These changes are refused in the test's regions, with this message. The refusal must be recorded like a success.
 REFUSED = {"InjectFault": "not run by redoubt dev"}
 # These changes are refused to every signed request.
-SOCKET_ONLY = {"AddRegion": "not served to signed requests"}
+SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region.
 LAST = ("PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing.

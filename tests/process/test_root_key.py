@@ -281,7 +281,7 @@ def test_the_region_gets_another_root_key():
             path.write_text(files[leader].read_text())
         victim = cluster.followers(REGION)[0]
         cluster.kill(victim)
-        assert "cannot be asked" in key(cluster, leader, "rotate-root", fails=True)
+        assert "did not report whether" in key(cluster, leader, "rotate-root", fails=True)
         cluster.start(victim)
 
         load = Load(cluster)

@@ -544,7 +544,7 @@ static void test_what_does_not_join(void **state) {
           "\",\"request\":\"-----BEGIN NONSENSE-----\"}");
     leader_is(OK, SELF);
     committed(OK, OK, NULL);
-    expect(400, "cannot be made");
+    expect(400, "Cannot issue the certificate");
     assert_int_equal(setup(NULL), 0);
     body = malloc(LIMIT_ADMIN_BODY + 2);
     assert_non_null(body);

@@ -112,7 +112,7 @@ static void test_a_question_not_asked_promotes_nothing(void **state) {
     leader_is(OK, SELF);
     answered(ERR_BUSY, 0, "");
     assert_null(fake.proposal);
-    expect(503, "could not be asked");
+    expect(503, "too busy to check");
 }
 
 /* ---- witnesses ---- */
