@@ -94,8 +94,7 @@ MUSTCHECK enum errc task_pause(struct task *task, unsigned ms, task_fn *then);
 /* Proposes a command. On success, `then` runs with task->result; otherwise the task fails. */
 MUSTCHECK enum errc task_propose(struct task *task, enum command_type type,
                                  const ProtobufCMessage *command, task_fn *then);
-/* Like task_propose, but takes ownership of `proposal`. A NULL proposal fails with ERR_NO_MEMORY.
- */
+/* Like task_propose, but takes ownership of `proposal`. If it is NULL, returns ERR_NO_MEMORY. */
 MUSTCHECK enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then);
 /* Proposes several commands together, and borrows them. `then` checks the outcome of each. */
 MUSTCHECK enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n,
