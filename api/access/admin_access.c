@@ -10,9 +10,9 @@ bool admin_access_admits(const struct op_context *context, const char *account) 
     return accounts != NULL && strstr(accounts, account) != NULL;
 }
 
-/* Returns true if the caller's own policies refuse `action` on at least one resource, and stores
- * the refused request and its decision. A missing Allow is a refusal only if `needs_allow` is
- * set. */
+/* Returns true if the caller's own policies refuse `action` on at least one resource. In that case
+ * *request and *decision are replaced with the refused request and its decision. The lack of an
+ * Allow statement is a refusal only if `needs_allow` is set. */
 static bool refuses(const struct access_policies *policies, const char *action, bool needs_allow,
                     struct policy_request *request, struct access_decision *decision) {
     struct access_policies own = *policies;

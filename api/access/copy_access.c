@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Finds the key that would encrypt the secret's next value, and sets there->account to the key's
- * owner. *ret is NULL if the key is missing or not enabled. */
+/* Finds the KMS key that would encrypt the secret's next value, and sets there->account to the
+ * key's owner. *ret is NULL if the key is missing or not enabled. */
 static enum errc find_key(struct op_context *there, const char *account,
                           const Redoubt__Secret *secret, Redoubt__Key **ret) {
     char owner[LIMIT_ACCOUNT + 1];
@@ -93,7 +93,7 @@ enum errc copy_access_note(struct op_context *context, struct op_command *comman
     enum errc code;
 
     if (place == NULL || link->detached || link->role_arn != NULL) {
-        return OK; /* a link with a role replicates with the role's permissions */
+        return OK; /* if link->role_arn is set, replication uses that role's permissions */
     }
     leave = arena_alloc(context->arena, sizeof(*leave));
     if (leave == NULL) {

@@ -22,8 +22,8 @@ MUSTCHECK enum errc copy_access_ask_both(struct op_context *context, const Redou
                                          const char *copy_account, const Redoubt__Secret *copy);
 
 /* Checks the caller's KMS permissions for replicating a change of context->secret to its copy, and
- * records the result in `command`. Does nothing if the command cannot affect the copy. After a
- * denial the secret is still changed, but its replication fails. */
+ * records the result in `command`. Does nothing if the command cannot affect the copy. A denial is
+ * not an error: the command still changes the secret, and only the replication fails. */
 MUSTCHECK enum errc copy_access_note(struct op_context *context, struct op_command *command);
 
 #endif

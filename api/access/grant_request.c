@@ -26,7 +26,8 @@ const struct text_map *grant_request_constraint(const struct access_question *qu
         const struct field *pairs;
         const struct text_map *map =
             member(field->extra, *(void *const *)at, types[i], FIELD_TEXTS, &pairs);
-        if (map != NULL && map->n > 0) { /* clients send an empty map for the unused constraint */
+        /* Clients send an empty map for the constraint type that they do not use. */
+        if (map != NULL && map->n > 0) {
             if (ret_type != NULL) {
                 *ret_type = types[i];
             }

@@ -8,7 +8,7 @@
  * NULL, it receives "EncryptionContextEquals" or "EncryptionContextSubset". */
 const struct text_map *grant_request_constraint(const struct access_question *question,
                                                 const char **ret_type);
-/* Returns NULL if the request lists no operations. */
+/* Returns the request's Operations member, or NULL if the client did not send it. */
 const struct str_list *grant_request_operations(const struct access_question *question);
 
 #endif

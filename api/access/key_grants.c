@@ -40,8 +40,8 @@ static bool fits_context(const Redoubt__Grant *grant, const struct text_map *enc
     return true;
 }
 
-/* A grantee can delegate no more than its own grant allows: a subset of the operations, under a
- * constraint that is at least as strict. */
+/* Returns whether `grant` permits the CreateGrant request in `question`. The new grant must have a
+ * subset of the operations of `grant`, and a constraint that is at least as strict. */
 static bool covers(const Redoubt__Grant *grant, const struct access_question *question) {
     const char *type = NULL;
     const struct text_map *constraint = grant_request_constraint(question, &type);

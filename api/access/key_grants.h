@@ -9,8 +9,8 @@
 #include "api/access/authorize.h"
 #include "api/operations/op.h"
 
-/* `target` is the key, and there->account is the key's owner. `encryption` is the request's
- * encryption context, or NULL. Reads only the grants that can apply to the caller. */
+/* Adds an Allow statement to target->policy if a grant of `key` allows the request. there->account
+ * must be the key's owner. `encryption` is the request's encryption context, or NULL. */
 MUSTCHECK enum errc key_grants_add(struct op_context *there, const Redoubt__Key *key,
                                    const struct access_question *question,
                                    const struct text_map *encryption, struct op_target *target);
@@ -18,8 +18,9 @@ MUSTCHECK enum errc key_grants_add(struct op_context *there, const Redoubt__Key 
 /* Returns whether a grant's principal is the caller, the caller's role or account, or the user who
  * created the caller's session. `id` is the principal's unique id in the grant, or NULL. */
 bool key_grant_means(const char *principal, const char *id, const struct caller *caller);
-/* Returns a policy that allows `action` to `principal`, in the arena, or NULL without memory.
- * Principal names contain no characters that need JSON escaping. */
+/* Returns a policy that allows `action` to `principal`, or NULL if memory runs out. The policy
+ * lives in the arena. `principal` is not escaped, because principal names never need JSON
+ * escaping. */
 const char *key_grant_policy(struct arena *arena, const char *principal, const char *action);
 
 #endif

@@ -7,9 +7,10 @@
 
 #include "api/operations/op.h"
 
-/* Finds the key that the request's F_KEY member names, or else the key of its F_CIPHERTEXT member,
- * in context->account. The caller may modify the record. Errors: ERR_KMS_NOT_FOUND,
- * ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_CIPHERTEXT, ERR_ACCESS_DENIED (another account's key). */
+/* Finds the key of context->account that the request `in` refers to. The key is named by the
+ * request member with the flag F_KEY, or else by the ciphertext in the member with F_CIPHERTEXT.
+ * The caller may modify *ret. Errors: ERR_KMS_NOT_FOUND, ERR_KMS_INVALID_ARN,
+ * ERR_KMS_INVALID_CIPHERTEXT, ERR_ACCESS_DENIED (another account's key). */
 MUSTCHECK enum errc kms_find_key(struct op_context *context, const void *in, Redoubt__Key **ret);
 /* Finds a key by its id, its ARN or, unless `flags` has F_NO_ALIAS, an alias. */
 MUSTCHECK enum errc kms_find_named(struct op_context *context, const char *text, unsigned flags,
@@ -31,10 +32,10 @@ MUSTCHECK enum errc kms_refuse(struct op_context *context, enum errc code, const
                                const char *what);
 /* Returns the key's policy, or the default policy if none was set. */
 const char *kms_policy(struct op_context *context, const Redoubt__Key *key);
-/* Describes a key of context->account for policy evaluation. Check the arena for failure. */
+/* Describes a key of context->account for policy evaluation. Check arena->failed afterwards. */
 struct op_target kms_target_of(struct op_context *context, const Redoubt__Key *key);
-/* Describes the key that the request `in` refers to. Another account's key is found only if the
- * request member has the flag F_ACROSS. */
+/* Describes the key that the request `in` refers to, for policy evaluation. Another account's key
+ * is found only if the request member that names the key has the flag F_ACROSS. */
 MUSTCHECK enum errc kms_target(struct op_context *context, const void *in, struct op_target *ret);
 /* Checks that the caller may also perform `action` on the key `text`. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc kms_authorize(struct op_context *context, const void *in, const char *action,

@@ -23,8 +23,8 @@ struct check {
     const char *account;
     const Redoubt__Secret *secret;
     char arn[ARN_MAX];
-    /* A clause, ", because ...", that says why the statement applies to everybody on this server
-     * although it might not in AWS. Empty if the statement means the same in both. */
+    /* A clause that starts with ", because" and explains why the Deny being checked applies to
+     * every caller on this server but perhaps not in AWS. Empty if there is no such difference. */
     char cause[CAUSE];
 };
 
@@ -32,8 +32,8 @@ static const char *behind(const char *text, const char *head) {
     return strncasecmp(text, head, strlen(head)) == 0 ? text + strlen(head) : NULL;
 }
 
-/* Sets check->cause unless it is already set. `key` may have been lowercased by the parser, so its
- * original spelling is looked up in the policy text. */
+/* Sets check->cause to ", because KEY REASON" unless it is already set. The parser may have
+ * lowercased `key`, so its original spelling is looked up in the policy text. */
 static void blame(struct check *check, const char *key, const char *reason) {
     const char *spelled = strcasestr(check->checker->text, key);
 
@@ -48,8 +48,9 @@ static bool has_account(struct check *check, const char *account) {
            principal_index_has_account(&check->checker->principals, check->view, account);
 }
 
-/* Matches `pattern` against an account's root user. This needs its own check, because the secret's
- * account and the accounts in the credentials file may have no directory entry. */
+/* Returns whether `pattern` matches the root user of an existing account. Searching the principal
+ * index is not enough, because the secret's account and the accounts in the credentials file may
+ * have no entry in the IAM directory. */
 static bool matches_root(struct check *check, const char *pattern) {
     const char *named = pattern + strlen("iam::");
     const bool is_named = strspn(named, "0123456789") == LIMIT_ACCOUNT;
@@ -138,7 +139,7 @@ static bool names_everybody(struct check *check, const struct policy_statement *
     return statement->not_principal;
 }
 
-/* Evaluates the condition for a request in which its key has this value, or is absent (NULL). */
+/* Evaluates `condition` as if its key had `value`. A NULL `value` means that the key is absent. */
 static bool holds_with(const struct check *check, const struct policy_condition *condition,
                        const char *value) {
     const struct policy_key key = {.name = condition->key, .values = &value, .n = value != NULL};
@@ -180,7 +181,8 @@ static bool holds_for_tag(const struct check *check, const struct policy_conditi
     return !is_there && holds_with(check, condition, NULL);
 }
 
-/* Returns the value that a key has in every request about the secret, or NULL if it varies. */
+/* Returns the value that the condition key `key` has in every request for the secret, or NULL if
+ * the value varies between requests. */
 static const char *fixed_value(const struct check *check, const char *key) {
     const Redoubt__Origin *primary = check->secret->replica_of;
     const char *const values[][2] = {
@@ -298,8 +300,8 @@ static enum errc compile(struct lockout_checker *checker, const char *text) {
 }
 
 /* A cheap test that avoids compiling most policies. A policy can lock callers out only if it
- * contains a Deny or fails to compile, and only a policy from another region can fail to
- * compile. */
+ * contains a Deny or fails to compile. Only a policy that was replicated from another region can
+ * fail to compile. */
 static bool is_harmless(const Redoubt__Secret *secret) {
     return secret->policy == NULL || secret->has_deletion_ms ||
            (secret->replica_of == NULL && secret->promoted_from == NULL &&

@@ -26,11 +26,12 @@ struct lockout {
     char why[LOCKOUT_WHY]; /* a sentence in printable ASCII */
 };
 
-/* Reusable for many secrets. Zero it, then set `region` and `principals.credentials`. */
+/* Reusable across secrets. Zero the struct, then set `region` and `principals.credentials`. */
 struct lockout_checker {
     const char *region; /* borrowed */
     struct principal_index principals;
-    /* Caches the last policy, which neighbouring secrets often share. Both pointers are owned. */
+    /* The most recently compiled policy, cached because consecutive secrets often have the same
+     * policy. `text` and `policy` are owned. */
     char *text;
     struct policy *policy;
     enum policy_fault fault;
@@ -38,7 +39,8 @@ struct lockout_checker {
 
 void lockout_checker_fini(struct lockout_checker *checker);
 
-/* Uses the secret's name, suffix, tags and policy. Errors: ERR_NO_MEMORY and read errors. */
+/* Checks whether the secret's resource policy locks everybody out. Reads the secret's name, suffix,
+ * tags and policy. Errors: ERR_NO_MEMORY, and errors from reading `view`. */
 MUSTCHECK enum errc lockout_check(struct lockout_checker *checker, const struct view *view,
                                   const char *account, const Redoubt__Secret *secret,
                                   struct lockout *ret);

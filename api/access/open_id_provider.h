@@ -6,7 +6,7 @@
 
 enum { OPEN_ID_PROVIDER_ID = 64 };
 
-/* Computes the id of a provider's directory entry from its URL without "https://". */
+/* Computes the id of a provider's directory entry. `url` must not include "https://". */
 void open_id_provider_id(const char *url, char out[OPEN_ID_PROVIDER_ID + 1]);
 /* Finds the account's provider for a token's `issuer`. *ret is owned, or NULL if none exists. */
 MUSTCHECK enum errc open_id_provider_of_issuer(const struct view *view, const char *account,

@@ -4,8 +4,9 @@
 
 #include "base/arena.h"
 
-/* Returns `policy` with the statements of `more` appended, in the arena, or NULL if memory runs
- * out. An unparsable `policy` is returned unchanged, so that it still denies everything. */
+/* Returns `policy` with the statements of `more` appended, or NULL if memory runs out. The result
+ * lives in the arena. If `policy` cannot be parsed, it is returned unchanged: an invalid policy
+ * denies every request, and appending statements must not change that. */
 const char *policy_join(struct arena *arena, const char *policy, const char *more);
 
 #endif

@@ -1,6 +1,6 @@
 /* Checks whether a pattern in a policy matches any existing account, user or role. The index reads
- * the directory once, on first use, and does not see later changes. If the index is incomplete,
- * every pattern matches. One thread at a time. */
+ * the IAM directory once, on first use, and does not see later changes. If the directory cannot be
+ * loaded completely, every pattern is assumed to match. One thread at a time. */
 #ifndef API_ACCESS_PRINCIPAL_INDEX_H
 #define API_ACCESS_PRINCIPAL_INDEX_H
 
@@ -8,7 +8,7 @@
 #include "crypto/sigv4/credentials.h"
 #include "storage/view.h"
 
-/* Zero it, then set `credentials`. */
+/* To initialize an index, zero the struct and then set `credentials`. */
 struct principal_index {
     const struct credentials *credentials; /* borrowed, optional; its accounts count as existing */
     struct arena arena;
@@ -21,7 +21,7 @@ struct principal_index {
 
 void principal_index_fini(struct principal_index *index);
 
-/* `account` has twelve digits. */
+/* Returns whether the account exists. `account` must be a twelve-digit id. */
 bool principal_index_has_account(struct principal_index *index, const struct view *view,
                                  const char *account);
 /* `pattern` may have wildcards. It is matched against unique ids, and against ARNs without

@@ -15,8 +15,8 @@
 
 DECLARE_SHAPE_STRUCT(sts_tag, STS_TAG)
 
-extern const struct str_rule sts_name_rule;    /* for session names */
-extern const struct str_rule sts_tag_key_rule; /* for a tag key, alone or in a list */
+extern const struct str_rule sts_name_rule;    /* for session names and source identities */
+extern const struct str_rule sts_tag_key_rule; /* validates tag keys */
 extern const struct str_rule sts_tag_value_rule;
 
 /* All pointers are borrowed. */

@@ -128,7 +128,7 @@ static enum errc add_document(struct simulation *simulation, struct simulated_po
     return code == OK ? simulation_add(simulation, &policy) : code;
 }
 
-/* A missing managed policy denies everything, as it does for real requests. */
+/* If the managed policy does not exist, every action is denied, as it is for real requests. */
 static enum errc add_managed(struct simulation *simulation, const char *arn,
                              enum access_source source) {
     struct op_context *context = simulation->context;
@@ -164,7 +164,7 @@ static enum errc add_permissions(struct simulation *simulation, const Redoubt__P
                : code;
 }
 
-/* A missing group denies everything, as it does for real requests. */
+/* If one of the user's groups is missing, every action is denied, as it is for real requests. */
 static enum errc add_groups(struct simulation *simulation, const Redoubt__User *user) {
     struct user_groups groups;
     enum errc code = user_groups_read(simulation->context, user, &groups);

@@ -33,7 +33,8 @@ MUSTCHECK enum errc simulation_caller(struct op_context *context, const char *ar
                                       struct caller *ret,
                                       const Redoubt__DirectoryEntry **ret_entry);
 
-/* Identity policies accumulate. A boundary or a resource policy replaces the previous one. */
+/* Adds a policy to the simulation. Identity policies accumulate, but a permissions boundary or a
+ * resource policy replaces any earlier policy of the same kind. */
 MUSTCHECK enum errc simulation_add(struct simulation *simulation,
                                    const struct simulated_policy *policy);
 /* Adds the policies of a user, role or group. A user's policies include those of its groups. */
@@ -46,7 +47,7 @@ struct simulated {
     /* The evaluated request. If an administrative operation was refused because it needs an
      * additional action (admin_access.h), this is the request for the additional action. */
     struct policy_request request;
-    const char *rule; /* explains a refusal of an additional action; otherwise NULL */
+    const char *rule; /* explains why an additional action was refused, or NULL */
     bool is_guest;    /* the action is refused because the account does not administer the region */
 };
 

@@ -19,7 +19,8 @@ enum errc group_find_by_id(struct pending_changes *pending, const struct view *v
         code = pending_changes_read(pending, view, name.text, ret);
     }
     redoubt__directory_entry__free_unpacked(place, NULL);
-    /* The name can still refer to an older, deleted group if replication to this region lags. */
+    /* The group was found by name. If replication to this region lags, that name can still belong
+     * to an older, deleted group, so compare the ids. */
     if (*ret != NULL && strcmp((*ret)->group->id, id) != 0) {
         redoubt__directory_entry__free_unpacked(*ret, NULL);
         *ret = NULL;

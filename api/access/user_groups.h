@@ -17,7 +17,7 @@ struct user_groups {
  * *ret, which is NULL if the group does not exist. */
 MUSTCHECK enum errc group_find_by_id(struct pending_changes *pending, const struct view *view,
                                      const char *id, Redoubt__DirectoryEntry **ret);
-/* The groups live as long as the request's arena. */
+/* Reads the groups of `user`. They remain valid as long as the request's arena. */
 MUSTCHECK enum errc user_groups_read(struct op_context *context, const Redoubt__User *user,
                                      struct user_groups *ret);
 

@@ -54,7 +54,7 @@ static bool fits(const char *text, const struct str_rule *rule, int64_t min, int
     return len >= min && len <= max && (len == 0 || rule->matches(text));
 }
 
-/* A tag has one value. Most providers wrap it in an array. */
+/* A tag has exactly one value, but most providers send it as an array with one element. */
 static enum errc add_tag(struct reader *reader, const char *key, const json_t *value) {
     const char *text =
         json_string_value(json_array_size(value) == 1 ? json_array_get(value, 0) : value);

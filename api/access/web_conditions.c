@@ -23,8 +23,8 @@ static bool begins_with_port(const char *text) {
 }
 
 /* Returns true if the condition key ISSUER:CLAIM could be mistaken for a service's key. For
- * example, the claim "SourceIp" of the issuer https://aws would become aws:SourceIp. "sub" and
- * "aud" are exempt, and so is an issuer with a port or a path. */
+ * example, the claim "SourceIp" of the issuer https://aws would become aws:SourceIp. Returns false
+ * for the claims "sub" and "aud", and for an issuer with a port or a path. */
 static bool poses_as_service(const char *issuer, const char *claim) {
     static const char *const services[] = {"aws", "iam", "kms", "redoubt", "secretsmanager", "sts"};
     const size_t len = strcspn(issuer, ":");
@@ -37,7 +37,8 @@ static bool poses_as_service(const char *issuer, const char *claim) {
 }
 
 /* Returns true if the condition key could be mistaken for another provider's. For example, the
- * claim "8443:groups" of https://example.com looks like "groups" of https://example.com:8443. */
+ * claim "8443:groups" from https://example.com and the claim "groups" from https://example.com:8443
+ * would both become example.com:8443:groups. */
 static bool poses_as_other_port(const char *issuer, const char *claim) {
     return strpbrk(issuer, ":/") == NULL && strchr(claim, ':') != NULL && begins_with_port(claim);
 }
@@ -85,9 +86,9 @@ static size_t count_elements(const json_t *value) {
     return json_is_array(value) ? json_array_size(value) : 1;
 }
 
-/* Builds one condition key, without its name, from `n` claims whose names differ only in case. If n
- * > 1, a policy could mean any of the claims. A Deny then applies if any value matches, and an
- * Allow only if all values match. */
+/* Builds one condition key from `n` claims whose names differ only in case. The caller sets the
+ * key's name. With more than one claim, a policy could mean any of them, so a Deny applies if any
+ * value matches, and an Allow only if all values match. */
 static struct policy_key key_of(const struct claim *claims, size_t n, struct arena *arena) {
     struct policy_key key = {.is_doubtful = n > 1};
     const char **values;
@@ -106,7 +107,8 @@ static struct policy_key key_of(const struct claim *claims, size_t n, struct are
             key.n += values[key.n] != NULL ? 1 : 0;
         }
         if (key.is_doubtful && key.n == before) {
-            values[key.n++] = ""; /* an Allow must also hold for a claim without values */
+            /* Represent a claim that has no values by "", so that an Allow cannot ignore it. */
+            values[key.n++] = "";
         }
     }
     key.values = values;
@@ -136,7 +138,7 @@ static int compare_claims(const void *a, const void *b) {
     return strcasecmp(((const struct claim *)a)->name, ((const struct claim *)b)->name);
 }
 
-/* Adds a key for each claim besides "sub" and "aud". */
+/* Adds condition keys for the claims other than "sub" and "aud". */
 static void put_others(struct writer *writer, const json_t *claims) {
     struct claim *sorted =
         arena_alloc(writer->arena, (json_object_size(claims) + 1) * sizeof(*sorted));

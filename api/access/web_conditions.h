@@ -28,8 +28,9 @@ void web_conditions_of_token(const char *issuer, const json_t *claims, const cha
 
 enum { WEB_SESSION_CONDITIONS = 3 };
 
-/* Writes the keys sub, aud and amr, which every request of a web identity's session has, and
- * returns their number. They borrow from `caller`. The caller must check the arena for failure. */
+/* Writes the condition keys ISSUER:sub, ISSUER:aud and ISSUER:amr to `ret`, and returns the number
+ * of keys. Every request from a web identity session has these keys. The keys borrow from `caller`.
+ * Check arena->failed afterwards. */
 size_t web_conditions_of_session(const struct caller *caller, struct arena *arena,
                                  struct policy_key ret[WEB_SESSION_CONDITIONS]);
 

@@ -1,10 +1,10 @@
-/* The operator's list of hosts that this node may call for identity providers created through IAM.
- * Pure, any thread. For example:
+/* Matches URLs against the operator's list of hosts that this node may contact for identity
+ * providers created through IAM. Pure functions; any thread. An example list:
  *
  *     token.actions.githubusercontent.com, *.example.com, k8s.internal:6443
  *
- * A host name, with a port unless that is 443, allows the host even in a private network. A
- * wildcard pattern allows only port 443 of public addresses. */
+ * An exact entry allows its host even at a private IP address, and must include the port unless the
+ * port is 443. A wildcard entry allows only public IP addresses, and only port 443. */
 #ifndef API_ACCESS_WEB_HOSTS_H
 #define API_ACCESS_WEB_HOSTS_H
 

@@ -139,7 +139,8 @@ static enum errc fetch_keys(const char *hosts, const struct owner *owner,
     return code;
 }
 
-/* Compares the absolute difference, so that old keys do not look fresh if the clock goes back. */
+/* Returns whether the two times differ by more than `seconds` in either direction, so that old keys
+ * do not look fresh after the clock is set back. */
 static bool is_further_than(int64_t then_ms, int64_t now_ms, int64_t seconds) {
     return llabs(now_ms - then_ms) > seconds * 1000;
 }
@@ -173,7 +174,8 @@ static bool take_next(struct web_issuers *issuers, bool all, size_t *at, struct 
     return found;
 }
 
-/* A failed fetch keeps the old keys, but a fetched key set replaces them even if it is empty. */
+/* If a fetch fails, the old keys stay in use. If it succeeds, the new key set replaces the old keys
+ * even if it is empty. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping) {
     struct owner owner;
 
@@ -236,7 +238,7 @@ static bool has_same_trust(const struct owner *a, const struct owner *b) {
     return same;
 }
 
-/* Gives the slot to `owner`, without keys. Returns NULL if the slot's keys are being fetched. */
+/* Clears the slot and assigns it to `owner`. Returns NULL if the slot's keys are being fetched. */
 static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     if (slot == NULL || slot->is_read) {
         return NULL;
@@ -246,8 +248,8 @@ static struct slot *reassign(struct slot *slot, const struct owner *owner) {
     return slot;
 }
 
-/* Returns the provider's slot, reassigning the least recently used slot if it has none. Returns
- * NULL if a running fetch prevents the reassignment. */
+/* Returns the provider's slot. If the provider has none, the least recently used slot is reassigned
+ * to it. Returns NULL if a running fetch prevents the reassignment. */
 static struct slot *slot_of(struct web_issuers *issuers, const struct owner *owner) {
     struct slot *oldest = NULL;
 

@@ -1,10 +1,10 @@
 /* Caches the keys of identity providers that were created through IAM (open_id_provider.h). The
  * issuer's discovery document (OpenID Connect Discovery 1.0) gives the URL of the keys.
  *
- * The first token triggers the fetch, from hosts that the operator allows (web_hosts.h). The keys
- * are refreshed until no token has arrived for LIMIT_WEB_IDLE_S, and are then dropped. They are not
- * used if the last fetch attempt is older than LIMIT_WEB_STALE_S, or if the provider was recreated
- * or its thumbprints changed.
+ * A provider's keys are fetched when its first token arrives, and only from hosts that the operator
+ * allows (web_hosts.h). The keys are refreshed while tokens keep arriving, and are dropped after
+ * LIMIT_WEB_IDLE_S without a token. They are not used if the last fetch attempt is older than
+ * LIMIT_WEB_STALE_S, or if the provider was recreated or its thumbprints changed.
  *
  * Keys are cached per account, so one account's thumbprints cannot affect another account. A full
  * cache evicts the least recently used provider. Any thread. */
@@ -18,13 +18,13 @@
 
 struct web_issuers;
 
-/* `hosts` is borrowed. Returns owned; NULL without memory. */
+/* `hosts` is borrowed. The caller owns the result, which is NULL if memory runs out. */
 struct web_issuers *web_issuers_new(const char *hosts);
 void web_issuers_free(struct web_issuers *issuers); /* accepts NULL */
 /* Sets the callback that requests a refresh. Call before the first web_issuers_ask. */
 void web_issuers_on_wanted(struct web_issuers *issuers, void (*wake)(void *arg), void *arg);
-/* Fetches the requested keys or, with `all`, the keys of all providers that are not idle. Blocks.
- * Only one thread may call it. */
+/* Fetches the keys that web_issuers_ask has requested. If `all` is set, also refreshes all cached
+ * keys that are still in use. This function blocks, and only one thread may call it. */
 void web_issuers_refresh(struct web_issuers *issuers, bool all, const atomic_bool *is_stopping);
 
 /* web_issuers_ask verifies a token by calling `ask` with the provider's keys. `key_id` may be NULL;

@@ -44,7 +44,8 @@ static enum errc find_root(struct op_context *context, bool edits, struct owner 
     return code;
 }
 
-/* Finds the user that the request names, or else the caller. `edits` prepares for a write. */
+/* Finds the user that the request names, or the caller if it names none. Set `edits` if the user's
+ * keys will be modified. */
 static enum errc find_owner(struct op_context *context, const struct iam_request *in, bool edits,
                             struct owner *ret) {
     struct iam_request named = {.user = in->user};
@@ -100,7 +101,6 @@ static struct iam_entity key_out(const Redoubt__AccessKey *key) {
     };
 }
 
-/* Passed from create() to reply(). */
 struct new_key {
     const Redoubt__AccessKey *key;
     struct secret *secret;
@@ -317,7 +317,7 @@ static enum errc look_up(struct op_context *context, const char *id, Redoubt__Ac
     return code;
 }
 
-/* Redoubt does not record key use, so it gives AWS's answer for a key that was never used. */
+/* Redoubt does not record key use, so the reply is always AWS's reply for an unused key. */
 static enum errc get_last_used(struct op_context *context, const void *in_any, void *out_any) {
     const struct iam_request *in = in_any;
     struct iam_reply *out = out_any;
@@ -337,7 +337,8 @@ static enum errc get_last_used(struct op_context *context, const void *in_any, v
     return OK;
 }
 
-/* Authorizes against the key's user. If the key does not exist, *ret is left unchanged. */
+/* Makes the access key's owner the resource for authorization. If the key does not exist, *ret is
+ * left unchanged. */
 static enum errc target_owner(struct op_context *context, const void *in, struct op_target *ret) {
     Redoubt__AccessKey *key;
     enum errc code = look_up(context, ((const struct iam_request *)in)->key_id, &key);

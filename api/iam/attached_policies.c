@@ -1,5 +1,5 @@
-/* Attaches managed policies to users, groups and roles. The same command updates the attachment
- * count in the policy's entry, which prevents the deletion of a policy that is in use. */
+/* Attaches managed policies to users, groups and roles. Each change also updates the policy's
+ * attachment count, which DeletePolicy checks so that a policy in use cannot be deleted. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_resources.h"
 #include "model/partition.h"

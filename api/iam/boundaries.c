@@ -1,4 +1,4 @@
-/* Permissions boundaries, which limit a user or role whatever its policies allow. */
+/* Permissions boundaries, which cap the permissions that policies can give to a user or role. */
 #include "api/iam/iam_resources.h"
 
 /* Sets the boundary, or removes it if the request names none. */

@@ -1,7 +1,7 @@
-/* Groups, whose policies apply to their members.
+/* IAM groups. A group's policies apply to its members.
  *
- * A user's entry lists its groups, and a group's entry only counts its members. Joining therefore
- * costs the same for any group size, and concurrent joins do not conflict. */
+ * A user's entry lists the user's groups, but a group's entry stores only the number of members.
+ * Joining therefore costs the same for any group size, and concurrent joins do not conflict. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -128,9 +128,9 @@ static bool is_member(const void *group_id, const Redoubt__DirectoryEntry *entry
     return iam_text_index(user->group_ids, user->n_group_ids, group_id) < user->n_group_ids;
 }
 
-/* Finds the group and the user. The group is not made a precondition of the change, so that
- * concurrent membership changes do not conflict. The exception is a batch (context->pending), in
- * which iam_count_member rewrites the group's entry. */
+/* Finds the group and the user. Normally the change does not require the group's entry to be
+ * unmodified at commit, so concurrent membership changes do not conflict. In a batch
+ * (context->pending) it does, because iam_count_member then rewrites the group's entry. */
 static enum errc find_both(struct op_context *context, const struct iam_request *in,
                            struct iam_resource *ret_group, struct iam_resource *ret_user) {
     struct iam_change *change = iam_change_new(context);

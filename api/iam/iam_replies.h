@@ -4,7 +4,8 @@
 
 #include "api/iam/iam_directory.h"
 
-/* With `is_listed`, omits the tags and the boundary, as AWS does in lists. Borrows the entry. */
+/* Converts `entry` for a reply; *ret borrows from it. If `is_listed` is set, the tags and the
+ * permissions boundary are omitted, as they are in AWS's list operations. */
 void iam_entry_out(struct op_context *context, const Redoubt__DirectoryEntry *entry, bool is_listed,
                    struct iam_entity *ret);
 /* Replies with the resource that the request names. */
@@ -20,7 +21,7 @@ struct iam_listing {
     bool (*is_wanted)(const void *arg, const Redoubt__DirectoryEntry *entry);
     const void *arg;
 };
-/* Fills in the reply's list, marker and is_truncated. The list has room for `max` entities. */
+/* Fills in out->list, out->marker and out->is_truncated. Allocates listing->max list items. */
 MUSTCHECK enum errc iam_list(struct op_context *context, const struct iam_listing *listing,
                              struct iam_reply *out);
 

@@ -41,7 +41,7 @@ struct iam_resource iam_resource_of(const Redoubt__DirectoryEntry *entry) {
     return (struct iam_resource){.kind = DIRECTORY_KINDS};
 }
 
-/* Returns the address of the entry's permissions, or NULL for a kind that has none. */
+/* Returns the address of the entry's `permissions` field, or NULL if it has no such field. */
 static Redoubt__Permissions **permissions_of(Redoubt__DirectoryEntry *entry) {
     return entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER    ? &entry->user->permissions
            : entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_GROUP ? &entry->group->permissions

@@ -8,34 +8,35 @@
 /* Points into a directory entry, so that the entry can be read and modified in place. */
 struct iam_resource {
     enum directory_kind kind;
-    const char *word;  /* the kind in an ARN, such as "user" */
-    const char *title; /* the kind in a message, such as "User" */
+    const char *word;  /* the resource type as spelled in an ARN, such as "user" */
+    const char *title; /* the resource type as spelled in a message, such as "User" */
     const char *account;
     const char *name;
     const char *path;
     const char *id;
     struct opt_int created;
-    Redoubt__Permissions *permissions; /* NULL for a kind that has none */
-    Redoubt__Tag ***tags;              /* NULL for a kind that has none */
+    Redoubt__Permissions *permissions; /* NULL if the resource type cannot have policies */
+    Redoubt__Tag ***tags;              /* NULL if the resource type cannot have tags */
     size_t *n_tags;
     Redoubt__DirectoryEntry *entry;
     struct iam_change *change; /* the change that will modify the entry; NULL for a read */
 };
 
-/* Borrows the entry, and leaves `entry` and `change` NULL. For an entry of another kind, such as an
- * access key, `kind` is DIRECTORY_KINDS. */
+/* Returns a view that borrows from `entry`. The view's own `entry` and `change` fields are NULL.
+ * Its `kind` is DIRECTORY_KINDS if the entry is not a resource, for example an access key. */
 struct iam_resource iam_resource_of(const Redoubt__DirectoryEntry *entry);
 
-/* Finds the resource that the request names, for reading. A user, group or role always has
- * `permissions`. An OpenID Connect provider has only `kind`, `entry`, `change` and its tags.
- * Errors: ERR_NO_SUCH_ENTITY, and ERR_INVALID_INPUT for a malformed ARN. */
+/* Finds the resource that the request names, for reading. For a user, group or role,
+ * ret->permissions is never NULL. For an OpenID Connect provider, only `kind`, `entry`, `change`
+ * and the tags are set. Errors: ERR_NO_SUCH_ENTITY, and ERR_INVALID_INPUT for a malformed ARN. */
 MUSTCHECK enum errc iam_find(struct op_context *context, const struct iam_request *in,
                              struct iam_resource *ret);
-/* Like iam_find, but starts a change. An AWS managed policy fails with ERR_ACCESS_DENIED. */
+/* Like iam_find, but for modifying the resource: also sets ret->change. Fails with
+ * ERR_ACCESS_DENIED for an AWS managed policy. */
 MUSTCHECK enum errc iam_edit(struct op_context *context, const struct iam_request *in,
                              struct iam_resource *ret);
-/* Finds a user, group, role or instance profile. `change` may be NULL. Error: ERR_NO_SUCH_ENTITY.
- */
+/* Finds a user, group, role or instance profile, or fails with ERR_NO_SUCH_ENTITY. `change` may be
+ * NULL. */
 MUSTCHECK enum errc iam_find_named(struct op_context *context, struct iam_change *change,
                                    enum directory_kind kind, const char *name,
                                    struct iam_resource *ret);
@@ -81,7 +82,8 @@ MUSTCHECK enum errc iam_set_boundary(struct op_context *context,
 
 /* The authorization target of an operation that creates a resource. */
 op_target_fn iam_target_new;
-/* A rename or move also needs permission for the new ARN. Error: ERR_ACCESS_DENIED. */
+/* Checks that the caller is also authorized for the ARN that the resource will have after a change
+ * of name or path. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc iam_may_become(struct op_context *context, const struct iam_request *in,
                                    const struct iam_resource *resource);
 /* Checks that the caller has iam:PassRole for the role. Error: ERR_ACCESS_DENIED. */

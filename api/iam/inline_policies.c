@@ -69,7 +69,7 @@ static enum errc put(struct op_context *context, const void *in_any, struct op_c
     struct iam_resource of;
     enum errc code = iam_edit(context, in, &of);
 
-    if (code == OK) { /* no limit per document: check_size limits the total of all policies */
+    if (code == OK) { /* check_size limits the combined size, so one document needs no limit */
         code = iam_check_document(context, POLICY_OF_IDENTITY, in->document, SIZE_MAX, "");
     }
     if (code == OK) {

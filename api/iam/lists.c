@@ -1,8 +1,8 @@
 /* Lists an account's users, groups, roles or managed policies in name order.
  *
  * ListPolicies returns the AWS managed policies after the account's own. The pagination Marker is
- * normally the last name listed, but "aws/INDEX" within the AWS policies. Use of AWS policies is
- * not tracked, so the filters OnlyAttached and PolicyUsageFilter never match them. */
+ * the last name listed, or "aws/INDEX" once the listing has reached the AWS policies. Use of AWS
+ * policies is not tracked, so the filters OnlyAttached and PolicyUsageFilter never match them. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -16,7 +16,8 @@
 static bool is_wanted(const void *request, const Redoubt__DirectoryEntry *entry) {
     const struct iam_request *in = request;
     const char *path = iam_resource_of(entry).path;
-    /* `policy` is valid only for ListPolicies, but no other operation has filters that read it. */
+    /* `policy` is valid only for ListPolicies. Other operations never dereference it, because they
+     * do not accept the filters `usage` and `only_attached`. */
     const Redoubt__ManagedPolicy *policy = entry->policy;
 
     if (in->path_prefix != NULL && strncmp(path, in->path_prefix, strlen(in->path_prefix)) != 0) {

@@ -156,8 +156,8 @@ static enum errc take_source(struct simulation_run *run) {
     return simulation_add_entry(&run->simulation, entry);
 }
 
-/* Sets the simulated caller from CallerArn. Unless that equals PolicySourceArn, only the name and
- * account in the ARN are used: the user's policies and tags are not loaded. */
+/* Sets the simulated caller from CallerArn. If CallerArn differs from PolicySourceArn, only the
+ * name and account in CallerArn are used: that user's policies and tags are not loaded. */
 static enum errc take_caller(struct simulation_run *run) {
     const char *arn = run->in->caller;
     struct policy_principal principal;
@@ -182,7 +182,6 @@ static enum errc take_caller(struct simulation_run *run) {
     return op_done(&run->context);
 }
 
-/* ResourceOwner is an account id or the ARN of an account's root user. */
 static enum errc take_owner(struct simulation_run *run) {
     struct policy_principal principal;
 
@@ -253,8 +252,8 @@ static enum errc check(struct simulation_run *run) {
                 (in->resource_policy != NULL ? strlen(in->resource_policy) : 0) >
             LIMIT_SIMULATED_POLICIES) {
         return err_set(run->context.err, ERR_INVALID_INPUT,
-                       "The simulation is too large: the policies may total %d bytes, and the "
-                       "values of ContextEntries %d bytes.",
+                       "The simulation is too large: the limits are %d bytes for all policies and "
+                       "%d bytes for all values of ContextEntries.",
                        LIMIT_SIMULATED_POLICIES, LIMIT_SIMULATED_VALUES);
     }
     return OK;
@@ -326,7 +325,8 @@ static enum errc simulate(struct op_context *context, const void *in, void *out)
         return op_no_memory(context);
     }
     *run = (struct simulation_run){.in = in, .context = *context, .arena = context->arena};
-    run->context.origin = NULL; /* keep the real request's IP address and TLS out of conditions */
+    /* Hide the real request's IP address and TLS state from policy conditions. */
+    run->context.origin = NULL;
     /* The simulated caller is anonymous unless the request names one. */
     run->caller = (struct caller){
         .kind = CALLER_NOBODY,

@@ -57,7 +57,8 @@ static struct position *new_position(struct simulation_run *run,
     return position;
 }
 
-/* Names a policy as AWS does: KIND_OWNER_NAME if inline, or the bare name if managed. */
+/* Names a policy as AWS does: "user_alice_NAME" for an inline policy of the user alice, and only
+ * "NAME" for a managed policy. */
 static const char *policy_id(struct simulation_run *run, const struct simulated_policy *policy) {
     const char *slash = strrchr(policy->name, '/');
 
@@ -116,7 +117,7 @@ struct missing {
     struct str_list *names; /* has room for MISSING_NAMED names */
 };
 
-/* Compiled keys are lowercase. Returns the key as the policy document spells it. */
+/* Returns the condition key as the policy document spells it. The parser lowercases key names. */
 static const char *spelled(const struct missing *missing, const char *name, size_t len) {
     for (const char *at = strchr(missing->document, ':'); at != NULL; at = strchr(at + 1, ':')) {
         const size_t before = strcspn(name, ":");
@@ -282,8 +283,8 @@ static enum errc evaluate(struct simulation_run *run, const char *action, const 
     return op_done(&run->context);
 }
 
-/* The default resource is "*". With several resources, the action gets the most severe decision,
- * and the matched statements appear only in the per-resource results. */
+/* If the request names no resource, "*" is evaluated. If it names several, the overall decision is
+ * the most severe one, and the matched statements appear only in the per-resource results. */
 enum errc simulation_evaluate(struct simulation_run *run, const char *action,
                               struct evaluation *out) {
     const struct str_list *resources = &run->in->resources;
@@ -309,7 +310,7 @@ enum errc simulation_evaluate(struct simulation_run *run, const char *action,
     out->action = action;
     out->decision = words[worst];
     out->matched.present = true;
-    out->missing = (struct str_list){.present = true}; /* reported per resource */
+    out->missing = (struct str_list){.present = true}; /* missing keys are in `specific` */
     out->specific = (struct shape_list){.present = true, .items = each, .n = resources->n};
     return code;
 }

@@ -62,7 +62,7 @@ struct simulation_run {
     const char *owner; /* the default account for resource ARNs that name no account */
     struct policy_key *keys;
     const struct policy
-        *resource_policies[POLICY_OF_IDENTITY]; /* by policy_use; parsed on demand */
+        *resource_policies[POLICY_OF_IDENTITY]; /* indexed by policy_use; parsed on demand */
     /* The number of policies, not counting the resource policy. */
     size_t n_policies;
     struct arena *arena;

@@ -1,5 +1,5 @@
-/* Users, which sign with their own access keys, and roles, which other principals can assume for a
- * limited time if the trust policy allows it. */
+/* IAM users and roles. A user signs requests with its own access keys. A role is assumed for a
+ * limited time by the principals that its trust policy allows. */
 #include "api/iam/iam_policies.h"
 #include "api/iam/iam_replies.h"
 #include "api/iam/iam_resources.h"
@@ -79,8 +79,8 @@ const struct op op_iam_create_role = IAM_OP(
                    ERR_IAM_MALFORMED_POLICY, ERR_NO_SUCH_ENTITY),
     .prepare = create_role, .reply = iam_reply_entry);
 
-/* Finds a substitute creation date for an account from the credentials file, which has none. The
- * substitute is the creation date of the region or, failing that, of the root key. */
+/* An account that is defined in the credentials file has no creation date. This function finds a
+ * substitute: the creation date of the region or, failing that, of the root key. */
 static enum errc read_beginning(struct op_context *context, struct opt_int *ret) {
     Redoubt__Region *region = NULL;
     Redoubt__Root *root = NULL;
@@ -142,9 +142,9 @@ const struct op op_iam_get_role =
     IAM_READ("GetRole", "A role with its trust policy", iam_get, IAM_IN(IAM_ROLE),
              IAM_OUT_ONE("Role", &iam_role_shape), ERR_NO_SUCH_ENTITY);
 
-/* Re-encrypts an access key's secret for a renamed user, because the ciphertext can be bound to the
- * user's name. This is done even at feature levels without that binding: changing the ciphertext
- * invalidates any concurrent re-encryption (OWN_SEAL) that still uses the old name. */
+/* Re-encrypts an access key's secret for a renamed user, because newer feature levels bind the
+ * ciphertext to the user's name. Older levels re-encrypt too: changing the ciphertext invalidates
+ * any concurrent re-encryption (the OWN_SEAL command) that still uses the old name. */
 static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry *key, char *user) {
     ProtobufCBinaryData *stored = &key->access_key->secret;
     struct secret value = {NULL, 0};
@@ -171,7 +171,7 @@ static enum errc rename_key(struct op_context *context, Redoubt__DirectoryEntry 
     return code == OK ? OK : err_default(context->err, code);
 }
 
-/* Each access key stores the name of its user. */
+/* Updates the user name that is stored in each of the user's access keys. */
 static enum errc rename_keys(struct op_context *context, struct iam_change *change,
                              const Redoubt__User *user) {
     enum errc code = OK;

@@ -28,8 +28,8 @@ static enum errc target(struct op_context *context, const void *in, struct op_ta
     return OK;
 }
 
-/* The maximum number of grants examined for one page. The scan may have to skip many grants that
- * belong to a deleted principal with the same name. */
+/* The maximum number of grants examined for one page. A limit is needed because the scan may have
+ * to skip many grants of a deleted principal that had the same name as the requested one. */
 enum { LOOKS = 1000 };
 
 struct walk {

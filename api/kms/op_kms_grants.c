@@ -39,7 +39,7 @@ enum errc kms_find_principal(struct op_context *context, const char *arn,
     if (strncmp(arn, "arn:", 4) == 0 && policy_principal_read(arn, ret) && grant_who(ret, &who)) {
         code = principals_find(context, ret, &is_there, ret_id);
         context->lacks_principal = code == OK && !is_there && is_callers(context, ret);
-        /* The caller must not learn which identities exist in other accounts. */
+        /* Accept any principal of another account, so as not to reveal whether it exists. */
         is_there = is_there || !is_callers(context, ret);
     }
     if (code != OK || is_there) {
@@ -123,7 +123,7 @@ enum errc kms_read_grant_token(struct op_context *context, const char *token,
                    ? err_default(context->err, ERR_KMS_INVALID_GRANT_TOKEN)
                    : code;
     }
-    CHECK(kms_read_place(position.name, ret)); /* the token is authenticated */
+    CHECK(kms_read_place(position.name, ret)); /* cannot fail: this region issued the token */
     return OK;
 }
 
@@ -139,7 +139,8 @@ enum errc kms_check_grant_tokens(struct op_context *context, const struct str_li
 
 enum errc kms_open_grants(struct op_context *context, const char *about, struct opt_int limit,
                           const char *marker, struct kms_page *ret) {
-    enum { USUAL = 50, MOST = 100 }; /* small, because each grant needs directory lookups */
+    /* Page sizes are small, because listing a grant requires looking up its principals. */
+    enum { USUAL = 50, MOST = 100 };
 
     limit.value = limit.value < MOST ? limit.value : MOST;
     return kms_page_open(context, about, limit, USUAL, marker, sizeof(struct kms_grant), ret);

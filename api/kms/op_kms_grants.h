@@ -48,8 +48,8 @@ MUSTCHECK enum errc kms_find_principal(struct op_context *context, const char *a
 
 MUSTCHECK enum errc kms_grant_token(struct op_context *context, const struct grant_place *place,
                                     const char **ret);
-/* Fails with ERR_KMS_INVALID_GRANT_TOKEN unless this region issued the token. The grant may no
- * longer exist. */
+/* Decodes a grant token, without checking that the grant still exists. Fails with
+ * ERR_KMS_INVALID_GRANT_TOKEN unless this region issued the token. */
 MUSTCHECK enum errc kms_read_grant_token(struct op_context *context, const char *token,
                                          struct grant_place *ret);
 MUSTCHECK enum errc kms_check_grant_tokens(struct op_context *context,

@@ -86,9 +86,10 @@ static const char *principal_of(const struct found *found) {
     return NULL;
 }
 
-/* Authorizes RetireGrant without the key policy. The target is a resource of the caller's account
- * with a synthetic policy that allows the result of principal_of(). A user or role named in the
- * grant thus needs no identity policy. If the result is an account, its IAM policies decide. */
+/* Builds the authorization target for RetireGrant, which ignores the key policy. The key is treated
+ * as a resource of the caller's account, with a synthetic policy that allows the principal returned
+ * by principal_of(). If that principal is a user or role, it needs no identity policy. If it is an
+ * account, the account's IAM policies decide. */
 static enum errc target(struct op_context *context, const void *in_any, struct op_target *ret) {
     const struct in *in = in_any;
     struct found found = {.key = NULL};

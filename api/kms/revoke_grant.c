@@ -1,4 +1,4 @@
-/* RevokeGrant: deletes a grant, effective from the next request. Policies decide who may revoke. */
+/* RevokeGrant: deletes a grant, with immediate effect. Policies decide who may revoke a grant. */
 #include "api/kms/op_kms_grants.h"
 
 #define IN(X)                                                                                      \

@@ -1,8 +1,8 @@
-/* AssociateCrossAccountReplica: links a secret to its copy in another account. If the link exists,
- * a failed replication is retried.
+/* AssociateCrossAccountReplica: links a secret to its copy in another account. If the two are
+ * already linked, the call retries a failed replication.
  *
- * The copy's policies must allow the caller, and the caller needs permission for both KMS keys. All
- * accounts of a deployment count as one organization. */
+ * The copy's policies must allow the caller, and the caller needs permission for the KMS keys of
+ * both secrets. All accounts of a deployment are treated as members of one AWS organization. */
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"

@@ -5,9 +5,9 @@
 
 #include "api/secretsmanager/op_support.h"
 
-/* The name of a read-only resource policy that every copy has besides its own. It allows the
- * primary's account to call AssociateCrossAccountReplica, and is removed when the copy is
- * promoted. */
+/* The name of a read-only resource policy that every copy has in addition to its ordinary resource
+ * policy. It allows the primary secret's account to call AssociateCrossAccountReplica. It is
+ * removed when the copy is promoted to a standalone secret. */
 #define COPY_POLICY "cross-account-replication"
 /* Returns the text of COPY_POLICY, or NULL if the secret is not a copy or memory runs out. */
 const char *copy_policy(struct op_context *context, const Redoubt__Secret *secret);

@@ -7,14 +7,14 @@
 
 #include <string.h>
 
-/* Soft limits for one part. An entry is added together with all entries that it refers to, so a
- * part can exceed them. */
+/* Soft limits on the size of one part of a split document. A part can exceed them, because an entry
+ * is added together with all entries that it refers to. */
 enum {
     PART_BYTES = LIMIT_IDENTITY_DOCUMENT / 2,
     PART_ENTRIES = LIMIT_DIRECTORY_COMMAND / 4,
 };
 
-/* Entries refer only to earlier sections, except that roles can trust each other. */
+/* An entry refers only to entries of sections earlier in this list, or to roles that it trusts. */
 static const char *const sections[] = {"policies", "groups", "users", "roles", "instance_profiles"};
 
 struct splitter {
@@ -92,9 +92,9 @@ static bool is_section(const char *name) {
     return i < ARRAY_LEN(sections);
 }
 
-/* Starts a new part. Every part repeats the account's own members, such as "name", because a dry
- * run does not keep the account that an earlier part created. A section that is not a JSON object
- * cannot be split, so it is copied to the first part. */
+/* Starts a new part of the split document. Every part repeats the account's attributes, such as
+ * "name", because in a dry run each part has to create the account again. A section that is not a
+ * JSON object cannot be split, so it is copied to the first part. */
 static void begin_part(struct splitter *self) {
     const bool is_first = json_array_size(self->parts) == 0 && self->added != NULL;
     const char *name;

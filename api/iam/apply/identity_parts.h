@@ -16,8 +16,8 @@ MUSTCHECK enum errc identity_file_read(const char *path, size_t max, json_t **re
  * before splitting, because the server receives only the parts. */
 MUSTCHECK enum errc identity_parts_check(json_t *document, struct err *err);
 
-/* The next two functions return an owned array of documents, or NULL without memory. `wanted` is
- * the account's entry in the whole document. */
+/* The next two functions return an array of documents that the caller owns, or NULL if memory runs
+ * out. `wanted` is the account's JSON object in the original document. */
 
 /* Returns the parts that create and change entries. Set `is_alone` for a dry run, which discards
  * the effects of earlier parts: each part then includes all entries that it refers to. */

@@ -17,11 +17,11 @@ enum { SESSION_SECONDS = 3600, OPERATION = 64 };
 
 /* How each kind of resource is created and named in IAM requests. */
 static const struct kind {
-    const char *members; /* the members that an entry may have, separated by spaces */
+    const char *members; /* the JSON members allowed in the document, separated by spaces */
     const char *create;
-    const char *name;      /* the member for the resource's name in the `create` request */
-    const char *name_wire; /* the member that identifies the resource in all other requests */
-    const char *document;  /* the member that holds a required policy document, or NULL */
+    const char *name;      /* the parameter that names the resource in the `create` request */
+    const char *name_wire; /* the parameter that identifies the resource in other requests */
+    const char *document;  /* the JSON member that holds the required policy, or NULL */
     const char *document_wire;
 } kinds[DIRECTORY_KINDS] = {
     [DIRECTORY_USER] = {MEMBERS " groups", "CreateUser", "UserName", "UserName", NULL, NULL},
@@ -169,7 +169,8 @@ static enum errc remove_version(struct entry *entry, size_t at) {
                json_pack("{s:o}", "VersionId", json_sprintf("v%u", number)));
 }
 
-/* If the policy has the maximum number of versions, the oldest non-default version is deleted. */
+/* If the policy already has the maximum number of versions, the oldest non-default version is
+ * deleted to make room for the new one. */
 static enum errc apply_document(struct entry *entry, const json_t *wanted) {
     const Redoubt__ManagedPolicy *policy = entry->is.entry->policy;
     json_t *text = NULL;
@@ -449,9 +450,9 @@ struct leaving {
     enum errc code;
 };
 
-/* If the user `before` is in the group being deleted, removes it from the group. For a role being
- * deleted, `before` is an instance profile. Earlier steps of the plan may have changed `before`, so
- * the entry is read again. */
+/* Removes the user `before` from the group that is being deleted, or removes the role that is being
+ * deleted from the instance profile `before`. Does nothing if the two are unrelated. `before` is
+ * read again first, because earlier steps of the plan may have changed it. */
 static bool let_go(void *arg, const char *name, const Redoubt__DirectoryEntry *before) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *now = NULL;
     struct leaving *leaving = arg;
@@ -544,7 +545,8 @@ static enum errc create(struct identity_steps *steps, const struct kind *kind, c
         identity_put(steps, request, kind->document_wire, text);
     }
     text = json_object_get(wanted, "description");
-    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) { /* immutable after creation */
+    /* A policy's description can be set only when the policy is created. */
+    if (kind == &kinds[DIRECTORY_POLICY] && json_is_string(text)) {
         identity_put(steps, request, "Description", json_string(json_string_value(text)));
     }
     return identity_do(steps, kind->create, request);
