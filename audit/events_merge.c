@@ -22,7 +22,7 @@ static bool read_entry(const char *entry, size_t len, struct events_source *ret)
     *ret = (struct events_source){.is_asked = !has_gap || len > 0};
     if (has_gap) {
         (void)snprintf(ret->missing, sizeof(ret->missing),
-                       "some of the node's records could not be read for an earlier page");
+                       "an earlier page left out records of this node that could not be read");
     }
     (void)snprintf(id, sizeof(id), "%.*s", NODE_ID_TEXT, entry);
     (void)snprintf(ret->cursor, sizeof(ret->cursor), "%.*s", (int)len, cursor);
@@ -74,10 +74,11 @@ static void check_part(struct events_source *source) {
     }
     (void)snprintf(part->reached, sizeof(part->reached), "%.*s", (int)strcspn(part->next, " "),
                    part->next);
-    /* A node of an older release rereads its trail from the newest record for each page, and stops
-     * after a few seconds. If its cursor has not advanced, it will never get any further. */
+    /* A node that runs an older release rereads its audit trail from the newest record for each
+     * page, and times out after a few seconds. If its cursor did not advance in this attempt, later
+     * attempts will not advance it either. */
     if (source->cursor[0] != '\0' && strcmp(part->next, source->cursor) >= 0) {
-        give_up(source, "the node runs a former release, which cannot read this far back");
+        give_up(source, "the node runs an older release, which cannot read this far back");
     }
 }
 

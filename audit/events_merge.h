@@ -14,13 +14,13 @@ struct events_source {
     uint64_t node;
     bool is_asked; /* false if the node failed on an earlier page and is not queried again */
     char cursor[EVENTS_CURSOR];
-    struct events_part part;  /* the caller fills the part, and owns its events */
+    struct events_part part;  /* this node's events, which the caller fetches and owns */
     char missing[EVENTS_WHY]; /* why records of the node are left out; "" if none are */
     size_t n_taken;
 };
 
-/* Parses the cursor `after` into the nodes to query for the next page. The first page queries all
- * `nodes`. Returns false if `after` is malformed. */
+/* Fills `ret` with the nodes to query for the next page, as listed in the cursor `after`. For the
+ * first page, these are all of `nodes`. Returns false if `after` is malformed. */
 MUSTCHECK bool events_sources_read(const char *after, const uint64_t *nodes, size_t n_nodes,
                                    struct events_source ret[LIMIT_PEERS], size_t *ret_n);
 

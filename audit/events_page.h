@@ -24,14 +24,14 @@ struct event {
     char time[ISO_TIME];
     char id[UUID_TEXT];
     char *record;               /* owned: JSON, as it was written */
-    char cursor[EVENTS_CURSOR]; /* in a part, the cursor that resumes at this event */
+    char cursor[EVENTS_CURSOR]; /* resumes the node's trail at this event; not sent to clients */
 };
 
 struct events_part {
     struct event *events; /* owned: the newest first */
     size_t n;
     char next[EVENTS_CURSOR]; /* "" if the trail was read to its beginning */
-    char reached[ISO_TIME];   /* time of the last record read, if `next` is a position */
+    char reached[ISO_TIME];   /* time of the last record read, if `next` is a file position */
     char failure[EVENTS_WHY]; /* why records are left out; "" if none are */
 };
 
@@ -47,7 +47,7 @@ struct events_page {
     char next[LIMIT_ADMIN_CURSOR + 1]; /* "" on the last page */
     struct events_gap missing[LIMIT_PEERS];
     size_t n_missing;
-    bool has_missing; /* false in the answer of a release up to 0.2.0 */
+    bool has_missing; /* false in responses from releases 0.2.0 and earlier */
 };
 
 extern const struct json_struct events_part_json, events_page_json;

@@ -12,7 +12,7 @@
 enum {
     TURN_LINES = 2000,
     TURN_US = 3000,
-    OLDER_LINES = 500, /* a `by_time` scan ends after this many consecutive too-old lines */
+    OLDER_LINES = 500, /* with `by_time`, stop after this many lines in a row are too old */
 };
 
 struct events_scan {
@@ -137,7 +137,7 @@ static bool has_advanced(const struct events_scan *scan) {
     return !scan->options.by_time || (end.time[0] != '\0' && is_beyond_cursor(scan, &end));
 }
 
-/* Inserts the event in order. If the part overflows, its oldest event is dropped. */
+/* Inserts the line's event into scan->part, newest first. On overflow, drops the oldest event. */
 static void insert(struct events_scan *scan, const struct audit_line *line) {
     struct events_part *part = &scan->part;
     size_t at = part->n;

@@ -18,19 +18,19 @@ struct events_scan;
 struct events_scan_options {
     const char *path; /* path of the newest audit file */
     unsigned files;
-    struct search_terms terms; /* the strings, and `cursor`, are borrowed until the scan is freed */
+    struct search_terms terms; /* its strings and `cursor` must outlive the scan */
     const char *cursor;
     bool by_time;
 };
 
-/* Returns owned, or NULL if memory runs out. */
+/* The caller owns the result, which is NULL if memory runs out. */
 struct events_scan *events_scan_new(const struct events_scan_options *options);
 void events_scan_free(struct events_scan *scan); /* accepts NULL */
 
-/* Reads for a few milliseconds, and returns true when the part is complete. Set `is_late` when time
- * has run out: the part then ends with this call, provided that its cursor has advanced. */
+/* Reads for a few milliseconds, and returns true when the scan is finished. Set `is_late` once the
+ * deadline has passed: the scan then finishes early, provided that its cursor has advanced. */
 MUSTCHECK bool events_scan_turn(struct events_scan *scan, bool is_late);
-/* Moves the complete part to *ret, whose events the caller then owns. */
+/* Moves the result of a finished scan to *ret, whose events the caller then owns. */
 void events_scan_take(struct events_scan *scan, struct events_part *ret);
 
 #endif

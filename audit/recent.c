@@ -23,7 +23,7 @@ struct audit_recent {
     unsigned n, files;
     int fd; /* -1 if no file is open */
     ino_t last;
-    uint32_t identity; /* the open file's audit_position.file */
+    uint32_t identity; /* identity_of() for the open file */
     bool has_failed;
     off_t start; /* the file offset of `text` */
     char *text;  /* owned; bytes that were read but not returned yet */
@@ -65,8 +65,8 @@ static uint32_t identity_of(int fd, ino_t inode) {
     return (uint32_t)(get_le64(digest) ^ inode);
 }
 
-/* Opens the next older file. After a rotation, the file that was just read reappears under the next
- * name, and is skipped. */
+/* Opens the next older file. If the files were rotated meanwhile, the file that was just read now
+ * has the next older name. It is recognized by its inode and skipped. */
 static bool open_next(struct audit_recent *recent) {
     for (; recent->n < recent->files; recent->n++) {
         struct stat st;

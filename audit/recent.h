@@ -7,7 +7,7 @@
 struct audit_recent;
 
 /* Reads the audit file `path` and its rotated predecessors, at most `files` in all. The server may
- * rotate the files meanwhile. Returns owned, or NULL if memory runs out. */
+ * rotate the files meanwhile. The caller owns the result, which is NULL if memory runs out. */
 struct audit_recent *audit_recent_new(const char *path, unsigned files);
 void audit_recent_free(struct audit_recent *recent); /* accepts NULL */
 /* Gets the next older line, which is valid until the next call. Returns false after the oldest. */
@@ -22,8 +22,8 @@ struct audit_position {
 };
 /* Returns the position of the start of the line that audit_recent_line returned last. */
 struct audit_position audit_recent_position(const struct audit_recent *recent);
-/* Makes the reading continue with the line that ends at or before `position`. Call this before
- * reading any line. Returns false if the position's file no longer exists. */
+/* Seeks so that the next line returned is the last one before `position`. Call this before reading
+ * any line. Returns false if the position's file no longer exists. */
 MUSTCHECK bool audit_recent_seek(struct audit_recent *recent, struct audit_position position);
 
 #endif

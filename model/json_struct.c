@@ -168,8 +168,9 @@ void json_struct_write(struct buf *out, const struct json_struct *table, const v
 
 /* --- reading --- */
 
-/* Returns the first member that cannot be read, or NULL on success. *ret_hint must start as NULL,
- * and receives the innermost hint for the failure. */
+/* Returns NULL on success, or else the first member that cannot be read. On failure, *ret_hint is
+ * set to the `hint` of the most deeply nested failing member that has one. Initialize it to
+ * NULL. */
 static const struct json_member *read_struct(const struct json_struct *table, const json_t *json,
                                              void *ret, const char **ret_hint);
 

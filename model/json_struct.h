@@ -18,25 +18,25 @@ enum json_kind {
     MEMBER_TEXT,   /* char[]; "" is left out */
     MEMBER_LONG,   /* char *, owned (wipe_free), at most `max` bytes; NULL and "" are left out */
     MEMBER_WORD,   /* an enum, written as the name that `word` returns */
-    MEMBER_STATIC, /* const char *, a name from `word`; unknown text reads as the last name */
+    MEMBER_STATIC, /* const char *, a name from `word`; unknown names map to the last one */
     MEMBER_HEX,    /* uint8_t[] */
     MEMBER_ID,     /* uint64_t: 16 hexadecimal digits; 0 is left out */
     MEMBER_BOOL,   /* true or false; missing is false */
     MEMBER_FLAG,   /* bool; false is left out, and any value but true reads as false */
     /* The next three kinds are unsigned integers of 2, 4 or 8 bytes, or int64_t. The reader accepts
      * values from 0 to `max`, if `max` is set. */
-    MEMBER_COUNT,    /* missing is 0 */
+    MEMBER_COUNT,    /* reads as 0 if missing */
     MEMBER_POSITIVE, /* 0 is left out */
     MEMBER_KNOWN,    /* 8 bytes; -1 (UINT64_MAX) means unknown, and is left out */
     MEMBER_STRUCT,   /* a struct that `of` describes; left out if its first member is empty */
-    MEMBER_LIST,     /* an array of structs that `of` describes; `count` locates its length */
+    MEMBER_LIST,     /* an array of structs that `of` describes; its length is at offset `count` */
     MEMBER_ITEMS,    /* like MEMBER_LIST, but an owned pointer (free) to at most `max` structs */
 };
 
 struct json_struct;
 
 struct json_member {
-    const char *name; /* NULL for a table's only member, which is then written without an object */
+    const char *name; /* NULL if the table has only this member and its JSON is the bare value */
     enum json_kind kind;
     size_t offset, size;
     bool is_needed; /* always written; reading fails with ERR_MALFORMED if it is missing */

@@ -19,14 +19,14 @@ const char *partition_of_region(const char *region);
 void aws_host_write(const char *service, const char *region, char *out, size_t size);
 /* Returns true if the host is in one of AWS's domains. */
 bool aws_host_is(const char *host);
-/* Returns true if an ARN of `region` may name `partition`. */
+/* Returns true if `partition` is valid in an ARN of `region`: it is "aws" or the region's own. */
 bool partition_fits_region(const char *partition, const char *region);
 /* Returns the part of `arn` after "arn:PARTITION:", or NULL if the partition is unknown. */
 const char *arn_behind_partition(const char *arn);
 /* Compares two ARNs while ignoring their partitions. Other strings are compared exactly. */
 bool arn_is_same(const char *a, const char *b);
-/* Returns true if the pattern's partition is acceptable for `arn`: the partitions are equal, the
- * pattern has "aws", or `arn` has no region. Both pointers then advance past the partition. */
+/* Returns true if the partition of *pattern matches that of *arn: they are equal, the pattern's is
+ * "aws", or the ARN has no region. On a match, advances both pointers past the partition. */
 bool arn_share_partition(const char **pattern, const char **arn);
 
 #endif

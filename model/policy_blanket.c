@@ -37,7 +37,7 @@ static enum share share_of_action(const char *pattern, const struct blanket *bla
     return name[1 + strspn(name + 1, "*")] == '\0' ? SHARE_ALL : SHARE_SOME;
 }
 
-/* Returns SHARE_NONE only if the pattern's ARN names another service without wildcards. */
+/* A pattern matches none of the requests only if it names another service, without wildcards. */
 static enum share share_of_resource(const char *pattern, const struct blanket *blanket) {
     const char *partition = strchr(pattern, ':');
     const char *service = partition != NULL ? strchr(partition + 1, ':') : NULL;
@@ -70,7 +70,8 @@ static enum share share_of_element(const struct policy_texts *patterns, bool is_
     return most == SHARE_ALL ? SHARE_NONE : SHARE_ALL;
 }
 
-/* Returns true if `text` begins with a condition key that varies with resource or parameters. */
+/* Returns true if `text` begins with a condition key whose value can depend on the request's
+ * resource or parameters. */
 static bool key_varies(const char *text, const struct blanket *blanket) {
     static const char *const prefixes[] = {"aws:Resource", "aws:RequestTag/", "aws:TagKeys"};
     const size_t len = strlen(blanket->service);

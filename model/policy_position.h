@@ -13,10 +13,10 @@ struct policy_position {
     size_t column;
 };
 
-/* Finds statement `index`, counted from 0. The start is just after the preceding bracket or comma,
- * or after the opening brace if the statement is not in an array. The end is just after the closing
- * brace. Returns false if there is no such statement, or if the name "Statement" contains
- * escapes. */
+/* Finds statement `index`, counted from 0. *ret_start is just after the preceding bracket or comma,
+ * or after the opening brace if the statement is not in an array. *ret_end is just after the
+ * closing brace. Returns false if there is no such statement, or if the JSON key "Statement" is
+ * written with escape sequences. */
 MUSTCHECK bool policy_statement_position(const char *document, size_t index,
                                          struct policy_position *ret_start,
                                          struct policy_position *ret_end);

@@ -31,8 +31,9 @@ static bool selects_original(const char *pattern, const char *from) {
     return policy_pattern_matches(pattern, from, false);
 }
 
-/* Replaces the patterns that match the original but not the copy. `narrows` is true if that can
- * only take permissions away, as in the Resource of a Deny or the NotResource of an Allow. */
+/* Replaces each pattern that matches the original secret but not its copy with the copy's ARN.
+ * `narrows` is true if the replacement can only remove permissions, as in the Resource of a Deny or
+ * the NotResource of an Allow. */
 static void retarget_patterns(struct retargeting *retargeting, json_t *patterns, bool narrows) {
     for (size_t i = 0; i < count_of(patterns); i++) {
         json_t *item = item_of(patterns, i);

@@ -8,9 +8,9 @@
 
 /* The strings are borrowed. */
 struct retargeting {
-    /* The ARN of the original. If its region and account are unknown, this is only the name and
-     * suffix, as in "app/db-AbCdEf". A pattern that matches the name could then refer to a replica
-     * in another region, so it is replaced only if that takes permissions away. */
+    /* The original secret's ARN, or only its name and suffix ("app/db-AbCdEf") if region and
+     * account are unknown. In the second case, a matching pattern might refer to a replica in
+     * another region, so the pattern is replaced only if doing so removes permissions. */
     const char *from;
     const char *to; /* the ARN of the copy */
     /* policy_retarget sets the remaining members. */

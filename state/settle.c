@@ -35,7 +35,7 @@ static void drop_tokens(struct settle *settle) {
     }
 }
 
-/* The deletion date is not replicated, so changing it needs no new revision. */
+/* Postpones a secret's purge. The deletion date is not replicated, so the revision is unchanged. */
 static bool keep_secret(void *arg, const struct due *due) {
     struct settle *settle = arg;
     AUTO(secret_release) Redoubt__Secret *secret = NULL;

@@ -11,12 +11,11 @@
 #include <stdint.h>
 
 struct settled {
-    /* Number of join tokens deleted. Tokens used since the backup would otherwise be valid
-     * again. */
+    /* The number of join tokens deleted, so that tokens used after the backup cannot be reused. */
     uint64_t join_tokens;
-    /* The numbers of secrets and KMS keys whose recovery window has ended since the backup. The
-     * first start would purge them, so their deletion is postponed to SETTLE_WINDOW_DAYS from
-     * now. */
+    /* The numbers of secrets and KMS keys whose recovery window has ended since the backup. Their
+     * deletion is postponed to SETTLE_WINDOW_DAYS from now. Otherwise the server would purge them
+     * as soon as it starts. */
     uint64_t secrets, keys;
 };
 

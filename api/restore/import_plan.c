@@ -15,8 +15,8 @@
 
 /* --- comparison with the present secret --- */
 
-/* Returns whether `present` has the same value as the incoming `version`, whose id is the same. If
- * the request does not carry the value, the values are assumed to be equal. */
+/* Returns whether the stored version `present` has the same value as the incoming `version`. If the
+ * request omits the incoming value, the values are assumed to be equal. */
 static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const Redoubt__Version *version) {
     const Redoubt__WireValue *value = plan_find_value(plan, version->id);
@@ -98,10 +98,10 @@ static bool all_labels_are_equal(const Redoubt__Secret *now, const Redoubt__Secr
     return count_labelled(now) == count_labelled(listed);
 }
 
-/* A bare request (`is_bare`) carries only the output of ListSecrets, which has no values and no
- * policy. These are assumed to be equal if the date of the last change is equal. Labels and tags
- * are still compared, because some services round that date to seconds, or do not update it when
- * labels or tags change. */
+/* If `is_bare` is set, the request carries only the output of ListSecrets, without values or
+ * policy. Values and policy are then assumed to match if the last-changed dates match. Labels and
+ * tags are still compared, because some services round that date to seconds, or do not update it
+ * when labels or tags change. */
 static bool matches_source(struct plan *plan) {
     const Redoubt__Secret *now = plan->now, *then = plan->then;
 
@@ -147,7 +147,7 @@ static bool is_sound(struct plan *plan) {
     return fault == POLICY_SOUND;
 }
 
-/* If this returns false, the secret has been refused. */
+/* Returns whether the import may overwrite plan->now. If not, records the refusal in plan->row. */
 static bool may_replace(struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
     const char *suffix = plan->then->suffix;
@@ -248,7 +248,7 @@ static void add_version(const struct plan *plan, struct making *making,
     }
 }
 
-/* Versions that only this region has are kept, but lose their labels. */
+/* Versions that exist in this region but not in the source are kept, without their labels. */
 static void add_versions(struct plan *plan, struct making *making) {
     making->secret.versions = making->ptrs;
     making->secret.n_versions = 0;
@@ -392,7 +392,6 @@ static void import(struct plan *plan) {
 
 /* --- secrets that have only a name and a value --- */
 
-/* Returns whether the incoming value is already the current value. */
 static bool has_value(struct plan *plan) {
     const Redoubt__Version *present = version_labelled(plan->now, STAGE_CURRENT);
 

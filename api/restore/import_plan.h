@@ -8,7 +8,7 @@
 
 #include "api/restore/restore_plan.h"
 
-/* Has the same contract as restore_plan. */
+/* The parameters and errors are those of restore_plan (restore_plan.h). */
 MUSTCHECK enum errc import_plan(const struct restore_context *context,
                                 const Redoubt__PastSecret *past, struct restore_commands *commands,
                                 struct restore_row *row, struct err *err);

@@ -10,7 +10,8 @@
 
 enum { VALUE_OVERHEAD = LIMIT_TOKEN + 32, ITEM_OVERHEAD = 64 };
 
-/* If a secret needs several requests, the values that clients read are sent first. */
+/* The order in which a secret's values are sent. If they need several requests, the values that
+ * clients are most likely to read arrive first. */
 enum rank { RANK_CURRENT, RANK_LABELLED, RANK_OTHER, RANKS };
 
 /* The secret that is being encoded. Each array has room for all of its versions. */
@@ -114,7 +115,6 @@ static enum errc open_value(struct writing *writing, const Redoubt__Version *ver
     return OK;
 }
 
-/* Adds as many values as fit into `room` bytes. */
 static enum errc add_values(struct writing *writing, struct past_place *place, size_t room,
                             struct err *err) {
     enum errc code = OK;

@@ -24,10 +24,10 @@ struct past_place {
     bool is_done;
 };
 
-/* Appends the secret to the encoded PastSecrets in `out`, with as many values as fit below
- * out->cap, the current value first. Until place->is_done, call again with an empty buffer for the
- * remaining values. With `is_bare`, no values are written. Returns ERR_RESOURCE_NOT_FOUND if the
- * secret does not exist. */
+/* Appends the secret to the encoded PastSecrets message in `out`, with as many values as fit within
+ * out->cap. The current value comes first. While place->is_done is false, call again with an empty
+ * buffer to get the remaining values. If `is_bare` is set, no values are written. Returns
+ * ERR_RESOURCE_NOT_FOUND if the secret does not exist. */
 MUSTCHECK enum errc past_secret_write(const struct past_source *source, const char *account,
                                       const char *name, bool is_bare, struct past_place *place,
                                       struct buf *out, struct err *err);

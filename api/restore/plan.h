@@ -29,7 +29,7 @@ struct plan {
     struct past_version *current;  /* the entry with AWSCURRENT, or NULL */
     struct stages stages;          /* the labels after the commands planned so far */
 
-    bool names_other_arn; /* in an import: the policy selects the secret by another region's ARN */
+    bool names_other_arn; /* import only: the policy names the secret by another region's ARN */
 };
 
 #define PLAN_COMMAND(plan, command)                                                                \
@@ -52,13 +52,13 @@ void plan_add(struct plan *plan, enum command_type type, const ProtobufCMessage 
 struct vault_place plan_place(const struct plan *plan, const char *version_id);
 /* Returns NULL if the request has no value for this version. */
 const Redoubt__WireValue *plan_find_value(const struct plan *plan, const char *version_id);
-/* Returns whether this region's version `present` has the value, by comparing digests. */
+/* Returns whether the stored version `present` contains `value`, by comparing digests. */
 bool plan_holds(struct plan *plan, const Redoubt__Version *present,
                 const Redoubt__WireValue *value);
 /* Resolves plan->kms_key_id into plan->key. Does nothing if plan->key is already set. */
 void plan_resolve_key(struct plan *plan);
-/* Encrypts the value, unless this is a dry run. The result borrows `version_id` and `digest`, and
- * the caller frees its member `sealed`. */
+/* Encrypts `value`, unless this is a dry run. The result borrows `version_id` and `digest`. The
+ * caller must free the result's `sealed` field. */
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
                             const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]);
 

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A version without labels is added under this temporary label, because a version that is put
- * without a label becomes AWSCURRENT. */
+/* A version that has no labels in the backup is restored under this temporary label. Otherwise it
+ * would become AWSCURRENT, the default for a new version. */
 #define STAGE_ARRIVING "redoubt-restoring"
 
 enum { OTHER_ID = 16 };
@@ -25,9 +25,9 @@ struct past_version {
 
 /* --- versions --- */
 
-/* Returns whether `present` has the same value as the version in the backup. Digests depend on the
- * root key, which may have changed since the backup. The stored digests are therefore compared only
- * if the request does not carry the value. */
+/* Returns whether `present` has the same value as the backed-up version `past`. The digest in the
+ * backup is only a fallback for a request that omits the value, because digests depend on the root
+ * key, which may have changed since the backup. */
 static bool holds(struct plan *plan, const Redoubt__Version *present,
                   const struct past_version *past) {
     return plan->code == OK && present->kind == past->version->kind &&
@@ -35,8 +35,8 @@ static bool holds(struct plan *plan, const Redoubt__Version *present,
                                 : version_has_digest(present, &past->version->digest));
 }
 
-/* Derives a new id for a version whose original id now belongs to another value. The new id is
- * deterministic, so that repeating the restore does not add the version twice. */
+/* Derives a new id for a backed-up version if the region now stores a different value under the
+ * original id. The new id is deterministic, so that a repeated restore adds no duplicate. */
 static void write_other_id(const Redoubt__Version *version, char out[LIMIT_TOKEN + 1]) {
     uint8_t digest[DIGEST_SIZE];
 
@@ -124,7 +124,7 @@ static void put_version(struct plan *plan, struct past_version *past) {
     redoubt__sealed__free_unpacked(value.sealed, NULL);
 }
 
-/* Removes the label if `to` is NULL. */
+/* Moves `label` to the version with id `to`, or removes the label if `to` is NULL. */
 static void move_label(struct plan *plan, const char *label, const char *to) {
     const char *at = stages_find(&plan->stages, label);
     Redoubt__StageUpdate update = REDOUBT__STAGE_UPDATE__INIT;
@@ -304,8 +304,9 @@ static bool is_set_alike(const Redoubt__Rotation *a, const Redoubt__Rotation *b)
             a->automatically_after_days == b->automatically_after_days);
 }
 
-/* Restores the rotation settings, with a schedule that starts now. The command's token is the id of
- * the current version: a rotation with that token counts as complete, so none is started. */
+/* Restores the rotation settings, with a schedule that starts now. The command passes the current
+ * version's id as its request token. A rotation with that token is treated as already complete, so
+ * the command starts no rotation. */
 static void set_rotation(struct plan *plan, const Redoubt__Rotation *then) {
     Redoubt__RotationSet set = REDOUBT__ROTATION_SET__INIT;
     Redoubt__Rotation rules = REDOUBT__ROTATION__INIT;
@@ -404,7 +405,7 @@ static void create(struct plan *plan) {
     struct plan_targets targets;
 
     PLAN_COMMAND(plan, create);
-    create.token = plan->ref.suffix; /* any token will do if there is no value */
+    create.token = plan->ref.suffix; /* without a value, the request token is arbitrary */
     create.description = plan->then->description;
     create.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
     create.type = plan->then->type;
@@ -442,7 +443,7 @@ static void restore_present(struct plan *plan) {
     restore_tags(plan);
 }
 
-/* If this returns false, the row has the outcome and the reason. */
+/* Returns false if the secret cannot be restored, and records the reason in plan->row. */
 static bool is_restorable(struct plan *plan) {
     const Redoubt__Secret *now = plan->now;
 
@@ -519,8 +520,8 @@ enum errc restore_plan(const struct restore_context *context, const Redoubt__Pas
     if (plan.code != OK) {
         return plan_end(&plan);
     }
-    /* The quotas may have been higher at the time of the backup, so only their upper bounds are
-     * enforced. Later writes prune old versions as usual. */
+    /* The configured quotas may have been higher at the time of the backup, so enforce only the
+     * highest values that can be configured. Later writes prune old versions as usual. */
     plan.quotas.versions_kept = (uint32_t)quotas_most.versions_kept;
     plan.quotas.labels = (uint32_t)quotas_most.labels;
     plan.quotas.tags = (uint32_t)quotas_most.tags;

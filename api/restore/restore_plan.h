@@ -1,5 +1,5 @@
-/* Plans the commands that restore a secret to its state in a backup. Only the commands of ordinary
- * API calls are used, so a region of any level accepts them.
+/* Plans the commands that restore a secret to its state in a backup. The plan uses only the
+ * commands of ordinary API calls, so it works at any region level.
  *
  * Labels, description, tags, policy, KMS key and rotation return to their former state. Newer
  * versions and newer replication links are kept. A version keeps its id unless another value now
@@ -29,7 +29,7 @@ struct restore_context {
     struct lockout_checker *lockouts; /* only for an import; NULL skips the lockout check */
     int64_t now_ms;
     bool is_dry_run;     /* encrypt nothing, and produce no commands */
-    bool takes_namesake; /* write into another secret that has the same name */
+    bool takes_namesake; /* allow writing into a different secret with the same name */
     bool forces_links;   /* let replicas overwrite secrets with the same name in their regions */
 };
 

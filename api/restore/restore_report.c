@@ -19,7 +19,7 @@ const char *restore_outcome_name(unsigned outcome) {
     return outcome < ARRAY_LEN(outcome_names) ? outcome_names[outcome] : NULL;
 }
 
-/* If the label does not fit, the list ends with "...". */
+/* Appends "LABEL VERSION" to the list in `out`, or "..." if that does not fit. */
 static void add_label(char out[RESTORE_LABELS], const char *label, const char *version) {
     static const char more[] = ", ...";
     const size_t len = strlen(out);

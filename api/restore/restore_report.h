@@ -42,11 +42,11 @@ struct restore_row {
 };
 extern const struct json_struct restore_row_json;
 
-/* Fills in the secret's names and both summaries. `now` is NULL if the region has no such secret.
- */
+/* Fills in the row from the secret in the backup or import source (`then`) and the secret in the
+ * region (`now`). `now` is NULL if the region has no such secret. */
 void restore_row_fill(struct restore_row *row, const char *account, const char *suffix,
                       const Redoubt__Secret *then, const Redoubt__Secret *now);
-/* Appends a sentence to the note, and truncates what does not fit. */
+/* Appends a sentence to row->note, and truncates what does not fit. */
 void restore_row_note(struct restore_row *row, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 struct restore_page {

@@ -12,7 +12,7 @@ struct run {
     size_t n;
     struct name_place after; /* the last name scanned; the next batch starts after it */
     bool is_over;
-    struct restore_row last; /* held back, as the next request may continue this secret */
+    struct restore_row last; /* not reported yet: its secret may span further requests */
     bool has_last;
 };
 
@@ -83,7 +83,7 @@ static enum errc send_some(struct run *run, bool is_bare, size_t *at, struct pas
     return code;
 }
 
-/* Removes the secrets that still exist in the region from the batch. */
+/* Reduces the batch to the secrets that the region has deleted or scheduled for deletion. */
 static enum errc keep_deleted(struct run *run, struct err *err) {
     const struct restore_page *response = &run->sink->response;
     struct past_place place = {.values = 0};

@@ -9,13 +9,13 @@
 
 #include <stdatomic.h>
 
-/* The most bytes of PastSecrets in a request, before base64 encoding. */
+/* The maximum size of a request's PastSecrets message, before base64 encoding. */
 enum { RESTORE_REQUEST_BYTES = LIMIT_IDENTITY_DOCUMENT / 4 * 3 };
 
 #define RESTORE_INTERRUPTED                                                                        \
     "interrupted. Completed changes are kept; run the same command again to finish"
 
-/* The destination of a restore or an import. It is the first member of its owner's struct. */
+/* The destination of a restore or an import. Embed it as the first member of a larger struct. */
 struct restore_sink {
     /* Sends encoded PastSecrets of one account, and fills `response` with a row for each secret. */
     enum errc (*send)(struct restore_sink *sink, const char *account, const struct buf *secrets,

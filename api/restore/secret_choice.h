@@ -13,17 +13,17 @@ struct secret_choice {
     const char *region;
     const char *account; /* NULL selects all accounts */
     const char *tag;     /* KEY or KEY=VALUE; NULL ignores tags */
-    /* Names, patterns with '*', or ARNs. A secret must match one of them, unless the list is empty.
-     */
+    /* Secret names, patterns with '*', or ARNs. If any are given, a secret must match one. */
     char *const *words;
     size_t n_words;
     bool *found; /* found[i] is set once a secret has matched words[i] */
 };
 
-/* Returns ERR_INVALID_PARAMETER for a malformed account, a malformed ARN, or an ARN of another
- * region. */
+/* Returns ERR_INVALID_PARAMETER if `choice` has a malformed account, a malformed ARN, or an ARN
+ * outside choice->region. */
 MUSTCHECK enum errc secret_choice_check(const struct secret_choice *choice, struct err *err);
-/* Returns whether the secret is selected, and marks the matching words in `found`. */
+/* Returns whether `choice` selects the secret. If so, sets choice->found[i] for each name, pattern
+ * or ARN in choice->words that the secret matches. */
 bool secret_choice_takes(const struct secret_choice *choice, const char *account,
                          const Redoubt__Secret *secret);
 

@@ -6,8 +6,8 @@
 #include "backup/manager/backup_manager.h"
 #include "model/json_struct.h"
 
-extern const struct json_struct backup_status_json; /* struct backup_status */
-extern const struct json_struct backup_job_json;    /* struct backup_job */
+extern const struct json_struct backup_status_json;
+extern const struct json_struct backup_job_json;
 
 /* A summary of struct backup_status. Only the leader of a region with a backup target has one. */
 struct backup_brief {
@@ -22,7 +22,7 @@ struct backup_brief {
     uint64_t faults, locked;
 };
 extern const struct json_struct backup_brief_json;
-/* `manager` may be NULL. */
+/* If `manager` is NULL or this node is not the leader, ret->is_there is false. */
 void backup_brief_read(struct backup_manager *manager, struct backup_brief *ret);
 
 /* The response to a request that starts a backup. */

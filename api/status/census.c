@@ -16,10 +16,10 @@
 
 enum {
     TICK_MS = 1000,
-    ROUND_MS = 15 * 1000, /* minimum pause between rounds; a usual metrics scrape interval */
-    ROUND_REST = 200,     /* pause for 200 times a round's duration, to use 0.5% of a core */
-    CHEAP_MS = 100,       /* a round faster than this may be repeated on request at once */
-    REFRESH_REST = 20,    /* else the repeat must wait 20 times the round's duration */
+    ROUND_MS = 15 * 1000, /* minimum pause between scans; a typical scrape interval */
+    ROUND_REST = 200,     /* pause for 200 times a scan's duration, to use 0.5% of a core */
+    CHEAP_MS = 100,       /* after a scan faster than this, a refresh may start at once */
+    REFRESH_REST = 20,    /* after a slower scan, a refresh waits 20 times its duration */
     POLL_MS = 5,
     SAMPLE_MS = 10 * 1000,
     SAMPLES = 15 * 60 * 1000 / SAMPLE_MS + 2,
@@ -33,7 +33,7 @@ struct sample {
 struct census {
     const struct service *service;
     struct ticker ticker;
-    uint64_t round_at_ms; /* monotonic; only the thread uses it */
+    uint64_t round_at_ms; /* monotonic time of the next scan; private to the census thread */
 
     pthread_mutex_t lock; /* protects the members below */
     struct census_result result;
@@ -44,10 +44,10 @@ struct census {
 };
 
 struct question {
-    struct peer_call *call; /* owned; NULL if the peer was not asked */
+    struct peer_call *call; /* owned; NULL if the peer was not queried */
     atomic_bool is_pending;
-    uint64_t unheard; /* promotions whose notice has not reached the peer */
-    uint64_t known;   /* duplicates that the last round found */
+    uint64_t unheard; /* promotions that the peer has not been notified of yet */
+    uint64_t known;   /* duplicate primaries that the previous scan found */
 };
 
 struct round {
@@ -56,7 +56,7 @@ struct round {
     struct question questions[LIMIT_PEERS]; /* in the order of result.peers */
     struct buf fingerprints; /* one for each secret that was promoted in this region */
     bool has_too_many;
-    uint64_t cost_ms; /* the time for the scan and for the peers that answered */
+    uint64_t cost_ms; /* time spent scanning and waiting for peers that responded */
     const struct view *view;
     struct lockout_checker lockouts;
     struct name_place last;
@@ -282,9 +282,9 @@ static enum errc publish_links(const struct service *service) {
 
 /* --- the peers --- */
 
-/* Sets a provisional result for peer `at`, which is used until the peer answers: its result from
- * the last round. Each promotion that the peer has not been notified of is assumed to be a
- * duplicate, because the peer still has the former primary unless a user has deleted it. */
+/* Uses the previous scan's result for the peer at index `at` until that peer responds. If the peer
+ * has not been notified of a promotion, the secret is assumed to be a duplicate primary: the peer
+ * still has the former primary, unless a user has deleted it. */
 static void assume_answer(struct round *round, size_t at) {
     const struct census_result *before = &round->census->result; /* only this thread writes it */
     struct census_peer *peer = &round->result.peers[at];
@@ -340,7 +340,6 @@ static void log_duplicates(const struct census_peer *peer, const struct buf *ans
              F_STR("secrets", names));
 }
 
-/* Returns false if the peer gave no usable answer. */
 static bool take_answer(struct round *round, size_t at) {
     const struct peer_call *call = round->questions[at].call;
     struct census_peer *peer = &round->result.peers[at];
@@ -425,7 +424,7 @@ static enum errc run_round(struct round *round) {
     return OK;
 }
 
-/* Runs one round, and returns its cost in milliseconds (see round.cost_ms). */
+/* Scans the secrets and queries the peers. Returns the time spent, in milliseconds. */
 static uint64_t count_all(struct census *census) {
     struct round *round = calloc(1, sizeof(*round));
     enum errc code = ERR_NO_MEMORY;
@@ -472,7 +471,7 @@ static uint64_t tick(void *arg) {
     }
     lock(census);
     census->refresh_from_ms = refresh_from_ms;
-    /* Refresh requests that arrived during an expensive round are served by that round too. */
+    /* After a slow scan, also mark as served the refresh requests that arrived during the scan. */
     census->served = refresh_from_ms != 0 && census->requested > ticket && is_requested
                          ? census->requested
                          : ticket;

@@ -1,5 +1,5 @@
-/* A background thread that detects failures which show only in a scan of all secrets, or in the
- * recent increase of a counter. `redoubt status` and the metrics both report its results.
+/* A background thread that detects failures which are visible only by scanning all secrets, or by
+ * watching a counter over time. `redoubt status` and the metrics both report its results.
  *
  * On the leader, each scan (a "round") reads all secrets, and asks each peer whether the secrets
  * that were promoted in this region are writable in the peer too (primaries_endpoint.h). The pause
@@ -17,16 +17,17 @@ struct census;
 
 struct census_peer {
     char region[LIMIT_REGION_NAME + 1];
-    /* Secrets that were promoted in this region and are writable in the peer too. If the peer does
-     * not answer, this is the last known number or the number of promotion notices that the peer
-     * has not received, whichever is larger. */
+    /* The number of secrets that were promoted in this region and are writable in the peer too. If
+     * the peer does not respond, this is an estimate: the last known number, or the number of
+     * promotions that the peer has not been notified of, whichever is larger. */
     uint64_t duplicates;
     uint64_t kept;              /* further duplicates, which an administrator chose to keep */
     char unchecked[CENSUS_WHY]; /* why `duplicates` may be wrong; "" if it is exact */
 };
 
 struct census_result {
-    int64_t counted_ms; /* wall clock; 0 if no round has succeeded since this node became leader */
+    /* Wall-clock time of the last scan; 0 if none has succeeded since this node became leader. */
+    int64_t counted_ms;
     uint64_t promoted_elsewhere; /* primaries whose replica another region has promoted */
     uint64_t rotations_failing;
     uint64_t copies_failed; /* failed copies of secrets to other accounts */
@@ -51,13 +52,13 @@ enum census_counter {
 };
 
 /* Starts the thread. Borrows the service, whose node and peer client must run until census_free.
- * Returns owned, or NULL without memory. */
+ * The caller owns the result, which is NULL if memory runs out. */
 struct census *census_start(const struct service *service);
 /* Cancels the calls to peers and waits for the thread. Accepts NULL. */
 void census_free(struct census *census);
 
-/* Requests a new round, unless the last one was too expensive to repeat so soon. Returns a ticket
- * for census_is_done. */
+/* Requests a new scan of the secrets, unless the last scan was too slow to repeat so soon. Returns
+ * a ticket for census_is_done. */
 uint64_t census_refresh(struct census *census);
 /* True when the request with this ticket has been served or declined. */
 bool census_is_done(struct census *census, uint64_t ticket);

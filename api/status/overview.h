@@ -1,4 +1,4 @@
-/* The state of a whole deployment in one answer: regions, nodes, replication and problems. The
+/* The state of a whole deployment in one response: regions, nodes, replication and problems. The
  * functions do no I/O, and any thread may call them. */
 #ifndef API_STATUS_OVERVIEW_H
 #define API_STATUS_OVERVIEW_H
@@ -17,24 +17,25 @@ enum {
     OVERVIEW_NODE_NAME = LIMIT_ADDRESS + 32,
 };
 
-/* Facts that a node reports about itself. Releases up to 0.2.0 report none of them. */
+/* Facts that a node reports about itself. Releases 0.2.0 and earlier report none of them. */
 struct overview_node_checks {
     bool is_there;                /* false if the node did not report */
     char not_ready[OVERVIEW_WHY]; /* the reason that /readyz gives; "" if the node is ready */
     uint64_t disk_reserve;        /* writes stop when fewer bytes than this are free */
-    uint64_t emergency_bytes;     /* space preallocated for a full disk (server/disk_reserve.h) */
+    uint64_t emergency_bytes;     /* set aside in case the disk fills (server/disk_reserve.h) */
     uint64_t emergency_target;    /* the intended size of `emergency_bytes` */
     uint64_t store_errors;
     char refused_certificates[32]; /* comma-separated names */
     bool is_reload_refused;
     char failing_sinks[32];      /* audit sinks that failed in the last minute, comma-separated */
-    uint64_t requests, unserved; /* in the last minute */
-    uint64_t unrecorded;         /* requests refused in the last 5 minutes: no audit sink worked */
-    uint64_t records_missed;     /* records that sinks missed in the last 15 minutes */
-    uint64_t leader_changes;     /* in the last 15 minutes */
+    uint64_t requests, unserved; /* all requests, and 5xx responses, in the last minute */
+    /* Requests that were refused in the last 5 minutes because no audit sink worked. */
+    uint64_t unrecorded;
+    uint64_t records_missed; /* records that sinks missed in the last 15 minutes */
+    uint64_t leader_changes; /* in the last 15 minutes */
 };
 
-/* Disk, certificates and release are known only if the node answers. */
+/* The disk, certificate and version fields are valid only if `answers` is set. */
 struct overview_node {
     uint64_t id;
     char address[LIMIT_ADDRESS + 1];
@@ -57,21 +58,22 @@ struct overview_peer {
     uint64_t kept;       /* further duplicates, which an administrator chose to keep */
     char duplicates_unchecked[OVERVIEW_WHY]; /* why the counts may be wrong; "" if they are exact */
     bool is_cloud;                           /* the peer is AWS Secrets Manager */
-    int64_t cloud_seen_ms;  /* AWS's changes up to this time have arrived; 0: none; -1: unknown */
+    /* Changes made in AWS before this time have arrived. 0 if AWS was never read; -1 if unknown. */
+    int64_t cloud_seen_ms;
     int64_t cloud_delay_ms; /* the delay to expect, given the polling settings */
 };
 
-/* Facts that only a region's leader reports. Releases up to 0.2.0 report none of them. */
+/* Facts that only a region's leader reports. Releases 0.2.0 and earlier report none of them. */
 struct overview_checks {
     bool is_there;      /* false if the leader did not report */
-    int64_t counted_ms; /* when the secrets were counted; 0 if they were not */
+    int64_t counted_ms; /* when the secrets were last scanned; 0 if never */
     uint64_t promoted_elsewhere, rotations_failing, copies_failed;
     uint64_t locked, partly_locked;  /* numbers of secrets; see struct census_result */
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
     bool compares;           /* [peer] compare_interval is not 0 */
     bool copies_identities;  /* this region copies its IAM identities from a home region */
-    int64_t identity_age_ms; /* age of that copy; -1 if this leader has never reached the home */
+    int64_t identity_age_ms; /* the copy's age; -1 if this leader never reached the home region */
     bool has_backup_target;
     bool is_backup_known;    /* the list of backups has been read from the target */
     int64_t first_backup_ms; /* the time of the oldest backup in the target */
@@ -86,7 +88,7 @@ struct overview_region {
     char why[OVERVIEW_WHY]; /* why the region did not answer */
     /* A peer that still reaches the region, although the region did not answer this request. */
     char reached_by[LIMIT_REGION_NAME + 1];
-    bool is_running; /* the region sent an HTTP response, but not its state */
+    bool is_running; /* the region responded, but did not report its state */
     uint64_t leader; /* 0: none */
     uint16_t level;
     struct overview_node nodes[OVERVIEW_NODES];
@@ -104,7 +106,7 @@ enum problem_kind {
 #undef X
     PROBLEM_KINDS
 };
-/* Returns the static name of the kind in the JSON. */
+/* Returns the name that JSON output uses for `kind`, as a static string. */
 const char *problem_kind_name(enum problem_kind kind);
 
 struct overview_problem {
@@ -127,7 +129,7 @@ struct overview {
     uint64_t n_omitted;               /* problems for which the list had no room */
     struct overview_problem *notices; /* owned: findings that are only informational */
     size_t n_notices;
-    bool has_notices; /* false in the answer of a release up to 0.2.0 */
+    bool has_notices; /* false in responses from releases 0.2.0 and earlier */
 };
 
 extern const struct json_struct overview_node_json, overview_region_json, overview_json;

@@ -82,9 +82,9 @@ void overview_refresh_begin(const struct service *service, struct overview_refre
     }
 }
 
-/* Returns true while the refresh must wait for a comparison of the replicas in the peer with metric
- * slot `place`. A refresh triggers a new comparison only if there is no result yet, or if the last
- * comparison found differences. */
+/* Returns true while `refresh` must wait for a peer's replicas to be compared with their primaries.
+ * `place` is the peer's index in the per-region metrics. A refresh triggers a new comparison only
+ * if there is no result yet, or if the last comparison found differences. */
 static bool awaits_comparison(const struct service *service, const struct overview_refresh *refresh,
                               unsigned place) {
     const int64_t open = metric_now_at(METRIC_COMPARE_OPEN, place, -1);
@@ -111,7 +111,7 @@ bool overview_refresh_is_over(const struct service *service,
             return false;
         }
     }
-    /* Also wait for the count of overdue rotations, which a new leader has within a second. */
+    /* Also wait until overdue rotations are counted. A new leader does that within a second. */
     return census_is_done(census, refresh->ticket) &&
            (metric_now(METRIC_ROTATIONS_OVERDUE, -1) >= 0 || keyring_is_sealed(service->keyring));
 }

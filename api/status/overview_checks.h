@@ -1,6 +1,6 @@
-/* Reads the health data of a node and of a region's leader for `redoubt status`. The alert rules
- * use the same data as metrics, so both report the same failures. The functions run on a worker
- * thread. */
+/* Reads the health data of a node and of a region's leader for `redoubt status`. The metrics behind
+ * the alert rules come from the same data, so alerts and status report the same failures. The
+ * functions run on a worker thread. */
 #ifndef API_STATUS_OVERVIEW_CHECKS_H
 #define API_STATUS_OVERVIEW_CHECKS_H
 
@@ -12,9 +12,10 @@ void overview_node_checks_read(const struct service *service, const struct node_
 
 /* Tracks a request for fresh results from the leader's background checks. */
 struct overview_refresh {
-    uint64_t ticket;                  /* from census_refresh */
-    int64_t comparisons[LIMIT_PEERS]; /* comparisons finished before the request, by peer slot */
-    uint64_t until_ms;                /* monotonic; after this time the older results are used */
+    uint64_t ticket; /* from census_refresh */
+    int64_t
+        comparisons[LIMIT_PEERS]; /* per peer: replica comparisons finished before the request */
+    uint64_t until_ms;            /* monotonic; after this time the older results are used */
 };
 void overview_refresh_begin(const struct service *service, struct overview_refresh *ret);
 /* True when the new results have arrived, or the wait for them has timed out. */

@@ -14,12 +14,12 @@ enum {
     DAY_S = 24 * 60 * 60,
     CERTIFICATE_WARNING_S = 14 * DAY_S,
     BACKUP_LATE_MS = 5 * MINUTE_MS,
-    FIRST_VERIFICATION_MS = 60 * MINUTE_MS, /* counted from the first backup */
+    FIRST_VERIFICATION_MS = 60 * MINUTE_MS, /* time allowed for the first test restore */
     LOW_DISK_SHARE = 10,                    /* a disk is low if less than a tenth is free */
     LOW_DISK_RESERVES = 3, /* a disk is also low if less than three times its reserve is free */
     LEADER_CHANGES = 5,    /* more changes than this in 15 minutes are a problem */
     UNSERVED_SHARE = 20,   /* at most one request in 20 may fail */
-    UNSERVED_MIN = 10,     /* ignore fewer failed requests: an election can cause them */
+    UNSERVED_MIN = 10,     /* fewer failures are ignored, as an election can cause them */
 };
 
 enum severity { SEVERITY_NOTICE, SEVERITY_WARNING, SEVERITY_URGENT };
@@ -98,7 +98,7 @@ static bool lacks_quorum(const struct judge *judge) {
 }
 
 /* Call this after reporting a node that cannot vote. If losing one more voter would cost the region
- * its quorum, the problem becomes urgent and says so. */
+ * its quorum, marks the problem as urgent and adds a warning to its description. */
 static void explain_quorum(struct judge *judge, const struct overview_node *node) {
     if (node->is_voter && judge->region->leader != 0 && judge->working == judge->voters / 2 + 1) {
         judge->draft.is_urgent = true;
@@ -182,7 +182,7 @@ static void judge_audit(struct judge *judge, const struct overview_node *node) {
     }
 }
 
-/* True if a reported problem explains why the node fails requests. */
+/* Returns true if the node's failing requests are explained by a problem reported elsewhere. */
 static bool is_failure_explained(const struct judge *judge, const struct overview_node *node) {
     return node->is_sealed || node->is_outdated || node->has_twin || node->is_disk_full ||
            (node->checks.unrecorded > 0 && node->checks.failing_sinks[0] != '\0') ||
@@ -192,7 +192,7 @@ static bool is_failure_explained(const struct judge *judge, const struct overvie
 static void judge_node_checks(struct judge *judge, const struct overview_node *node) {
     const struct overview_node_checks *checks = &node->checks;
 
-    /* If the leader's checks are missing too, that is reported once for the whole region. */
+    /* If the leader reported no health data either, one problem covers the whole region. */
     if (!checks->is_there && judge->region->checks.is_there) {
         const bool is_older = node->version[0] != '\0';
         REPORT(judge, PROBLEM_UNCHECKED,
@@ -444,8 +444,9 @@ static void judge_secrets(struct judge *judge) {
         ADVISE(judge, "To list the secrets: redoubt rotation status --failing");
     }
     if (checks->locked > 0) {
-        REPORT(judge, PROBLEM_SECRETS_LOCKED, "%s a resource policy that lets nobody read%s%s",
-               count_text(many, checks->locked, "secret has", "secrets have"),
+        REPORT(judge, PROBLEM_SECRETS_LOCKED,
+               "Resource policies prevent everybody from reading %s%s%s",
+               count_text(many, checks->locked, "secret", "secrets"),
                checks->locked_names[0] != '\0' ? ", such as " : ".", checks->locked_names);
         ADVISE(judge, "To see the reasons, run in %s: redoubt resource-policy lockouts", own);
     }

@@ -23,7 +23,7 @@ struct judge {
 struct overview_problem *judge_begin(struct judge *judge, enum problem_kind kind);
 void judge_append(char text[OVERVIEW_SENTENCE], const char *fmt, ...) PRINTF_LIKE(2, 3);
 
-/* REPORT begins a finding. EXPLAIN extends its description, and ADVISE extends its fix. */
+/* REPORT begins a finding. EXPLAIN appends to its description, and ADVISE to its suggested fix. */
 #define REPORT(judge, kind, ...) judge_append(judge_begin(judge, kind)->what, __VA_ARGS__)
 #define EXPLAIN(judge, ...)      judge_append((judge)->draft.what, __VA_ARGS__)
 #define ADVISE(judge, ...)       judge_append((judge)->draft.fix, __VA_ARGS__)

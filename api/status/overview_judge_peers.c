@@ -24,7 +24,8 @@ static const struct overview_region *find_region(const struct overview *overview
     return NULL;
 }
 
-/* Returns NULL unless `from` reports that it cannot reach the region `to`. */
+/* Returns the replication status from region `from` to region `to` if `from` reports `to` as
+ * unreachable, and NULL otherwise. */
 static const struct replication_region *find_broken_link(const struct overview_region *from,
                                                          const char *to) {
     for (size_t i = 0; from != NULL && i < from->n_others; i++) {
@@ -46,7 +47,7 @@ bool judge_has_sealed_leader(const struct overview_region *region) {
     return false;
 }
 
-/* True if the region has an urgent problem that explains why no peer can work with it. */
+/* Returns true if the region is down, has no leader, or has a sealed leader. */
 static bool is_out_of_service(const struct overview_region *region) {
     if (region == NULL) {
         return false;
@@ -235,8 +236,8 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
         ADVISE(judge, "Remove the cause. Waiting changes are then sent automatically.");
         return;
     }
-    /* Avoid reporting an outage twice. A peer that is out of service, or that the region producing
-     * this overview cannot reach, has a problem of its own. A connection that is broken in both
+    /* Avoid reporting an outage twice. A peer is reported separately if it is out of service, or
+     * unreachable from the region that produces this overview. A connection that is broken in both
      * directions is reported only for the region whose name sorts first. */
     if (is_out_of_service(peer) ||
         (peer != NULL && peer->reached_by[0] != '\0' &&
@@ -300,7 +301,8 @@ void judge_peers(struct judge *judge) {
     }
 }
 
-/* Advises a promotion only if no other region can reach the silent region either. */
+/* Reports a region that did not return its status. Recommends promoting its replicas only if no
+ * other region can reach it either. */
 void judge_silence(struct judge *judge) {
     const struct overview *overview = judge->overview;
     const struct overview_region *region = judge->region;
@@ -327,7 +329,9 @@ void judge_silence(struct judge *judge) {
         n_answering += overview->regions[i].answers ? 1 : 0;
     }
     if (overview->n_regions > 2 && n_answering == 1) {
-        ADVISE(judge, "No peer answers, so %s itself may be cut off: ask another region first. ",
+        ADVISE(judge,
+               "No peer answers, so %s itself may be cut off. Check the status from another region "
+               "first. ",
                overview->region);
     }
     ADVISE(judge, "Check the nodes of %s. If the region is lost: redoubt region promote %s",

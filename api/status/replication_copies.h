@@ -5,10 +5,10 @@
 #include "api/status/replication_report.h"
 #include "storage/view.h"
 
-/* Adds as many failed or lagging copies as fit. Reads a bounded part of the state. */
+/* Adds failed or lagging cross-account copies until `report` is full. The scan is bounded. */
 MUSTCHECK enum errc replication_copies_fill(const struct view *view, int64_t now_ms,
                                             struct replication_report *report);
-/* Adds the copy of one secret of `account`, in any status. Does nothing if there is no copy. */
+/* Adds the secret's cross-account copy to `report`, whatever its status, if there is a copy. */
 void replication_copy_add(const char *account, const Redoubt__Secret *secret, int64_t lag_ms,
                           struct replication_report *report);
 

@@ -12,7 +12,7 @@ struct replication_query {
     const Redoubt__Secret *secret; /* list all links of this secret; may be NULL */
 };
 
-/* Adds the peer regions, and the links that the query selects, to a report that has neither yet. */
+/* Fills the empty region and link lists of *ret with the peers and the links matching `query`. */
 MUSTCHECK enum errc replication_read(const struct service *service, const struct view *view,
                                      const struct replication_query *query,
                                      struct replication_report *ret);

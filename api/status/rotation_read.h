@@ -12,11 +12,11 @@ struct rotation_query {
     int64_t now_ms;
 };
 
-/* Fills a zeroed page with the secrets that have a rotation, in the order of their next dates.
- * Returns ERR_MALFORMED for a cursor that cannot be read. */
+/* Lists the secrets that have rotation configured, ordered by their next rotation date. *ret must
+ * be zeroed. Returns ERR_MALFORMED if query->after is not a valid cursor. */
 MUSTCHECK enum errc rotation_read_page(const struct view *view, const struct rotation_query *query,
                                        struct rotation_page *ret);
-/* Fills a zeroed page with one secret and its past rotations. */
+/* Lists one secret and its past rotations in *ret, which must be zeroed. */
 void rotation_read_secret(const char *account, const Redoubt__Secret *secret, int64_t now_ms,
                           struct rotation_page *ret);
 

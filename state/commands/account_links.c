@@ -26,8 +26,6 @@ bool account_link_refuses_deletion(const struct apply_context *context, const ch
     return true;
 }
 
-/* Compares the parts of a primary that are copied to the other account. */
-
 static bool versions_are_equal(const Redoubt__Version *a, const Redoubt__Version *b) {
     bool are_equal = strcmp(a->id, b->id) == 0 && a->created_ms == b->created_ms &&
                      a->n_stages == b->n_stages && a->has_kind == b->has_kind &&
@@ -63,8 +61,8 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
         return;
     }
     if (leave != NULL && leave->generation != link->generation) {
-        /* The permission check in `leave` predates this link. Ignore it, because creating the link
-         * has authorized the copy. */
+        /* `leave` holds a permission check that was made before this link was created. Ignore it,
+         * because creating the link authorized the copy. */
         leave = NULL;
     }
     link->has_revision = true;

@@ -45,8 +45,8 @@ static bool is_overtaken(const Redoubt__Contact *contact, const Redoubt__Standin
 }
 
 /* Returns true if the sender's list of incarnations lacks the last one that this region heard from.
- * The sender was then restored from a backup, but it is unknown which history is current: the
- * message may come from the restored region, or be a delayed message from before the restore. */
+ * This means that the sender was restored from a backup. The message may then come from the
+ * restored region, or it may be a delayed message from before the restore. */
 static bool is_strange(const Redoubt__Contact *contact, const Redoubt__Standing *standing) {
     return contact->n_lives > 0 && !lives_include(standing->lives, standing->n_lives,
                                                   present_of(contact->lives, contact->n_lives));
@@ -73,7 +73,7 @@ static bool is_doubtful(struct txn *txn, const struct apply_context *context,
     }
     lives = state_lives(txn);
     contact->has_question = true;
-    /* A nonzero value that no other incarnation of this region would choose. */
+    /* The challenge must be nonzero, and differ between incarnations of this region. */
     contact->question = (lives_present(lives) ^ context->seq) | 1;
     return true;
 }
@@ -99,8 +99,8 @@ static void moment_clear(Redoubt__Moment **field) {
 
 /* `seen` is the newest position in this region's log that the peer has seen. If this region's
  * history lacks that position, this region was restored from a backup and must compare its secrets
- * with their replicas in the peer. If the position is in the current incarnation, the peer is
- * marked as confirmed, because it now rejects messages from earlier incarnations. */
+ * with their replicas in the peer. If the position belongs to the current incarnation, sets
+ * contact->confirmed: the peer now rejects messages from this region's earlier incarnations. */
 static void judge_own(const struct apply_context *context, const Redoubt__Lives *lives,
                       const Redoubt__Moment *seen, Redoubt__Contact *contact) {
     if (seen != NULL && !lives_have(lives == NULL ? NULL : lives->items,
@@ -120,8 +120,8 @@ static void judge_own(const struct apply_context *context, const Redoubt__Lives 
 }
 
 /* contact->seen is the newest position in the peer's log that this region has seen. If the peer's
- * history lacks that position, the peer was restored from a backup and the replicas must be
- * compared. contact->seen then does not advance until the peer acknowledges the loss. */
+ * history lacks that position, the peer was restored from a backup, and replicas must be compared
+ * with their primaries. contact->seen then stays unchanged until the peer reports it as lost. */
 static void judge_other(const struct apply_context *context, const Redoubt__Standing *standing,
                         Redoubt__Contact *contact) {
     uint64_t present = present_of(standing->lives, standing->n_lives);
@@ -204,7 +204,8 @@ static void trust(struct txn *txn, const struct apply_context *context, const ch
     }
     contact->has_question = false;
     contact->question = 0;
-    if (contact->n_lives > 0) { /* the peer was restored from a backup that predates incarnations */
+    if (contact->n_lives > 0) {
+        /* The peer has stopped listing incarnations: it was restored from a backup without any. */
         contact->has_compare = true;
         contact->compare = context->seq;
         forget_lives(contact);

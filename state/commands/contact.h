@@ -10,17 +10,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Records the incarnation header that `region` sent. Returns false if the header may come from an
- * earlier incarnation; the caller must then discard the message. Returns true without a change if
- * the header is NULL or empty, which means that the peer's release or level has no incarnations. */
+/* Records the incarnation header `standing` that `region` sent. Returns false if the header may
+ * come from an earlier incarnation; the caller must then discard the message. A NULL or empty
+ * header means that the peer does not track incarnations yet: the function returns true. */
 MUSTCHECK bool contact_hear(struct txn *txn, const struct apply_context *context,
                             const char *region, const Redoubt__Standing *standing);
-/* Works like contact_hear for the header of a response. `standing` is NULL if no response arrived.
- * If the header lists no incarnations, the links to the region count as confirmed. */
+/* Like contact_hear, but for the header of a response. `standing` is NULL if no response arrived. A
+ * peer that lists no incarnations is treated as having confirmed this region's current one. */
 MUSTCHECK bool contact_answered(struct txn *txn, const struct apply_context *context,
                                 const char *region, const Redoubt__Standing *standing);
-/* Records that the comparison of all links to `region` is complete. `compare` is the sequence
- * number of the command that required the comparison. */
+/* Records that all replicas in `region` have been compared with their primaries. `compare` is the
+ * sequence number of the command that triggered the comparison. */
 void contact_compared(struct txn *txn, const char *region, uint64_t compare);
 
 #endif

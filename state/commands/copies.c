@@ -194,8 +194,8 @@ static void drop_values(struct txn *txn, const char *account, const Redoubt__Sec
     }
 }
 
-/* Updates the copy to the primary's state, except for its KMS key, tags and policy. Returns false
- * if values are still missing. */
+/* Updates `copy` to match its primary, but keeps the copy's own KMS key, tags and policy. Returns
+ * false if the values of some versions have not arrived yet. */
 static bool copy_become(struct txn *txn, const struct apply_context *context, const char *account,
                         Redoubt__Secret *copy, const Redoubt__CopyPut *put) {
     AUTO(secret_release) Redoubt__Secret *shipped = message_copy(&put->secret->base);
@@ -220,7 +220,8 @@ static bool copy_become(struct txn *txn, const struct apply_context *context, co
     shipped->versions = versions;
     shipped->n_versions = n_versions;
     secret_raise_revision(txn, context, account, copy);
-    /* Copied versions keep the primary's revision numbers, which must not exceed the copy's. */
+    /* Copied versions keep the revision numbers that they have in the primary. Raise the copy's
+     * revision so that no version is newer than the secret that holds it. */
     if (copy->revision < put->revision) {
         copy->revision = put->revision;
     }

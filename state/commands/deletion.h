@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Below this region level, a node with a full disk refuses these commands too. */
+/* Below this region level, a node with a full disk refuses even commands that free space. */
 enum { LEVEL_OF_DELETIONS = 7 };
 
 bool command_makes_room(uint16_t type);

@@ -2,7 +2,7 @@
 
 #include "storage/directory.h"
 
-/* Returns 0 for an invalid name, which the command itself refuses. */
+/* Returns 0 for an invalid name, because applying the command rejects such a name anyway. */
 static unsigned level_of_name(const char *name) {
     const enum directory_kind kind = name != NULL ? directory_kind_of(name) : DIRECTORY_KINDS;
 

@@ -1,5 +1,6 @@
-/* Computes the region level that a directory command requires: the level of the newest kind of
- * entry that it names. A node of an older release could not apply the command. Pure. */
+/* Computes the region level that is required for a command that changes IAM identities (the
+ * "directory"). Each kind of entry was introduced at some level, and the highest of these levels
+ * applies, because a node of an older release could not apply the command. Pure. */
 #ifndef STATE_COMMANDS_DIRECTORY_LEVEL_H
 #define STATE_COMMANDS_DIRECTORY_LEVEL_H
 

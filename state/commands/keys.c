@@ -39,8 +39,8 @@ void key_create_apply(struct txn *txn, const struct apply_context *context,
     if (present != NULL) {
         return;
     }
-    /* Key ids are random, so an existing id means a replayed or forged command. Overwriting the key
-     * would make every value that it encrypts unreadable. */
+    /* Key ids are random, so a duplicate id means a replayed or forged command. Refuse it:
+     * overwriting the key would make every value that it encrypts unreadable. */
     same_id = state_key(txn, create->account, create->key->id);
     if (same_id != NULL) {
         refuse_default(result, ERR_RESOURCE_EXISTS);

@@ -6,17 +6,16 @@
 #include <string.h>
 
 /* Each incarnation derives its first revision and its first link generation from its start time in
- * milliseconds. Its numbers are therefore higher than those of all earlier incarnations, even lost
- * ones. This assumes that, on average, a secret changes at most once per millisecond, and the log
- * grows by at most one entry per millisecond. */
+ * milliseconds. Both are therefore higher than those of any earlier incarnation, even one that a
+ * restore has erased. This assumes that, on average, a secret changes at most once per millisecond,
+ * and the log grows by at most one entry per millisecond. */
 enum { GENERATIONS_A_MS_BITS = 22 }; /* each log entry has 2^22 generations to assign */
 /* Generations count from 2020-01-01 instead of 1970, so that they fit into 63 bits. */
 static const int64_t generations_begin_ms = 1577836800000;
-static const int64_t revision_max = INT64_C(1) << 53; /* exact in every JSON parser */
-/* If the clock shows a time before the start of the previous incarnation, the new incarnation's
- * start time is made up by adding a multiple of one hour to that start. The multiple, from 1 to
- * HOURS_APART, comes from the new incarnation's random id. So restoring one backup several times
- * with such a clock is unlikely to reuse revisions. */
+static const int64_t revision_max = INT64_C(1) << 53; /* JSON parsers round larger integers */
+/* If the clock shows a time before the start of the previous incarnation, the new incarnation is
+ * assumed to start 1 to HOURS_APART hours after that start. The number of hours comes from the new
+ * incarnation's random id, so that two restores of one backup are unlikely to share revisions. */
 static const uint64_t life_of_unknown_length = 3600 * 1000;
 enum { HOURS_APART = 4096 };
 
@@ -44,8 +43,8 @@ Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since) {
     return life;
 }
 
-/* Returns the offset to add to generations, so that a link created at log position `index` has a
- * higher generation than any link created before `now_ms`, even in a history that was lost. */
+/* Returns the offset to add to link generations. It gives a link created at log position `index` a
+ * higher generation than any link created before `now_ms`, even one that a restore has erased. */
 static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) {
     uint64_t from = now_ms <= generations_begin_ms
                         ? 0
@@ -56,7 +55,7 @@ static uint64_t generations_at(uint64_t index, int64_t now_ms, uint64_t former) 
     return added > former ? added : former;
 }
 
-/* Records a skipped range of revisions. With GAPS_MAX gaps already, the two oldest are merged. */
+/* Records a skipped range of revisions. If the list is full, merges the two oldest ranges. */
 static void add_gap(Redoubt__Gap ***items, size_t *n, uint64_t after, uint64_t before) {
     Redoubt__Gap *gap = message_new(&redoubt__gap__descriptor);
 
@@ -82,9 +81,9 @@ void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions)
     add_gap(&directory->gaps, &directory->n_gaps, former, directory->revision);
 }
 
-/* Raises the directory's revision as soon as an incarnation begins. (A secret's revision is raised
- * only with its next change.) A region that polls the directory with a cursor inside the skipped
- * range thereby learns that it has changes which this region has lost. */
+/* Raises the revision of the IAM identities (the "directory") as soon as an incarnation begins,
+ * without waiting for a change. If another region then polls with a revision inside the skipped
+ * range, it learns that its copy contains changes that a restore has erased in this region. */
 static void raise_directory(struct txn *txn, uint64_t revisions) {
     Redoubt__Directory *directory = NULL;
 
@@ -148,7 +147,8 @@ static Redoubt__Discard *discard_of(Redoubt__Gaps *gaps, const char *region) {
             return gaps->discards[i];
         }
     }
-    /* A full list must include records of links that were removed, so drop the oldest record. */
+    /* A secret has at most LIMIT_REPLICAS links, so a full list has a record of a removed link.
+     * Make room by dropping the oldest record. */
     if (gaps->n_discards == LIMIT_REPLICAS) {
         redoubt__discard__free_unpacked(gaps->discards[0], NULL);
         gaps->n_discards--;

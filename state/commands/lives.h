@@ -14,21 +14,23 @@
 /* Starts a new incarnation at log entry `index`. */
 void life_begin(struct txn *txn, uint64_t index, const struct core_life *begun);
 
-/* Appends an incarnation and returns it, borrowed. A full list drops its oldest incarnation. */
+/* Appends an incarnation and returns a borrowed pointer to it. Drops the oldest one if full. */
 Redoubt__Life *lives_add(Redoubt__Lives *lives, uint64_t id, uint64_t since);
-/* Returns owned, or NULL if no incarnation has been recorded yet. */
+/* The caller owns the result, which is NULL if no incarnation has been recorded yet. */
 Redoubt__Lives *state_lives(struct txn *txn);
 
-/* Assigns the revision of the secret's next change. If an incarnation has begun since the last
- * change, the skipped revisions are recorded as a gap. */
+/* Raises secret->revision for a new change. The first change in a new incarnation skips a range of
+ * revisions, and that range is stored for the secret. */
 void secret_raise_revision(struct txn *txn, const struct apply_context *context,
                            const char *account, Redoubt__Secret *secret);
 
-/* Raises the directory's revision to at least `revisions`, and records the skipped range. */
+/* Raises directory->revision to at least `revisions`, and records the skipped range. */
 void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions);
 
-/* Records that a user has just forced replication to `region`, which permits overwriting replica
- * changes that this region has lost. Forcing before the loss does not permit that. */
+/* Call this when a user forces replication of the secret to `region`. After this region is restored
+ * from a backup, the replica may hold changes that the primary no longer has. This call allows
+ * replication to overwrite those changes. Changes that a later restore removes from the primary
+ * stay protected in the replica. */
 void secret_discard_lost(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                          const char *region);
 

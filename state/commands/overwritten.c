@@ -101,7 +101,8 @@ static bool refuse_bound(struct txn *txn, const char *account, const Redoubt__Se
     return true;
 }
 
-/* The primary's region must learn that its replica is gone, or the link would stay InSync. */
+/* Promotes the replica *present before it is replaced, because a promotion notifies the primary's
+ * region. Otherwise that region would still show the replica as InSync. */
 static void promote_replica(struct txn *txn, const struct apply_context *context, char *account,
                             Redoubt__Secret **present, Redoubt__Result *result) {
     Redoubt__SecretPromote promote = REDOUBT__SECRET_PROMOTE__INIT;
@@ -148,8 +149,8 @@ static void make_standalone(Redoubt__Secret *secret) {
     secret->deletion_ms = 0;
 }
 
-/* Saves `present` as an overwritten secret, and deletes it. If both secrets have the same ARN,
- * `restored` inherits the `promoted_from` of `present`, and the higher of the two revisions. */
+/* Saves `present` as an overwritten secret, and deletes it. If `restored` has the same ARN, it
+ * takes over present->promoted_from and the higher of the two revisions. */
 static void set_aside(struct txn *txn, const struct apply_context *context, const char *account,
                       Redoubt__Secret *present, Redoubt__Secret *restored) {
     (void)overwritten_keep(txn, context, account, present, context->region, 0);

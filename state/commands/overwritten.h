@@ -15,8 +15,8 @@
 /* Returns true if the account has fewer than LIMIT_OVERWRITTEN overwritten secrets. */
 bool overwritten_has_room(struct txn *txn, const char *account);
 
-/* Copies the secret and its values, which the caller then deletes or replaces. `place` is the
- * secret's index in its command. Returns the bytes of ciphertext that were copied. */
+/* Saves a copy of the secret and its values. The caller then deletes or replaces the original.
+ * `place` is the secret's index in its command. Returns the bytes of ciphertext copied. */
 size_t overwritten_keep(struct txn *txn, const struct apply_context *context, const char *account,
                         const Redoubt__Secret *secret, const char *by_region, size_t place);
 

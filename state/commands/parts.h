@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The lowest region level that replicates in parts. */
+/* The lowest region level at which a secret can be split across batches. */
 enum { LEVEL_OF_PARTS = 7 };
 
 /* Returns true if the replica has not received this version's value yet. */

@@ -29,7 +29,8 @@ static Redoubt__Peer *peer_new(const char *name) {
     return peer;
 }
 
-/* Returns owned. Returns NULL and sets the refusal in `result` if the list of peers is full. */
+/* Returns the peer's stored record or a new one, which the caller owns. If the list of peers is
+ * full, returns NULL and sets the refusal in `result`. */
 static Redoubt__Peer *peer_find_or_new(struct txn *txn, const char *name, Redoubt__Result *result) {
     Redoubt__Peer *peer = state_peer(txn, name);
 
@@ -89,16 +90,16 @@ void peer_set_apply(struct txn *txn, const struct apply_context *context,
 }
 
 /* PEER_REMOVE removes a peer region, even if the configuration lists it. Links and replicas are
- * kept. The links of the secrets in `refs` are queued for sending, so that the shipper marks them
- * as failed at once. Otherwise a link would fail only when its secret next changes. */
+ * kept. The links of the secrets in `refs` are queued for replication, which fails at once because
+ * the peer is gone. Otherwise a link would show as failed only after its secret's next change. */
 
 static bool remove_is_valid(const Redoubt__PeerRemove *remove) {
     return region_name_is_valid(remove->name) && refs_are_valid(remove->refs, remove->n_refs) &&
            time_is_valid(remove->has_now_ms, remove->now_ms);
 }
 
-/* Marks the peer as removed, and drops its addresses. The `isolated` flag is kept. Otherwise a peer
- * that is added back would get access to this region's identities. */
+/* Marks the peer as removed, and drops its addresses. The `isolated` flag is kept, so that removing
+ * an isolated peer and adding it back does not give it access to this region's identities. */
 static bool forget_peer(struct txn *txn, const struct apply_context *context,
                         const Redoubt__PeerRemove *remove, Redoubt__Result *result) {
     AUTO(peer_release) Redoubt__Peer *peer = peer_find_or_new(txn, remove->name, result);

@@ -59,7 +59,7 @@ bool link_take_replica_key(Redoubt__Link *link, const Redoubt__ReplicaKey *repor
     }
     redoubt__replica_key__free_unpacked(link->replica_key, NULL);
     link->replica_key = replica_key_copy(report);
-    CHECK(link->replica_key != NULL); /* an error on one node would make the states diverge */
+    CHECK(link->replica_key != NULL); /* abort: failing on one node only would fork the state */
     return true;
 }
 

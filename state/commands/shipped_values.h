@@ -10,8 +10,8 @@
 
 /* Returns the value of version `id`, borrowed from `values`, or NULL. */
 const Redoubt__NewValue *shipped_value(Redoubt__NewValue *const *values, size_t n, const char *id);
-/* Checks that each value belongs to a listed version of the same kind, and that no version has two
- * values. With two values, the stored digest might not match the stored ciphertext. */
+/* Checks that each value belongs to a version of `secret` with the same kind (string or binary).
+ * Also rejects two values for one version, as the stored digest might then not match the value. */
 bool shipped_values_are_valid(const Redoubt__Secret *secret, Redoubt__NewValue *const *values,
                               size_t n);
 /* Returns the version of `base` that already holds the value of `shipped`, borrowed, or NULL. */
