@@ -82,8 +82,8 @@ static bool compare_entry(void *arg, uint64_t index, const struct log_entry *ent
     return true;
 }
 
-/* Sets *ret if this node's log contains the last entry of the series. By Raft's log matching
- * property, the two logs then agree on all earlier entries too. */
+/* Sets *ret to whether this node's log contains the last entry of `series`. If it does, Raft's log
+ * matching property guarantees that the log and the series agree on all earlier entries. */
 static enum errc follows(struct archive *archive, const char *series, bool *ret, struct err *err) {
     struct core_entry theirs;
     struct comparison comparison = {.theirs = &theirs};
@@ -187,9 +187,9 @@ static uint64_t mono_ms(const struct archive *archive) {
 static const uint64_t burst_ms = (uint64_t)(LIMIT_SEGMENT_BURST - 1) * LIMIT_SEGMENT_MS;
 
 /* Returns whether to append the next entries to the newest segment instead of beginning a new one.
- * A segment grows only when the budget of new segments is used up. It never grows after a root key
- * change: that would encrypt it with the new key, but older backups must be restorable with the old
- * key alone. */
+ * Entries are appended only while the rate limit allows no new segment. They are never appended
+ * after a root key change: the whole segment would be encrypted with the new key, but older backups
+ * must be restorable with the old key alone. */
 static bool should_grow(const struct archive *archive) {
     uint8_t root[KEYRING_ROOT_ID];
 
@@ -212,7 +212,7 @@ static void begin_segment(struct archive *archive) {
     if (archive->paid_until_ms < now_ms) {
         archive->paid_until_ms = now_ms;
     }
-    /* If the budget is already used up, the new segment is not counted against it. */
+    /* A segment that begins while the rate limit is already exceeded is not charged. */
     if (archive->paid_until_ms <= now_ms + burst_ms) {
         archive->paid_until_ms += LIMIT_SEGMENT_MS;
     }
@@ -252,7 +252,7 @@ static enum errc send_segment(struct archive *archive, uint64_t applied, struct 
     }
     code = log_store_read(archive->engine, archive->last + 1, applied, add_entry, archive, err);
     if (code == ERR_RESOURCE_NOT_FOUND && archive->last > archive->sent) {
-        code = OK; /* send the entries that were read before the gap */
+        code = OK; /* send the entries that were read before the first missing one */
     }
     if (archive->segment.failed) {
         code = err_default(err, ERR_NO_MEMORY);

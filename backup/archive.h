@@ -1,9 +1,10 @@
 /* Sends the committed entries of the leader's log to the backup target, which makes point-in-time
  * restores possible. Use from one thread.
  *
- * Each send writes a new segment, within a budget that bounds the number of objects. When the
- * budget is used up, the newest segment grows instead. A name is never written twice within
- * LIMIT_TARGET_REWRITE_MS, because some object stores reorder or refuse such writes. */
+ * Each send normally writes a new log segment. New segments are rate-limited, to bound the number
+ * of objects. When the limit is reached, the newest segment is rewritten with more entries instead.
+ * No object is written twice within LIMIT_TARGET_REWRITE_MS, because some object stores reorder or
+ * refuse such writes. */
 #ifndef BACKUP_ARCHIVE_H
 #define BACKUP_ARCHIVE_H
 
@@ -20,8 +21,8 @@ void archive_free(struct archive *archive);
  * the errors of repository_put. */
 MUSTCHECK enum errc archive_send(struct archive *archive, struct err *err);
 
-/* Returns how long to wait before the next archive_send, until the newest segment may be rewritten.
- * An earlier send still works, but writes a new segment and exceeds the budget. */
+/* Returns how long the caller should wait before the next archive_send, so that the newest segment
+ * may be rewritten. An earlier call works too, but writes a new segment despite the rate limit. */
 uint64_t archive_wait_ms(const struct archive *archive);
 
 /* Finds the series that a restore would replay on top of a backup taken by this node. That is the

@@ -18,7 +18,6 @@ struct run {
     const struct inventory_object *fault; /* the segment that should hold `next`, if known */
 };
 
-/* The result of checking one backup. */
 struct verdict {
     int64_t made_ms;
     int64_t limit_ms; /* from this time on a restore chooses a later backup, or INT64_MAX */
@@ -38,8 +37,8 @@ static bool is_faulty(const struct inventory_object *object) {
     return !object->is_listed || object->state >= OBJECT_DAMAGED;
 }
 
-/* Returns whether this object makes a restore fail at once. A restore tries to work around a
- * missing or damaged object, but not one that is OBJECT_LOCKED or OBJECT_UNREADABLE. */
+/* Returns whether `object` makes a restore fail at once. A restore tries to work around a missing
+ * or damaged object, but gives up at one that is OBJECT_LOCKED or OBJECT_UNREADABLE. */
 static bool ends_restore(const struct inventory_object *object) {
     return object != NULL && object->is_listed && object->state > OBJECT_DAMAGED;
 }
@@ -116,8 +115,8 @@ static void describe_cut(const struct run *run, const char *series, char out[COV
     }
 }
 
-/* Returns whether the backup at position `at` belongs to `series`, and `run` reaches its log
- * index. */
+/* Returns whether the backup at position `at` belongs to `series`, and the log entries in `run`
+ * extend at least to the index at which that backup was taken. */
 static bool leads_to(const struct judge *judge, const struct run *run, const char *series,
                      size_t at) {
     return at < judge->survey->names.n && series[0] != '\0' &&
@@ -138,7 +137,8 @@ static void judge_backup(struct judge *judge, size_t at) {
     if (series[0] == '\0') {
         return;
     }
-    /* Reuse the previous backup's run if it covers this backup too, which is the usual case. */
+    /* Usually the gapless range of the log that was found for the previous backup covers this
+     * backup too, and need not be computed again. */
     if (at > 0 && strcmp(surveyed_series(backup - 1), series) == 0 &&
         verdict[-1].run.from <= backup->manifest->index + 1 &&
         verdict[-1].run.next > backup->manifest->index + 1) {
@@ -177,8 +177,9 @@ static int64_t find_end(const struct judge *judge, size_t at, size_t base) {
     const struct run *run = &judge->verdicts[base].run;
     const char *series = surveyed_series(&judge->survey->backups[base]);
 
-    /* In both cases, a restore succeeds only if the run has an entry dated after the requested
-     * time, because only then does the replay stop before the end of the run. */
+    /* If the log ends in a segment that aborts a restore, or the manifest at `at` is unreadable, a
+     * restore succeeds only if the replay stops before the end of `run`. The requested time must
+     * therefore be earlier than the date of the last entry in `run`. */
     if (ends_restore(run->fault) || judge->survey->backups[at].manifest == NULL) {
         return run->last_ms - 1;
     }
@@ -258,7 +259,8 @@ static struct finding *add_finding(struct judge *judge, const char *object, enum
     return finding;
 }
 
-/* An object under an unavailable root key is a fault only if the newest backup needs the object. */
+/* Adds a finding if `object` is faulty. An object that needs an unavailable root key or a newer
+ * release is reported only if the newest backup depends on it (`is_current`). */
 static void report_object(struct judge *judge, const struct inventory_object *object,
                           enum finding_kind kind, bool is_current) {
     struct finding *finding = NULL;
@@ -289,9 +291,9 @@ static void report_log(struct judge *judge, size_t at, bool is_current) {
     }
 }
 
-/* Reports a fault if no sealed copy of the backup's root key is intact. The target has one copy for
- * each recovery key that was in use. Only the newest backup must have a copy at all, because older
- * backups may predate the first recovery key. */
+/* Reports a fault if the target has no intact sealed copy of the backup's root key. There is one
+ * copy for each recovery key that was in use. Having no copy at all is a fault only for the newest
+ * backup, because older backups may predate the first recovery key. */
 static void report_keys(struct judge *judge, size_t at, bool is_current) {
     const char *prefix = judge->survey->backups[at].keys;
     const struct inventory_object *key = NULL, *faulty = NULL;

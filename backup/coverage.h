@@ -15,14 +15,16 @@ enum { COVERAGE_TEXT = 256 };
 struct coverage_span {
     int64_t from_ms, to_ms; /* both inclusive */
     size_t n;               /* number of backups taken in the span */
-    /* "" if the backups have no log. Only the exact times of these backups can be restored. */
+    /* The log series of the span's backups. If it is "", the backups have no log, and only the
+     * exact times at which they were taken can be restored. */
     char series[NUMBERED_NAME];
     char why[COVERAGE_TEXT]; /* why the span cannot be restored, or "" */
 };
 
 enum finding_kind { FINDING_BACKUP, FINDING_LOG, FINDING_KEY };
 
-/* An object that is missing or damaged. A gap in the log and a layer each count once. */
+/* Describes an object that is missing or damaged. A gap in the log yields a single finding, and so
+ * does a backup layer with several bad pages. */
 struct finding {
     char object[INVENTORY_NAME];
     char text[COVERAGE_TEXT];

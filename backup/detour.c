@@ -13,8 +13,9 @@ struct way {
     const struct rebuild_options *options;
     struct name_list backups;
     size_t damaged; /* position of the damaged backup in `backups` */
-    /* The rebuilt state must reach `index`, the damaged backup's applied index. If that backup's
-     * manifest is unreadable, `index` is 0 and the state must come from `series` instead. */
+    /* A state rebuilt from an earlier backup must reach `index`, the damaged backup's applied
+     * index. If the damaged backup's manifest is unreadable, `index` is 0, and the earlier backup
+     * must belong to `series` instead. */
     uint64_t index;
     char series[NUMBERED_NAME];
 };

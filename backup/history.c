@@ -77,8 +77,8 @@ static void extend(struct history *history, int64_t date_ms, uint64_t term) {
     history->term = term > history->term ? term : history->term;
 }
 
-/* Raises the history's `last_ms` and `term` to those at the end of `series`. A few entries have no
- * date, so the search may have to go back from the last entry. */
+/* Updates `history->last_ms` and `history->term` from the last entry of `series`, if its values are
+ * higher. If that entry has no date, the nearest earlier entry with a date is used. */
 static enum errc find_end(struct repository *repository, const char *series,
                           struct history *history, struct err *err) {
     struct last last = {.date_ms = 0};

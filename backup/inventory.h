@@ -33,7 +33,7 @@ struct inventory_object {
     bool is_fresh;  /* the last survey read the object */
     bool is_tail;   /* the segment is among the last few of the newest backup's series */
     uint64_t first; /* the index of a segment's first entry */
-    uint64_t until; /* a listed segment's `needed_until` (series.h) */
+    uint64_t until; /* for a segment in the listing: `needed_until` of struct series_segment */
 };
 
 /* Initialize with zeros. */
@@ -69,7 +69,6 @@ struct inventory_object *inventory_next(const struct inventory *inventory, const
  * decrypted is ignored. */
 MUSTCHECK enum errc inventory_load(struct inventory *inventory, struct repository *repository,
                                    struct err *err);
-/* Returns the errors of repository_put. */
 MUSTCHECK enum errc inventory_save(struct inventory *inventory, struct repository *repository,
                                    struct err *err);
 

@@ -23,8 +23,8 @@ struct rebuild_options {
     const char *region;
     const char *path; /* the folder for the new store, which must not exist yet */
     int64_t at_ms;    /* the point in time to restore, or REBUILD_LATEST */
-    /* The backup to load, and the last log entry to apply. If they are NULL and 0, `at_ms`
-     * determines both. */
+    /* `backup` names the backup to load, and `until_index` is the last log entry to apply. Pass
+     * NULL and 0 to derive both from `at_ms`. */
     const char *backup;
     uint64_t until_index;
     const atomic_bool *is_cancelled;   /* may be NULL */
@@ -37,8 +37,8 @@ struct rebuilt {
     int64_t backup_ms;
     uint64_t index, term; /* the last applied entry */
     int64_t moment_ms;    /* date of the last applied change, or else of the backup */
-    /* True if the log continues after the requested time, so the state is exact. Otherwise this is
-     * the latest known state before that time. */
+    /* True if the log continues after the requested time, which proves that no change is missing.
+     * Otherwise the rebuilt state is only the latest known state before that time. */
     bool is_exact;
 };
 

@@ -95,9 +95,10 @@ static bool is_renewal_due(const struct recovery *recovery) {
            world_mono_ms(repository_world(recovery->repository)) >= recovery->renew_ms;
 }
 
-/* Writes the sealed root keys that the target lacks. Existing ones are overwritten too, because
- * damage to them cannot be detected without the private key. That is left to a call at least
- * LIMIT_TARGET_REWRITE_MS later, since another node may have just written the object. */
+/* Writes the sealed root keys that the target lacks. Keys that are already in the target may be
+ * damaged, which only the private recovery key could reveal, so they are overwritten too. The
+ * overwriting is deferred to a call at least LIMIT_TARGET_REWRITE_MS later, because another node
+ * may have just written the same object. */
 static enum errc keep_all(struct recovery *recovery, const struct recovery_key *key,
                           struct err *err) {
     struct root_ask ask = {.kind = ROOT_RECOVERY, .recovery_key = key};
@@ -265,8 +266,8 @@ enum errc recovery_read(struct repository *repository, const struct recovery_key
     } else if (code == OK && ret->n == 0) {
         code = err_set(err, ERR_RESOURCE_NOT_FOUND,
                        search.others > 0
-                           ? "wrong recovery key: the target holds the root keys of "
-                             "region %s only for another recovery key"
+                           ? "wrong recovery key: the root keys of region %s in the target "
+                             "are sealed to another recovery key"
                            : "the target holds no root keys of region %s, because [backup] "
                              "recovery_key was not set when the backups were taken",
                        repository_region(repository));

@@ -35,9 +35,10 @@ struct recovery {
      * target, or 0 if it found none. */
     uint64_t renew_ms;
 };
-/* Ensures that all of this node's root keys are in the target. Once they are, the call is cheap
- * enough to make before every send. Otherwise it waits for the root key manager and the target.
- * Returns ERR_SEALED, ERR_UNAVAILABLE, or ERR_CRYPTO or ERR_IO if the recovery key is unusable. */
+/* Ensures that all of this node's root keys are in the target. If they already are, the call is
+ * cheap enough to make before every upload of the log. Otherwise it blocks on the root key manager
+ * and the target. Returns ERR_CRYPTO or ERR_IO if the recovery key is unusable. May also return
+ * ERR_SEALED or ERR_UNAVAILABLE. */
 MUSTCHECK enum errc recovery_keep(struct recovery *recovery, struct err *err);
 
 /* Returns whether recovery_keep has put all root keys of the keyring into the target. */
@@ -45,8 +46,9 @@ MUSTCHECK bool recovery_is_kept(const struct recovery *recovery, struct keyring 
 
 /* Returns whether a name in KEYS_FOLDER has the form that sealed root keys use. */
 MUSTCHECK bool recovery_is_key_name(const char *name);
-/* Checks a sealed root key as far as that is possible without the private key: its header, its
- * size, and its digest if `written` has one. `written` may be NULL, and `size` 0 if not known. */
+/* Checks a sealed root key as far as possible without the private key. The header must be valid. If
+ * `written` (which may be NULL) records a digest for the object, the digest must match. Otherwise
+ * the length must equal `size`, unless `size` is 0. */
 MUSTCHECK bool recovery_looks_intact(const struct recovery_written *written, const char *object,
                                      const struct buf *content, uint64_t size);
 

@@ -120,9 +120,9 @@ enum { JUMP_MS = 60 * 1000 }; /* a larger step between dates may be a clock jump
 struct return_of_clock {
     int64_t at_ms;
     int64_t last_ms; /* the date of the last entry that was scanned; 0: there was none */
-    /* The scan ends when this time is used up. It starts as `at_ms` minus the date of the last
-     * applied entry: once that much time has elapsed, even a corrected clock is past `at_ms`.
-     * Elapsed time is estimated from the dates of consecutive entries. */
+    /* Bounds the scan for an entry dated at or before `at_ms`. The initial value is `at_ms` minus
+     * the date of the last applied entry. The time between consecutive entries is subtracted from
+     * it. Once it is used up, the true time has passed `at_ms`, and the scan ends. */
     int64_t left_ms;
     uint64_t index; /* the first scanned entry that is dated at or before `at_ms`, or 0 */
 };
@@ -143,7 +143,7 @@ static size_t find_return(void *arg, const struct series_part *part) {
             found->index = part->first + i;
             return i;
         }
-        if (found->last_ms != 0) { /* a step beyond JUMP_MS may be a jump, not elapsed time */
+        if (found->last_ms != 0) { /* cap the step: a large one may be a clock jump */
             found->left_ms -= step_ms > JUMP_MS ? JUMP_MS : step_ms < -JUMP_MS ? 0 : step_ms;
         }
         if (found->left_ms < -JUMP_MS) {

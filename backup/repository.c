@@ -340,7 +340,7 @@ enum errc repository_remove(struct repository *repository, const char *name, str
 }
 
 struct listing {
-    size_t room; /* the space for a name after the folder's name */
+    size_t room; /* bytes left for a name in a buffer that also holds the folder's name */
     target_list_fn *each;
     void *arg;
 };

@@ -48,7 +48,7 @@ MUSTCHECK enum errc repository_get(struct repository *repository, const char *na
 MUSTCHECK enum errc repository_send(struct repository *repository, const char *name,
                                     const struct buf *plain, struct err *err);
 MUSTCHECK enum errc repository_end_sending(struct repository *repository, struct err *err);
-/* Prefetches an object that repository_get will soon read into a buffer with this cap.
+/* Prefetches an object that repository_get will soon read into a buffer of at most `cap` bytes.
  * repository_expect_nothing discards all prefetched objects. */
 void repository_expect(struct repository *repository, const char *name, size_t cap);
 void repository_expect_nothing(struct repository *repository);
@@ -76,7 +76,7 @@ MUSTCHECK bool repository_root_in_force(struct repository *repository,
 /* Returns whether a root key other than `before` now encrypts new objects. */
 MUSTCHECK bool repository_root_has_changed(struct repository *repository,
                                            const uint8_t before[KEYRING_ROOT_ID]);
-/* Sets *ret if the object is encrypted with the current root key. */
+/* Sets *ret to whether the object is encrypted with the current root key. */
 MUSTCHECK enum errc repository_is_current(struct repository *repository, const char *name,
                                           bool *ret, struct err *err);
 

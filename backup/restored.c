@@ -27,8 +27,8 @@ static enum errc read_since(struct restored *restored, struct repository *reposi
     return OK;
 }
 
-/* The log ended before the requested time. If the next backup has a different state, the changes in
- * between are missing from the log. */
+/* Called when the log ends before the requested time. Sets `gap_ms` to the next backup's date if
+ * that backup was not taken at the last replayed entry, which means that entries are missing. */
 static void find_gap(struct restored *restored, struct repository *repository,
                      const struct name_list *backups) {
     Redoubt__Backup *next = NULL;

@@ -34,8 +34,8 @@ static void needs_fini(struct needs *needs) {
 /* Returns the position of the oldest backup to keep. That is the newest backup from before the
  * retention window, because restores to the start of the window need it.
  *
- * The search stops at the first backup inside the window. If a backup after that one has an older
- * date, a slow clock dated it. Backups dated in the future do not stop the search. */
+ * The search stops at the first backup inside the window, so that a later backup that was dated by
+ * a slow clock cannot expire the backups before it. Backups dated in the future are skipped. */
 static size_t find_first(const struct name_list *backups, int64_t keep_from_ms, int64_t now_ms) {
     size_t first = 0;
 
@@ -170,9 +170,9 @@ static enum errc remove_layers(struct needs *needs, struct err *err) {
     return code;
 }
 
-/* Returns the first entry of `series` that a kept backup needs, or UINT64_MAX if no kept backup
- * belongs to the series. If the oldest kept backup belongs to another series, its replay may
- * continue into this series, so all entries are needed and the result is 0. */
+/* Returns the index of the first entry of `series` that a kept backup needs, or UINT64_MAX if no
+ * kept backup belongs to `series`. Returns 0, meaning all entries, if `series` has a kept backup
+ * but not the oldest one: a replay from an older backup may continue into `series` at any entry. */
 static uint64_t needed_from(const struct needs *needs, const char *series) {
     uint64_t from = UINT64_MAX;
 
@@ -200,17 +200,17 @@ static bool find_root(void *arg, const struct series_segment *segment) {
     struct err ignored;
 
     if (repository_root(search->repository, segment->name, root, &ignored) != OK) {
-        return false; /* this segment may use the root key, so delete nothing */
+        return false; /* the segment might use the backup's root key, so delete nothing */
     }
     search->first = memcmp(root, search->root, sizeof(root)) == 0 ? segment->first : 0;
     return search->first == 0;
 }
 
 /* Trims the log when the oldest kept backup is encrypted with a root key that is no longer
- * available. The backup's log index cannot be read, but the id of its key can. All segments before
- * the first segment with that key are older than the backup, and are deleted. Without this rule, a
- * region that changes its root key more often than its backups expire would keep its log for
- * ever. */
+ * available. The backup's log index cannot be read then, but the id of its root key can. The
+ * segments before the first one that uses this key must be older than the backup, and are deleted.
+ * Otherwise a region that changes its root key more often than its backups expire would keep its
+ * log forever. */
 static enum errc trim_before_root(struct needs *needs, const struct name_list *series,
                                   struct err *err) {
     const char *backup = needs->backups.names[needs->first];

@@ -173,7 +173,7 @@ struct row_merge *row_merge_new(struct repository *repository, Redoubt__BackupLa
         reader->layer = layers[i]->id;
         reader->pages = kind == ROW_RECORDS ? layers[i]->row_pages : layers[i]->digest_pages;
         buf_init(&reader->page, LIMIT_BACKUP_OBJECT);
-        reader->row.key = reader->key.data; /* the empty key sorts before the first row */
+        reader->row.key = reader->key.data; /* begin at the empty key, which precedes all rows */
     }
     return merge;
 }

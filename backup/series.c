@@ -203,9 +203,10 @@ static size_t count_begun(const struct segments *segments, uint64_t next) {
 
 /* Returns an unread segment that may hold the entry `next`, or NULL.
  *
- * If two leaders briefly wrote at the same time, the last segment of one may hold entries that the
- * other never sent. The search therefore uses `until` rather than `needed_until`. If no segment
- * begins after `next`, only the last LOOK_BACK segments are searched. */
+ * If two leaders briefly wrote at the same time, one leader's last segment may hold entries that
+ * the other leader never sent. A segment is therefore a candidate until its own writer's next
+ * segment begins (`until`), even if another writer's segment begins earlier. If no segment begins
+ * after `next`, only the last LOOK_BACK segments are searched. */
 static struct segment *find_segment(const struct segments *segments, uint64_t next) {
     const size_t begun = count_begun(segments, next);
     const size_t oldest = begun == segments->n && begun > LOOK_BACK ? begun - LOOK_BACK : 0;

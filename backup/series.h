@@ -15,15 +15,15 @@
 
 void segment_object(char out[TARGET_NAME], const char *series, uint64_t first, uint32_t writer);
 void segment_begin(struct buf *segment, uint64_t first);
-/* The caller checks segment->failed afterwards. `date_ms` comes from entry_date_ms. */
+/* Sets segment->failed if the entry cannot be appended. `date_ms` comes from entry_date_ms. */
 void segment_append(struct buf *segment, const struct core_entry *entry, int64_t date_ms);
 
-/* Finds the index after the last entry of a segment's content, and the date of its last dated entry
- * (0: none). False: the content does not follow the format. */
+/* Parses a segment's content. *ret_end is the index after the last entry. *ret_last_ms is the date
+ * of the last entry that has one, or 0. Returns false if the content is malformed. */
 MUSTCHECK bool segment_extent(const struct buf *segment, uint64_t *ret_end, int64_t *ret_last_ms);
 
-/* A part holds consecutive entries from the index `first` on. The callback borrows the part and
- * returns how many entries it consumed. Consuming fewer than `n` ends the reading. */
+/* A batch of consecutive entries, starting at index `first`. A series_fn borrows the batch and
+ * returns how many entries it consumed. Returning fewer than `n` stops series_read. */
 struct series_part {
     uint64_t first;
     const struct core_entry *entries;
@@ -41,9 +41,9 @@ MUSTCHECK enum errc series_read(struct repository *repository, const char *serie
 struct series_segment {
     const char *name; /* the object name; borrowed */
     uint64_t first;
-    /* The segment is needed for the entries [first, needed_until). This is the first index of the
-     * same writer's next segment. If that writer wrote no more, it is the first index of the next
-     * segment of any writer, or UINT64_MAX if there is none. */
+    /* A restore needs this segment for the entries [first, needed_until). `needed_until` is the
+     * first index of the same writer's next segment. If the writer has no later segment, it is the
+     * first index of any other writer's next segment, or UINT64_MAX if there is none. */
     uint64_t needed_until;
 };
 /* Borrows the segment. Returns false to stop. */

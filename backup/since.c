@@ -43,7 +43,8 @@ static int by_name(const void *left, const void *right) {
     return order != 0 ? order : (a->place > b->place) - (a->place < b->place);
 }
 
-/* Keeps only the last note of each name, and carries `is_new` over from the earlier notes. */
+/* Keeps only the last recorded change of each item. `is_new` remains set if any of the item's
+ * changes had it set. */
 static void condense(struct reading *reading) {
     size_t kept = 0;
 
@@ -252,8 +253,8 @@ static bool take_first(void *arg, const char *name) {
     return false;
 }
 
-/* Reads the rest of the restored series, and then all later series. A later series begins after a
- * gap or after an earlier restore. */
+/* Reads the rest of the log series that was restored, and then all later series. Later series exist
+ * if the log had a gap, or if the region was restored before. */
 static enum errc read_log(const struct since_options *options, struct reading *reading,
                           struct err *err) {
     struct repository *repository = options->repository;
@@ -284,7 +285,8 @@ static enum errc read_log(const struct since_options *options, struct reading *r
 
 /* --- comparing with the restored state --- */
 
-/* Returns SINCE_KINDS if the change need not be reported. */
+/* Classifies a change that the restore undoes. Returns SINCE_KINDS, which is not a valid kind, if
+ * the change need not be reported. */
 static enum since_kind judge_entry(const struct view *view, const struct note *note) {
     const enum directory_kind kind = directory_kind_of(note->name);
     Redoubt__DirectoryEntry *entry = NULL;

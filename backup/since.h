@@ -22,7 +22,9 @@ enum since_kind {
 
 struct since_item {
     enum since_kind kind;
-    char *name; /* a name of storage/directory.h, "kms-key/ACCOUNT/ID" or "secret/ACCOUNT/NAME" */
+    /* A directory entry's name (storage/directory.h), "kms-key/ACCOUNT/ID" or
+     * "secret/ACCOUNT/NAME". */
+    char *name;
 };
 
 struct since {
@@ -36,7 +38,8 @@ struct since_options {
     struct engine *engine;         /* holds the restored state */
     const char *series;            /* the series of the restored state */
     uint64_t index;                /* the last applied entry of the restored state */
-    int64_t moment_ms;             /* earlier entries of later series are ignored */
+    /* in series newer than `series`, only entries dated after this time are examined */
+    int64_t moment_ms;
 };
 
 /* Call since_free on *ret, even after an error. If a part of the log is unreadable, *ret still

@@ -46,7 +46,8 @@ static size_t compare(void *arg, const struct series_part *part) {
     return 0;
 }
 
-/* Sets `junction->has_more` if `series` contains the junction's entry and continues after it.
+/* Sets `junction->has_more` if `series` has the expected entry at `junction->index`, and further
+ * entries after it.
  *
  * If the entry matches but the next segment is damaged, `has_more` is set too. The replay then
  * switches to this series and fails on the damage, instead of silently ending early. */
@@ -57,7 +58,8 @@ static enum errc look_at(struct repository *repository, const char *series, bool
 
     junction->is_same = junction->has_more = false;
     code = series_read(repository, series, junction->index, compare, junction, &next, err);
-    /* In an older series, treat ERR_LEVEL as a damaged header, not as a newer release. */
+    /* A newer release is not expected to have written a series that is older than the one being
+     * replayed, so ERR_LEVEL in such a series is treated as a damaged header. */
     if (object_is_damaged(code) || (is_older && object_is_unreadable(code))) {
         junction->has_more = junction->is_same;
         return OK;

@@ -11,7 +11,7 @@
 enum {
     NAMES_PER_REQUEST = 1000, /* the page size of a listing in S3 */
     AHEAD = 3,                /* number of objects to prefetch */
-    TAIL = 4,                 /* while leaders overlap, any of the last segments may grow */
+    TAIL = 4,                 /* this many of the newest segments may grow if two leaders overlap */
     SETTLE_MS = 2 * LIMIT_SEGMENT_MS,
     CLOCK_SLACK_MS = 60 * 60 * 1000,
     /* Recent and faulty objects are read this many times as often as other objects. */
@@ -101,9 +101,9 @@ static enum errc read_manifest(struct pass *pass, size_t at, struct err *err) {
                : OK;
 }
 
-/* Keeps the backups that were lost from the target in the inventory, so that they are reported. A
- * backup that has disappeared counts as expired, not lost, if a later backup is already older than
- * the retention window. */
+/* Keeps a manifest in the inventory after it has disappeared from the target, so that the loss is
+ * reported. The manifest is not kept if retention may have deleted it, which is the case if a later
+ * backup is already older than the retention window. */
 static void keep_lost_manifests(struct pass *pass) {
     const struct survey_options *options = pass->options;
     const struct name_list *names = &pass->survey->names;
@@ -345,8 +345,8 @@ static enum errc read_object(struct pass *pass, struct inventory_object *object,
                          : repository_get(repository, object->name, &pass->content, err);
 
     if (code == ERR_IO || code == ERR_ACCESS_DENIED) {
-        /* The error may affect the whole target. Blame this object only if the backups can still be
-         * listed, and the oldest is still there. */
+        /* The error may affect the whole target rather than this object. Mark the object as
+         * unreadable only if the backups can still be listed and the oldest backup still exists. */
         bool is_outdated = true;
         struct err ignored;
         if (survey_is_outdated(repository, pass->survey, &is_outdated, &ignored) != OK ||
@@ -397,8 +397,8 @@ static uint64_t rank_of(const struct pass *pass, const struct inventory_object *
                                                     : 1);
 }
 
-/* Reads either the objects for which is_required holds or all others, until the budget for that
- * group is used up. */
+/* If `required` is true, reads the objects that is_required selects. Otherwise reads the remaining
+ * objects again to detect new damage. Each of the two groups has its own read budget. */
 static enum errc read_objects(struct pass *pass, bool required, struct err *err) {
     const struct read_budget *budget = required ? &pass->options->required : &pass->options->scrub;
     struct candidate *queue = calloc(pass->inventory->n + 1, sizeof(*queue));

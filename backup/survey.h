@@ -31,13 +31,14 @@ struct survey_options {
     /* If not NULL, a series to which the caller has sent all entries up to `sent`. */
     const char *series;
     uint64_t sent;
-    const char *current;             /* the backup that counts as the newest; NULL: the last */
+    const char *current;             /* the backup to treat as newest; NULL: the last listed */
     const atomic_bool *is_cancelled; /* may be NULL */
 };
 
 struct surveyed_backup {
     Redoubt__Backup *manifest; /* owned; NULL if the manifest is unreadable */
-    enum errc code;            /* the error of reading the manifest; `why` is its owned message */
+    /* the result of reading the manifest; `why` holds the error message and is owned */
+    enum errc code;
     char *why;
     char keys[INVENTORY_NAME]; /* name prefix of the backup's sealed root keys, or "" */
 };
@@ -51,15 +52,17 @@ struct survey {
     uint64_t backlog;                /* objects that must be read, but exceeded the budget */
     uint64_t unread;                 /* listed objects whose content is not known */
     uint64_t segments;               /* segments that a restore of the latest state reads */
-    int64_t oldest_read_ms;          /* oldest `read_ms` of the intact objects not read now, or 0 */
+    /* the earliest `read_ms` among the intact objects that this survey did not read, or 0 */
+    int64_t oldest_read_ms;
 };
 
 /* Call survey_fini on *ret, even after an error. A missing or damaged object is not an error. */
 MUSTCHECK enum errc survey_run(const struct survey_options *options, struct survey *ret,
                                struct err *err);
 void survey_fini(struct survey *survey);
-/* Sets *ret if the oldest backup in the target has changed since the survey. Objects that the
- * survey found missing may then have been deleted by retention, or the whole target may be gone. */
+/* Sets *ret to whether the target's oldest backup differs from the oldest one in `survey`. If it
+ * does, retention may have deleted the objects that the survey found missing, or the whole target
+ * may be gone. */
 MUSTCHECK enum errc survey_is_outdated(struct repository *repository, const struct survey *survey,
                                        bool *ret, struct err *err);
 

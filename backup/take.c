@@ -48,8 +48,8 @@ static enum errc check_layers(struct take *take, bool *ret_is_whole, struct err 
     return code;
 }
 
-/* An incremental backup is worthwhile only while the changes are small, because a restore reads all
- * layers. */
+/* Returns whether to build an incremental backup on `last`. A restore reads all layers, so this is
+ * worthwhile only while the incremental layers are few and small. */
 static bool is_worth_it(const Redoubt__Backup *last) {
     uint64_t changed = 0;
 

@@ -28,8 +28,8 @@ struct proof {
     /* Counts the values that cannot be decrypted because their KMS key is disabled or deleted. */
     uint64_t closed;
     int64_t moment_ms; /* date of the last change that the log replay restored */
-    /* True if the previous backup and the log lead to the same state. False if the series has no
-     * previous backup whose root key is available. */
+    /* True if replaying the log on the previous backup gave this backup's state. False if that
+     * check was skipped, because the series has no previous backup with an available root key. */
     bool is_log_proven;
 };
 

@@ -37,7 +37,8 @@ enum errc directory_secret_seal(struct keyring *keyring, unsigned level,
                : ERR_MALFORMED;
 }
 
-/* Sets *ret_is_owned if the ciphertext is bound to the key's owner. */
+/* Decrypts the entry's secret, trying both forms of the associated data. Sets *ret_is_owned to
+ * whether the form that includes the access key's owner was the one that worked. */
 static enum errc open_either(struct keyring *keyring, const Redoubt__DirectoryEntry *entry,
                              struct secret *ret, bool *ret_is_owned) {
     struct directory_secret secret;

@@ -17,12 +17,13 @@ enum { LEVEL_OF_OWNED_KEYS = 8 };
 MUSTCHECK enum errc directory_secret_seal(struct keyring *keyring, unsigned level,
                                           const Redoubt__DirectoryEntry *entry,
                                           const struct secret *value, struct buf *out);
-/* The entry must be of a kind that has a secret. Returns owned in *ret (secret_fini). ERR_CRYPTO if
- * the ciphertext does not belong to this entry, or the keyring lacks its root key. */
+/* Decrypts the entry's secret. The entry's kind must have one. Release *ret with secret_fini.
+ * Returns ERR_CRYPTO if the ciphertext belongs to another entry or its root key is unavailable. */
 MUSTCHECK enum errc directory_secret_open(struct keyring *keyring,
                                           const Redoubt__DirectoryEntry *entry, struct secret *ret);
-/* Appends the entry's secret, encrypted under the current root key and in the form of `level`.
- * Appends nothing if the secret is stored that way already, or if the entry has no secret. */
+/* Encrypts the entry's secret again, with the current root key and the associated data that `level`
+ * requires, and appends it to `out`. Appends nothing if the secret is stored that way already, or
+ * if the entry has no secret. */
 MUSTCHECK enum errc directory_secret_renew(struct keyring *keyring, unsigned level,
                                            const Redoubt__DirectoryEntry *entry, struct buf *out);
 

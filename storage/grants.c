@@ -87,7 +87,6 @@ bool grant_has_operation(const Redoubt__Grant *grant, const char *name) {
     return false;
 }
 
-/* Appends to the key. Returns false if the key would be too long to be stored. */
 static bool add(struct key *key, const void *data, size_t len) {
     if (len > KEY_MAX - key->len) {
         return false;
@@ -97,8 +96,8 @@ static bool add(struct key *key, const void *data, size_t len) {
     return true;
 }
 
-/* Builds the store key of a grant, or a prefix of it: the store key of the KMS key, but in
- * KEY_SPACE_GRANT, followed by a zero byte and `begin`. */
+/* Builds the database key of a grant, or a prefix of that key. The layout is KEY_SPACE_GRANT,
+ * `account`, `key_id`, a zero byte, and `begin`, which is a grant id or a prefix of one. */
 static bool key_grants(struct key *out, const char *account, const char *key_id,
                        const char *begin) {
     if (!key_kms(out, account, key_id)) {

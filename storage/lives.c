@@ -105,7 +105,8 @@ static Redoubt__Life *life_new(uint64_t id, uint64_t since) {
     return life;
 }
 
-/* Copies the incarnations into the header. If none is recorded, adds a single one with id 0. */
+/* Copies the region's incarnations from `lives` into the message header `standing`. If none is
+ * recorded, adds a single incarnation with id 0. */
 static bool tell_lives(Redoubt__Standing *standing, const Redoubt__Lives *lives) {
     size_t n = lives == NULL ? 0 : lives->n_items;
 

@@ -16,15 +16,15 @@
 /* The first region level that records incarnations. */
 enum { LEVEL_OF_LIVES = 7 };
 
-/* A region remembers this many incarnations. If a peer knows none of them, all replication links
- * between the two regions are compared. */
+/* A region remembers this many of its incarnations. If a peer region knows none of them, the two
+ * regions compare every secret that they replicate to each other. */
 enum { LIVES_MAX = 16 };
 
-/* Each remembered incarnation can add one gap to a secret's revisions (see view_gaps). */
+/* A secret may skip a range of revision numbers in each remembered incarnation (view_gaps). */
 enum { GAPS_MAX = LIVES_MAX };
 
-/* The caller owns *ret. It is NULL if the region is in its first incarnation (view_lives), or has
- * never been in contact with `region` (view_contact). */
+/* The caller owns *ret. view_lives sets it to NULL if this region is in its first incarnation.
+ * view_contact sets it to NULL if this region has never been in contact with `region`. */
 MUSTCHECK enum errc view_lives(const struct view *view, Redoubt__Lives **ret);
 MUSTCHECK enum errc view_contact(const struct view *view, const char *region,
                                  Redoubt__Contact **ret);
@@ -38,14 +38,14 @@ bool gaps_have(Redoubt__Gap *const *gaps, size_t n, uint64_t revision);
 
 /* Returns the id of the current incarnation, or 0 if `lives` is NULL. Pure. */
 uint64_t lives_present(const Redoubt__Lives *lives);
-/* Returns whether the log position `moment` is part of the history that `lives` describes, and so
- * was not lost by going back in time. Any position in the current incarnation counts, even one that
- * has not been reached yet. Pure. */
+/* Returns whether the log position `moment` is part of the history that `lives` describes, rather
+ * than having been discarded by a rollback such as a restore. Returns true for every position in
+ * the current incarnation, even one that has not been reached yet. Pure. */
 bool lives_have(Redoubt__Life *const *lives, size_t n, const Redoubt__Moment *moment);
 
-/* Sets *ret if the replication links to `region` are confirmed, which means that they are known to
- * match the replicas in that region. After either region may have gone back in time, *ret is false
- * until the two regions have compared their states. */
+/* Sets *ret to whether this region's replication links to `region` are known to match the replicas
+ * in `region`. After a possible rollback of either region, such as a restore, *ret is false until
+ * the two regions have compared their states. */
 MUSTCHECK enum errc view_is_confirmed(const struct view *view, const char *region, bool *ret);
 
 /* Returns the status to report for a link. The status is never InSync while the link's region is

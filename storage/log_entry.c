@@ -3,7 +3,7 @@
 #include "base/bytes.h"
 
 bool core_entry_life(const struct core_entry *entry, struct core_life *ret) {
-    /* A barrier from a former release consists of eight zero bytes. */
+    /* The length check also rejects the barriers of former releases, which are eight zero bytes. */
     if (entry->type != CORE_BARRIER || entry->len != CORE_BARRIER_SIZE ||
         get_le64(entry->data) == 0) {
         return false;

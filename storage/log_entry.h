@@ -23,8 +23,9 @@ struct core_bytes {
 };
 
 /* The first entry of each term is a barrier, which may start a new incarnation of the state. A
- * leader starts one if it has not been a follower of a running group since its process started. Its
- * state may then come from a backup, and be older than a state that the group once had. */
+ * leader starts an incarnation unless it has been a follower in a running Raft group since its
+ * process started. Without that evidence, its state may come from a backup, and be older than a
+ * state that the group once had. */
 struct core_life {
     uint64_t id;      /* random, never 0 */
     int64_t began_ms; /* by the leader's wall clock */

@@ -46,7 +46,8 @@ static bool take_field(struct packed *packed, uint64_t *ret_number, struct packe
     return true;
 }
 
-/* A malformed version is kept, so that protobuf-c reports the error. */
+/* Returns whether the packed version has no staging label. Returns false for a malformed version,
+ * so that the caller keeps the version and protobuf-c reports the error. */
 static bool lacks_label(struct packed version) {
     struct packed inside;
     uint64_t number;

@@ -114,7 +114,6 @@ static enum errc open_table(struct state_loader *loader, struct err *err) {
     return rocks_result(message, "cannot write the state", err);
 }
 
-/* Syncs the SST file and moves it into the store. */
 static enum errc end_table(struct state_loader *loader, struct err *err) {
     rocksdb_ingestexternalfileoptions_t *options;
     const char *const tables[] = {loader->table};

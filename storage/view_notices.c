@@ -20,7 +20,7 @@ static bool may_have_key(const struct view *view, const struct key *prefix) {
     it =
         rocksdb_create_iterator_cf(view->engine->db, options, view->engine->families[FAMILY_STATE]);
     rocksdb_iter_seek(it, (const char *)prefix->data, prefix->len);
-    rocksdb_iter_get_error(it, &message); /* reaching the step limit is an error too */
+    rocksdb_iter_get_error(it, &message); /* exceeding LIMIT_NOTICE_STEPS also sets `message` */
     may_have = message != NULL || rocksdb_iter_valid(it);
     rocksdb_free(message);
     rocksdb_iter_destroy(it);

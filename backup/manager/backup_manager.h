@@ -20,17 +20,18 @@ struct backup_manager_options {
     const char *region; /* all pointers are borrowed for the manager's lifetime */
     struct engine *engine;
     struct node *node;
-    const struct region_clock *clock; /* NULL: use the clock of `world` */
+    const struct region_clock *clock; /* NULL: use the wall clock of the `world` member */
     struct keyring *keyring;
     const struct world *world;
     const char *data;                   /* a local folder for verification */
     uint64_t disk_reserve;              /* bytes that must stay free in `data` */
     const char *target;                 /* NULL: backups are taken only on request */
-    const char *credentials;            /* see target.h */
-    bool uses_worker;                   /* see target.h */
+    const char *credentials;            /* path of the S3 credentials; NULL: use the environment */
+    bool uses_worker;                   /* access a folder target through a child process */
     struct root_key_manager *root_keys; /* seals the root keys to `recovery_key` */
     const char *recovery_key;           /* path of the public key, or NULL */
-    const char *program; /* runs verifications; NULL (unit tests): no child process */
+    /* the executable that is started to verify a backup; NULL: verify in this process */
+    const char *program;
     uint64_t interval_ms;
     uint64_t keep_ms;
     uint64_t log_interval_ms;
@@ -76,12 +77,12 @@ MUSTCHECK bool backup_manager_job(struct backup_manager *manager, uint64_t id,
 
 struct backup_status {
     char target[LIMIT_BACKUP_TARGET]; /* "" if the region has no target */
-    bool leads;                       /* if false, the members below may be stale */
+    bool leads;                       /* if this node is not the leader, the rest may be stale */
     /* The log. */
     char series[NUMBERED_NAME];
     uint64_t sent;                /* index of the last entry in the target */
     uint64_t entries;             /* applied entries that are not in the target yet */
-    uint64_t lag_ms;              /* writes older than this can be restored; UINT64_MAX: unknown */
+    uint64_t lag_ms;              /* writes at least this old are restorable; UINT64_MAX: unknown */
     char log_error[BACKUP_ERROR]; /* "" if the last send succeeded */
     char recovery_error[BACKUP_ERROR]; /* why the root keys are not in the target */
     /* Backups. */
@@ -90,7 +91,7 @@ struct backup_status {
     char newest[NUMBERED_NAME];
     int64_t newest_ms, oldest_ms; /* 0 if the target has no backup */
     char error[BACKUP_ERROR];
-    struct backup_job running; /* the job that is running now */
+    struct backup_job running;
     /* Checks of the target. */
     int64_t checked_ms;  /* when this leader last completed a check, or 0 */
     uint64_t unread;     /* objects that are still to be read */
@@ -101,7 +102,8 @@ struct backup_status {
     char fault[BACKUP_ERROR]; /* describes the newest fault */
     int64_t fault_ms;         /* when a new fault was last found; 0: never */
     bool is_unrepaired;       /* a fault affects the latest state or its recovery key */
-    bool is_damaged;          /* `is_unrepaired`, or a new fault within LIMIT_BACKUP_ALARM_MS */
+    /* `is_unrepaired` is set, or `fault_ms` is less than LIMIT_BACKUP_ALARM_MS ago */
+    bool is_damaged;
     /* Verification. */
     bool is_proving;
     char proven[NUMBERED_NAME]; /* the backup that was last verified */

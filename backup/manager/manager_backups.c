@@ -54,8 +54,8 @@ static void rest_on(struct manager_backups *backups, const char *name,
     }
 }
 
-/* Returns whether `backup` was written by another copy of the region. That is assumed if it belongs
- * to a different log series although this node's series already has a backup. */
+/* Returns whether another running copy of the region wrote `backup`. This is assumed if the log
+ * series that this node writes already has a backup, and `backup` belongs to a different series. */
 static bool is_strange(struct backup_manager *manager, const Redoubt__Backup *backup) {
     const struct manager_backups *backups = &manager->backups;
     char series[NUMBERED_NAME];
@@ -93,10 +93,10 @@ static enum errc read_newest(struct backup_manager *manager, const char *name, s
     return code;
 }
 
-/* Detects another copy of the region that writes to the same target. This happens if a region is
- * restored while its old nodes still run. Neither copy takes extra backups in response to the
- * other's. The error is logged only after a delay, because a deposed leader also briefly sees
- * backups that the new leader took. */
+/* Detects a second copy of the region that writes to the same target, which happens if a region is
+ * restored while its old nodes still run. Neither copy reacts by taking extra backups. The error is
+ * logged only after a delay, because a deposed leader briefly mistakes the new leader's backups for
+ * those of a second copy. */
 static void look_at_strangers(struct backup_manager *manager, const char *newest) {
     struct manager_backups *backups = &manager->backups;
     const uint64_t now_ms = world_mono_ms(manager->options.world);
@@ -145,8 +145,9 @@ static void tell_lost(struct backup_manager *manager, const char *what) {
     manager_unlock(manager);
 }
 
-/* Returns the date from which the next retention pass must keep all backups. One pass may delete
- * only the oldest quarter, so a clock that is far ahead cannot expire all backups at once. */
+/* Returns a date such that only the oldest quarter of the backups in `list` is older. The next
+ * retention pass may delete only those backups, so that a clock that is far ahead cannot expire all
+ * backups at once. */
 static int64_t find_horizon(const struct name_list *list) {
     const size_t gone = (list->n + GONE_PART - 1) / GONE_PART;
 
@@ -177,7 +178,8 @@ static enum errc look(struct backup_manager *manager, struct err *err) {
     return code;
 }
 
-/* A backup is also due after a root key change, so that a restore needs only the new key. */
+/* Returns whether to take a scheduled backup now. A root key change is one of the reasons, because
+ * a restore should need only the new key. */
 static bool is_due(const struct backup_manager *manager, const char *series) {
     const struct manager_backups *backups = &manager->backups;
 
@@ -256,7 +258,7 @@ static enum errc look_after(struct backup_manager *manager, struct err *err) {
         return code;
     }
     manager_check(manager);
-    if (!read_series(manager, series)) { /* manager_check may have ended the series */
+    if (!read_series(manager, series)) { /* manager_check may have requested a new series */
         return OK;
     }
     if (is_due(manager, series)) {

@@ -56,7 +56,8 @@ static void log_finding(const struct backup_manager *manager, const struct findi
     metric_add(METRIC_BACKUP_FINDINGS, 1);
 }
 
-/* Logs each finding once, also across changes of the leader. */
+/* Logs the findings that have not been logged yet. The inventory, which is saved in the target,
+ * remembers them, so that a new leader does not log them again. */
 static void report(struct backup_manager *manager, const struct coverage *coverage) {
     struct manager_checks *checks = &manager->backups.checks;
     struct inventory *inventory = &checks->inventory;
@@ -127,9 +128,10 @@ static void heal(struct backup_manager *manager, const struct coverage *coverage
             now_ms + manager_pause(&checks->heal_pause_ms, FIRST_HEAL_PAUSE_MS, LAST_HEAL_PAUSE_MS);
         backups->is_bad = backups->is_bad || has_current(coverage, FINDING_BACKUP);
         manager_lock(manager);
-        /* Begin a new series even if only the backup is damaged. Verification replays the log from
-         * the previous backup of the same series, and would fail on the damaged backup. If the
-         * current series has no backup yet, it is already new. */
+        /* Begin a new log series even if the log is intact and only the backup is damaged.
+         * Otherwise verifying the next backup would fail, because it replays the log on top of the
+         * previous backup of the same series. No new series is needed if the current one has no
+         * backup yet. */
         if (checks->has_hole && strcmp(backups->series, series) == 0) {
             manager->is_broken = true;
         }

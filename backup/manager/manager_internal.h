@@ -19,7 +19,8 @@ struct manager_log {
     bool leads;
     uint64_t pause_ms; /* the pause after the last failure, or 0 */
     uint64_t look_ms;  /* when a follower next polls the target for the leader's progress */
-    uint64_t known_ms; /* when the log was last seen in the target, or when this node first led */
+    /* When this node last saw the log in the target, or failing that, when it became the leader. */
+    uint64_t known_ms;
 };
 
 /* Only the backup thread uses this struct. Times are monotonic. */
@@ -29,8 +30,9 @@ struct manager_checks {
     uint64_t pause_ms; /* the pause after the last failure */
     uint64_t saved_ms;
     bool is_unsaved;
-    int64_t stale_ms; /* region time; objects last read before this time are read again */
-    bool has_hole;    /* the newest backup or its log is missing an object, or has a damaged one */
+    /* a date by the region's clock (not monotonic); objects last read before it are read again */
+    int64_t stale_ms;
+    bool has_hole; /* the newest backup or its log is missing an object, or has a damaged one */
     uint64_t heal_ms, heal_pause_ms; /* no repair is repeated before `heal_ms` */
 };
 
@@ -45,7 +47,8 @@ struct manager_backups {
     /* A foreign backup is one that another copy of the region wrote to the same target. */
     char stranger[NUMBERED_NAME]; /* the last foreign backup that was seen */
     uint64_t strange_ms;          /* since when the newest backup has been foreign, or 0 */
-    bool is_shared;               /* `strange_ms` is at least LIMIT_BACKUP_LOOK_MS ago */
+    /* the newest backup has been foreign for at least LIMIT_BACKUP_LOOK_MS */
+    bool is_shared;
     /* These members describe the newest backup. */
     char series[NUMBERED_NAME]; /* "" if the backup has no log */
     uint64_t bytes;

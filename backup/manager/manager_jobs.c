@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-/* Marks the oldest queued job as running. Returns false if the queue is empty. */
 static bool begin_job(struct backup_manager *manager, struct backup_job *ret) {
     struct manager_job *next = NULL;
 
@@ -46,7 +45,8 @@ static bool is_own(const struct backup_manager *manager, const struct backup_job
     return manager->options.target != NULL && strcmp(job->target, manager->options.target) == 0;
 }
 
-/* If the region's target holds a damaged backup, the new backup is full instead of incremental. */
+/* Takes a backup into `repository`. `into_own` means that this is the region's configured target.
+ * If the newest backup in that target is damaged, the new backup is full instead of incremental. */
 static enum errc take_into(struct backup_manager *manager, struct repository *repository,
                            bool into_own, struct taken *ret, struct err *err) {
     char series[NUMBERED_NAME] = "";
@@ -71,7 +71,7 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
 }
 
 /* Overwrites the sealed root keys that already existed in a target named with --to, in case they
- * are damaged. First waits until the objects may be rewritten. */
+ * are damaged. Waits first, because an object must not be written twice in quick succession. */
 static enum errc renew_keys(struct backup_manager *manager, struct recovery *recovery,
                             struct err *err) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);

@@ -37,9 +37,9 @@ static enum errc open_archive(struct backup_manager *manager, bool is_broken, st
     return code;
 }
 
-/* Records that all entries applied before `began_ms` are in the target. `safe_ms` advances only if
- * their series has a backup, because a log cannot be restored without one. A new series, such as
- * the first after a restore, has no backup yet. */
+/* Records that all entries applied before `began_ms` are in the target. `safe_ms`, the time before
+ * which all writes can be restored, advances only if the current log series has a backup, because a
+ * log alone cannot be restored. A series that has just begun has no backup yet. */
 static void note_sent(struct backup_manager *manager, uint64_t began_ms, bool was_broken) {
     const struct archive *archive = manager->log.archive;
     struct backup_status *status = &manager->status;
@@ -133,7 +133,7 @@ static void rest(struct backup_manager *manager) {
     manager_unlock(manager);
 }
 
-/* Returns whether a new series must begin. */
+/* Marks this node as the leader before a send. Returns whether a new log series must begin. */
 static bool begin(struct backup_manager *manager, uint64_t now_ms) {
     bool is_broken;
 
@@ -179,9 +179,9 @@ static void keep_roots(struct backup_manager *manager) {
     }
 }
 
-/* Returns whether the state names a new root key that the keyring does not use yet, which lasts up
- * to a second. No entries are sent meanwhile. They would be encrypted with the former key, and a
- * restore from the next backup would then need both keys. */
+/* Returns whether the replicated state has switched to a new root key, but the keyring has not yet.
+ * This lasts for a second at most. No log entries are sent meanwhile, because they would be
+ * encrypted with the former key, and a restore from the next backup would then need both keys. */
 static bool is_keyring_behind(const struct backup_manager *manager) {
     struct view *view = view_new(manager->options.engine);
     uint8_t ids[KEYRING_ROOTS][KEYRING_ROOT_ID];

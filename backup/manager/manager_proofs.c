@@ -160,8 +160,9 @@ static void note(struct backup_manager *manager, const struct proof *proof, int6
     manager_unlock(manager);
 }
 
-/* The first time that verification finds damage, a new series and a full backup are started, and
- * that backup is verified at once. The intact parts of the old series stay in the target. */
+/* Handles a failed verification. If this is the first failure in a row and it shows damage, setting
+ * `is_bad` causes a new log series and a full backup, which is verified at once. The intact parts
+ * of the old series stay in the target. */
 static void fail(struct backup_manager *manager, enum errc code, const struct err *err) {
     struct manager_backups *backups = &manager->backups;
     const bool is_bad = object_is_damaged(code);

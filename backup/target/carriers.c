@@ -178,7 +178,6 @@ static struct carrier *find_free(struct carriers *carriers) {
     return NULL;
 }
 
-/* Returns false if the thread cannot be created. */
 static bool begin(struct carrier *carrier, struct carriers *carriers, enum carrier_state state,
                   const char *name) {
     carrier->all = carriers;
@@ -269,7 +268,6 @@ void carriers_forget(struct carriers *carriers) {
     unlock(carriers);
 }
 
-/* Returns NULL if no further upload may start now. */
 static struct carrier *find_sender(struct carriers *carriers) {
     size_t n_sending = 0;
 

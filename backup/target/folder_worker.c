@@ -107,8 +107,9 @@ struct folder_worker {
     char path[PATH_MAX];
     const atomic_bool *is_cancelled; /* borrowed; may be NULL */
     struct child_service child;
-    /* The time left for the current operation, and the time left once it is cancelled. Both count
-     * down per poll rather than by the clock, so suspending this process causes no timeout. */
+    /* `timeout_ms` is the time left for the current operation. `grace_ms` is the time left after a
+     * cancellation. Both decrease by a fixed step for each poll() that times out, rather than by
+     * the clock, so that suspending this process does not cause a timeout. */
     int64_t timeout_ms, grace_ms;
 };
 
@@ -196,7 +197,6 @@ static enum errc exchange(struct folder_worker *worker, struct request *request,
     return code;
 }
 
-/* `out` is NULL for operations that return no bytes. */
 static enum errc call(struct target *target, enum operation operation, const char *name,
                       const void *object, size_t len, struct buf *out, struct err *err) {
     struct folder_worker *worker = (struct folder_worker *)target;

@@ -200,7 +200,7 @@ static CURLcode perform(struct attempt *attempt, const struct aws_key *key) {
                                       : CURLE_OUT_OF_MEMORY;
         (void)curl_easy_getinfo(client->easy, CURLINFO_RESPONSE_CODE, &attempt->status);
     }
-    curl_easy_reset(client->easy); /* the handle still points to the headers and the body */
+    curl_easy_reset(client->easy); /* drop the handle's pointers to the headers and the body */
     return code;
 }
 

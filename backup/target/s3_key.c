@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { SHARED_MAX = 16 }; /* a server has one bucket, and a command has two at most */
+enum { SHARED_MAX = 16 }; /* a server uses one bucket, and a CLI command at most two */
 
 /* A cache of credentials. Entries are never removed, so that they outlive the targets, which are
  * opened and closed frequently. */

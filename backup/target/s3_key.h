@@ -13,8 +13,8 @@
 /* Checks that a source of keys is configured, without running a program or using the network.
  * Returns ERR_INVALID_PARAMETER or ERR_IO. */
 MUSTCHECK enum errc s3_key_check(const char *path, const struct s3_place *place, struct err *err);
-/* May wait for STS or a helper program. Call aws_key_fini on *ret after OK. ERR_UNAVAILABLE: a
- * later attempt may succeed. */
+/* Gets the access key, which may mean waiting for STS or a helper program. On success, call
+ * aws_key_fini on *ret. Returns ERR_UNAVAILABLE if a later attempt may succeed. */
 MUSTCHECK enum errc s3_key_read(const char *path, const struct s3_place *place,
                                 const atomic_bool *is_cancelled, struct aws_key *ret,
                                 struct err *err);

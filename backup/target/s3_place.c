@@ -10,7 +10,6 @@ static const char form[] = "s3://BUCKET[/"
                            "PREFIX][?endpoint=URL&region=NAME&ca=FILE&addressing=path|virtual&sse="
                            "ALGORITHM&sse_kms_key=KEY]";
 
-/* The parameters that only decide the URL. */
 struct addressing {
     char endpoint[S3_HOST + 1]; /* "": AWS */
     char style[S3_CHOICE + 1];  /* "path", "virtual", or "" for the endpoint's usual style */
@@ -51,7 +50,6 @@ static enum errc read_bucket(const char *text, size_t len, struct s3_place *ret,
     return OK;
 }
 
-/* An endpoint may consist only of a scheme, a host and a port. */
 static enum errc read_endpoint(const char *endpoint, bool is_virtual, struct s3_place *ret,
                                struct err *err) {
     CURLU *parts = curl_url();

@@ -21,7 +21,6 @@ struct s3_place {
     char sse_kms_key[S3_KMS_KEY + 1]; /* "": the bucket's default key */
 };
 
-/* Returns ERR_INVALID_PARAMETER if the URL is invalid. */
 MUSTCHECK enum errc s3_place_read(const char *place, struct s3_place *ret, struct err *err);
 
 #endif

@@ -68,7 +68,6 @@ void s3_refusal_read(long status, const char *text, struct s3_refusal *ret) {
 bool s3_refusal_passes(const struct s3_refusal *refusal) {
     const struct known *entry = find(refusal);
 
-    /* The statuses 501 and 505 to 599 are permanent errors. */
     return entry != NULL ? entry->passes
                          : refusal->status == 429 || refusal->status == 500 ||
                                (refusal->status >= 502 && refusal->status <= 504);

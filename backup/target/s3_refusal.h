@@ -13,11 +13,11 @@ struct s3_refusal {
     char region[64];   /* the bucket's region, if the response names it */
 };
 
-/* `text` is the answer's body, NUL-terminated. */
+/* Parses an error response. `text` is the NUL-terminated response body. */
 void s3_refusal_read(long status, const char *text, struct s3_refusal *ret);
 /* Returns whether the error is transient, so that a retry may succeed. */
 bool s3_refusal_passes(const struct s3_refusal *refusal);
-/* `what` names the call, its object and the bucket. */
+/* Describes the refusal in `err`. `what` names the failed operation, its object and the bucket. */
 MUSTCHECK enum errc s3_refusal_explain(const struct s3_refusal *refusal, const char *what,
                                        struct err *err);
 

@@ -358,7 +358,8 @@ static enum errc adopt(const char *folder, uint64_t term, uint64_t voted_for,
     code = engine_applied(engine, &applied, err);
     if (code == OK && applied != snapshot->index) {
         code = err_set(err, ERR_CORRUPT,
-                       "the snapshot of index %" PRIu64 " holds the state of index %" PRIu64,
+                       "the snapshot should end at log index %" PRIu64
+                       ", but its state is at index %" PRIu64,
                        snapshot->index, applied);
     }
     row.manifest_len = 0;

@@ -22,7 +22,7 @@ static struct {
     bool is_scratch;
 } store = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* These functions do not CHECK their lock, because a failed CHECK would raise SIGABRT again. */
+/* The functions below ignore locking errors, because a failed CHECK would raise SIGABRT again. */
 void full_disk_watch(const char *path, bool is_scratch) {
     (void)pthread_mutex_lock(&store.lock);
     (void)snprintf(store.path, sizeof(store.path), "%s", path);
@@ -36,7 +36,8 @@ void full_disk_forget_scratch(void) {
     (void)pthread_mutex_unlock(&store.lock);
 }
 
-/* The caller never releases the lock, so other failing threads block until the process ends. */
+/* The caller holds `store.lock` and never releases it, so any other thread that fails blocks until
+ * the process ends. */
 static void run_handler(const struct err *err) {
     full_disk_fn *const run = atomic_load(&handler);
     struct err ignored;

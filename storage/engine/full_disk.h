@@ -21,8 +21,8 @@ void full_disk_set_handler(full_disk_fn *handler);
  * the program has no handler. The caller then aborts. */
 void full_disk_give_up(const struct err *err);
 
-/* engine.c calls this before it opens the store at `path`. Until full_disk_forget_scratch is
- * called, a scratch store is removed before the handler runs. */
+/* engine.c calls this before it opens the store at `path`. If `is_scratch` is set and the disk
+ * fills up, the store is deleted before the handler runs. full_disk_forget_scratch cancels that. */
 void full_disk_watch(const char *path, bool is_scratch);
 void full_disk_forget_scratch(void);
 

@@ -13,7 +13,7 @@ enum key_space {
     KEY_SPACE_LIVES = 'b',       /* a single row */
     KEY_SPACE_DIRECTORY = 'c',   /* a single row */
     KEY_SPACE_ENTRY = 'd',       /* directory-entry-name */
-    KEY_SPACE_CHANGE = 'e',      /* 0 or 1 (deleted), revision (u64, big endian) */
+    KEY_SPACE_CHANGE = 'e',      /* is-deleted (u8), revision (u64, big endian) */
     KEY_SPACE_TOMBSTONE = 'g',   /* account name 0 suffix */
     KEY_SPACE_WATERMARK = 'h',   /* region */
     KEY_SPACE_APPLIED = 'i',     /* a single row */
@@ -23,7 +23,7 @@ enum key_space {
     KEY_SPACE_CONTACT = 'n',     /* region */
     KEY_SPACE_ORDER = 'o',       /* account created-seq (u64, big endian) */
     KEY_SPACE_PEER = 'p',        /* region */
-    KEY_SPACE_COPYING = 'q',     /* 1 if the copy has failed, else 0; account name */
+    KEY_SPACE_COPYING = 'q',     /* has-failed (u8), account name */
     KEY_SPACE_REGION = 'r',      /* a single row */
     KEY_SPACE_SECRET = 's',      /* account name */
     KEY_SPACE_TOKENS = 't',      /* a single row */
@@ -36,7 +36,7 @@ enum key_space {
 };
 
 enum {
-    /* The longest is an outbox key: 1 + region + 1 + 1 + account + name + 1 + suffix = 662. */
+    /* The longest keys are those of KEY_SPACE_OUTBOX, which have at most 662 bytes. */
     KEY_MAX = 704
 };
 

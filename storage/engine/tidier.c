@@ -66,8 +66,8 @@ static bool has_room(const struct engine *engine, enum family family, struct row
            (uint64_t)disk.f_bavail * disk.f_frsize >= stays + ROOM;
 }
 
-/* Errors are ignored here. A lasting error is counted when RocksDB's own next flush or compaction
- * fails. */
+/* Compacts a whole column family. Errors are ignored, because a persistent error also makes
+ * RocksDB's next flush or compaction fail, and is counted then. */
 static void merge(struct engine *engine, enum family family) {
     enum { EVERY_TABLE_ONCE = 3 }; /* BottommostLevelCompaction::kForceOptimized */
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
