@@ -15,7 +15,8 @@ const char *disk_mount_point(const char *path, char out[PATH_MAX]);
 
 /* Returns true if the errno means that the disk or the user's quota is full. */
 bool disk_errno_is_full(int error);
-/* Returns ERR_DISK_FULL, with a message that begins with `doing` and names the disk. */
+/* Returns ERR_DISK_FULL. The message begins with the text `doing`, which describes the failed
+ * operation, and names the disk that holds `path`. */
 enum errc disk_full_error(const char *doing, const char *path, struct err *err);
 /* Tries to allocate `bytes` in `folder` and frees them again. Returns false only if the disk is
  * full, and true after any other failure. Unlike disk_free_bytes, this also accounts for quotas, a

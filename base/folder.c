@@ -27,7 +27,7 @@ enum errc folder_path(char out[PATH_MAX], const char *folder, const char *a, con
                : err_set(err, ERR_IO, "a path in the data folder is too long");
 }
 
-/* Returns 0, or errno. */
+/* Calls fsync on the folder. Returns 0 on success, or else the errno value. */
 static int sync_names(const char *folder) {
     const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const int reason = fd < 0 || fsync(fd) != 0 ? errno : 0;
@@ -43,7 +43,7 @@ static int sync_parent(const char *path) {
     const char *slash;
     size_t len = strlen(path);
 
-    while (len > 1 && path[len - 1] == '/') { /* ignore trailing slashes */
+    while (len > 1 && path[len - 1] == '/') {
         len--;
     }
     slash = memrchr(path, '/', len);
@@ -163,8 +163,9 @@ static bool is_roots_and_new(const struct stat *status) {
             (written->tv_sec == started.tv_sec && written->tv_nsec >= started.tv_nsec));
 }
 
-/* Recursively gives root's new files under `fd` to `owner`, and closes `fd`. It uses descriptors
- * instead of paths, because the folder's owner could replace a path during the walk. */
+/* Recursively transfers to `owner` the files under `fd` that root has written since the program
+ * started, and closes `fd`. The walk uses descriptors instead of paths, because the folder's owner
+ * could replace a path in the meantime. */
 static bool hand_over(int fd, const struct stat *owner, unsigned depth) {
     struct stat status;
     bool is_done = fstat(fd, &status) == 0;

@@ -8,7 +8,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Writes folder/a, or folder/a/b if `b` is not NULL. ERR_IO: the path is too long. */
+/* Writes the path "folder/a" to `out`, or "folder/a/b" if `b` is not NULL. Returns ERR_IO if the
+ * path is too long. */
 MUSTCHECK enum errc folder_path(char out[PATH_MAX], const char *folder, const char *a,
                                 const char *b, struct err *err);
 /* Syncs a folder, so that a creation, rename or deletion in it survives a power loss. ERR_IO. */

@@ -72,7 +72,7 @@ static bool put_integer(struct output *out, const char **fmt, va_list *args) {
     return true;
 }
 
-/* *fmt points after the %. Returns false for a conversion that needs vsnprintf. */
+/* Formats one conversion; *fmt points after its "%". Returns false if it needs vsnprintf. */
 static bool put_conversion(struct output *out, const char **fmt, va_list *args) {
     if (**fmt == 's') {
         ++*fmt;

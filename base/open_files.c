@@ -6,7 +6,8 @@
 
 enum {
     FILES_MAX = 1024 * 1024,
-    /* Each of the two shares is a quarter of the open file limit, within the bounds below. */
+    /* The store and the rest of the node each get a quarter of the open file limit, within the
+     * bounds below. */
     SHARE = 4,
     SHARE_MIN = 128,
     STORE_MAX = 512,

@@ -8,7 +8,8 @@
 
 #include <stddef.h>
 
-/* Raises the soft limit as far as allowed. Call it once, before asking for shares. ERR_IO. */
+/* Raises the soft limit on open files as far as allowed, or returns ERR_IO. Call it once, before
+ * the other functions. */
 MUSTCHECK enum errc open_files_raise(struct err *err);
 size_t open_files_limit(void);
 /* Returns how many files the store may keep open. */

@@ -44,7 +44,8 @@ bool print_is_hidden(uint32_t c) {
     return false;
 }
 
-/* Escapes the characters that print_is_hidden matches, except the ASCII characters in `lines`. */
+/* Escapes the characters that print_is_hidden matches. ASCII characters that occur in the string
+ * `lines` are copied unchanged. */
 static void escape(struct buf *out, const char *text, size_t len, const char *lines) {
     const uint8_t *bytes = (const uint8_t *)text;
 
@@ -111,7 +112,7 @@ bool print_bytes(FILE *out, const void *data, size_t len) {
 struct spec {
     bool is_left, has_zeros, is_long;
     int width;
-    int precision; /* -1: none */
+    int precision; /* -1 if the conversion has no precision */
     char conversion;
 };
 
@@ -128,7 +129,7 @@ static int read_int(const char **fmt, va_list *args) {
     return value;
 }
 
-/* *fmt points after the %. */
+/* Parses one printf conversion. On entry, *fmt points just after the "%". */
 static struct spec read_spec(const char **fmt, va_list *args) {
     struct spec spec = {.precision = -1};
 

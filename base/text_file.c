@@ -13,7 +13,6 @@ enum { PIECE = 16 * 1024, CTRL_Z = 0x1a };
 
 /* --- encodings --- */
 
-/* Returns the UTF-16 code unit at byte offset `at`. */
 static uint32_t unit_at(const struct secret *text, size_t at, bool is_big) {
     const uint16_t unit = get_le16(text->data + at);
 

@@ -14,8 +14,8 @@
  * trailing Ctrl-Z that some Windows programs write. Appends a NUL that `len` does not count.
  * Returns ERR_MALFORMED if the input is not text; the caller still owns it. */
 MUSTCHECK enum errc text_decode(struct secret *text, struct err *err);
-/* text_decode calls the next two functions. Call them separately for formats in which a line ending
- * can be part of a value. */
+/* The next two functions are the two steps of text_decode. Call them separately for formats in
+ * which a line ending can be part of a value. */
 MUSTCHECK enum errc text_decode_characters(struct secret *text, struct err *err);
 void text_unify_lines(struct secret *text);
 /* Replaces no-break spaces with ordinary spaces and removes zero-width characters, in decoded text.

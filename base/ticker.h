@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Each call is one "turn" on the ticker's thread. Returns the milliseconds until the next turn. */
+/* The ticker's callback. Each call is a "turn". Returns the milliseconds until the next turn. */
 typedef uint64_t ticker_fn(void *arg);
 
 /* The struct is public only so that it can be embedded. */

@@ -12,7 +12,7 @@
 enum {
     INTERVAL_USUAL_S = 60,
     INTERVAL_MOST_S = 24 * 3600,
-    LAG_OF_AWS_S = 5 * 60, /* the delay that AWS documents for ListSecrets */
+    LAG_OF_AWS_S = 5 * 60, /* AWS documents that ListSecrets may lag this far behind writes */
     LAG_MOST_S = 3600,
     /* The default daily budget of API calls, for which AWS charges about ten cents. Polling once a
      * minute uses less than a tenth of it. */
@@ -50,7 +50,7 @@ static bool is_aws(const char *endpoint) {
     return aws_host_is(name);
 }
 
-/* Returns the member for a string parameter, or NULL if `word` is not such a parameter. */
+/* Returns the field that stores the string parameter named `word`, or NULL if there is none. */
 static const char **text_of(struct cloud_address *address, const char *word) {
     const struct {
         const char *word;
@@ -96,7 +96,8 @@ static enum errc take_word(struct cloud_address *address, const char *word, cons
         address->is_without_policies = true;
         if (strcmp(value, "no") != 0) {
             code = err_set(err, ERR_INVALID_PARAMETER,
-                           "policies must be no or absent. Omit it to replicate resource policies");
+                           "policies must be no if it is set. Omit the parameter to replicate "
+                           "resource policies");
         }
     } else if (strcmp(word, "calls") == 0) {
         code = read_number(word, value, CALLS_LEAST, CALLS_MOST, &number, err);
@@ -171,10 +172,11 @@ enum errc cloud_address_check_tls(const struct cloud_address *address, struct er
                            "an endpoint is not a URL such as https://HOST");
         }
         if (!url.is_https && !url.is_loopback) {
-            return err_set(err, ERR_INVALID_PARAMETER,
-                           "http://%s would carry secrets in clear over the network: use https://. "
-                           "http:// is allowed on loopback only",
-                           url.host);
+            return err_set(
+                err, ERR_INVALID_PARAMETER,
+                "http://%s would carry secrets unencrypted over the network: use https://. "
+                "http:// is allowed on loopback only",
+                url.host);
         }
     }
     return OK;

@@ -1,5 +1,6 @@
-/* Parses the address of a peer region that is AWS Secrets Manager or a compatible service. The form
- * is aws:[URL][?WORD=VALUE&WORD=VALUE...], where other regions have "host:port,...".
+/* Parses the address of a peer region that is AWS Secrets Manager or a compatible service. The
+ * address has the form "aws:[URL][?WORD=VALUE&WORD=VALUE...]", whereas a Redoubt region's address
+ * is "host:port,...".
  *
  * Values are not percent-decoded. An address holds no credentials, only the name of a profile or a
  * file. Pure. */
@@ -38,12 +39,13 @@ struct cloud_address {
 };
 
 bool cloud_address_is(const char *address);
-/* ERR_INVALID_PARAMETER names the invalid parameter. Do not copy *ret, which points into itself. */
+/* On ERR_INVALID_PARAMETER, the message names the invalid parameter. Do not copy *ret, because it
+ * contains pointers into itself. */
 MUSTCHECK enum errc cloud_address_read(const char *address, struct cloud_address *ret,
                                        struct err *err);
-/* Secret values and credentials are sent to the address's endpoints, so each must use https:// or
- * be on loopback; otherwise the result is ERR_INVALID_PARAMETER. The check is separate from
- * parsing, because the state may hold an address that an earlier release accepted. */
+/* Returns ERR_INVALID_PARAMETER unless each endpoint uses https:// or is on loopback, because
+ * secret values and credentials are sent to the endpoints. The check is separate from parsing,
+ * because a stored address that an earlier release accepted must still be readable. */
 MUSTCHECK enum errc cloud_address_check_tls(const struct cloud_address *address, struct err *err);
 
 #endif

@@ -266,12 +266,11 @@ static CURLcode blame_proxy(CURL *easy, const struct curl_wait *wait, CURLcode c
     if (refusal == 0 || refusal / 100 == 2 || code == CURLE_ABORTED_BY_CALLBACK) {
         return code;
     }
-    (void)snprintf(message, CURL_ERROR_SIZE,
-                   "the proxy %.100s refused the call (HTTP status %ld)%s", wait->proxy->name,
-                   refusal,
-                   refusal == HTTP_PROXY_AUTHENTICATION_REQUIRED
-                       ? ": its URL needs the right user and password"
-                       : "");
+    (void)snprintf(
+        message, CURL_ERROR_SIZE, "the proxy %.100s refused the call (HTTP status %ld)%s",
+        wait->proxy->name, refusal,
+        refusal == HTTP_PROXY_AUTHENTICATION_REQUIRED ? ": check the user and password in its URL"
+                                                      : "");
     return CURLE_PROXY;
 }
 

@@ -13,7 +13,7 @@
 #define FAULTS_PATH "/v1/faults"
 
 void faults_write(struct buf *out, const struct link *links, size_t n);
-/* `links` must have room for LIMIT_PEERS entries. ERR_MALFORMED. */
+/* `links` must have room for LIMIT_PEERS entries. Returns ERR_MALFORMED for invalid input. */
 MUSTCHECK enum errc faults_read(const uint8_t *data, size_t len, struct link *links, size_t *ret_n,
                                 struct err *err);
 

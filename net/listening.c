@@ -30,7 +30,7 @@ static enum errc open_one(const union resolved_address *address, int backlog,
     return OK;
 }
 
-/* Returns true if the error means that this machine lacks the address, which is then skipped. */
+/* Returns true if `error` means that the address is unavailable on this machine. */
 static bool is_elsewhere(int error) {
     return error == EAFNOSUPPORT || error == EADDRNOTAVAIL;
 }

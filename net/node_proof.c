@@ -8,8 +8,8 @@ struct proof {
     uint8_t mac[DIGEST_SIZE];
 };
 
-/* Uses the root key with this id, or the active root key if `root_id` is NULL. Returns false if the
- * keyring does not have that key. */
+/* Computes the HMAC of `call` with the root key `root_id`, or with the active root key if `root_id`
+ * is NULL. Returns false if the keyring does not have that key. */
 static bool compute(struct keyring *keyring, const uint8_t *root_id, const struct proven_call *call,
                     struct proof *ret) {
     uint8_t head[2 * sizeof(uint64_t)];

@@ -128,7 +128,6 @@ void proxy_fall_back_to_settings(const char *setting, const char *no_proxy) {
 
 /* --- exceptions --- */
 
-/* Returns true if `host` is the domain or one of its subdomains. */
 static bool is_in_domain(const char *host, const char *domain, size_t len) {
     const size_t host_len = strlen(host);
 
@@ -136,8 +135,8 @@ static bool is_in_domain(const char *host, const char *domain, size_t len) {
            (len == host_len || host[host_len - len - 1] == '.');
 }
 
-/* Names match as in Python's urllib, which AWS's CLI uses. Networks and "*.example.com" match as in
- * Go, which Vault's CLI uses. */
+/* Returns true if no_proxy lists the host. Names match as in Python's urllib, which AWS's CLI uses.
+ * Networks and "*.example.com" match as in Go, which Vault's CLI uses. */
 static bool is_exception(const char *host, unsigned port) {
     char with_port[LIMIT_ADDRESS + 16];
     const char *at = chosen.exceptions;

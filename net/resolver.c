@@ -130,8 +130,8 @@ static void *run(void *arg) {
     return NULL;
 }
 
-/* Starts a lookup; the caller holds the lock. If the thread limit is reached, nothing happens, and
- * a later query starts the lookup. */
+/* Starts a lookup; the caller holds the lock. If too many lookups are running, this does nothing,
+ * and the next request for the name tries again. */
 static void begin(struct name *name, uint64_t now) {
     pthread_attr_t attributes;
     sigset_t all, before;
@@ -156,7 +156,8 @@ static void begin(struct name *name, uint64_t now) {
 
 /* --- queries --- */
 
-/* The caller holds the lock. A new name takes the least recently used slot. */
+/* Returns the cache slot for `host`. A new host takes the least recently used slot. The caller
+ * holds the lock. */
 static struct name *find(const char *host) {
     struct name *oldest = NULL;
 

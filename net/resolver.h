@@ -19,7 +19,6 @@
 
 enum { RESOLVED_MAX = 8 };
 
-/* any.sa_family selects the member. */
 union resolved_address {
     struct sockaddr any;
     struct sockaddr_in v4;
@@ -33,9 +32,9 @@ struct resolved {
 };
 
 /* Resolves without blocking. `host` is a name or a numeric address; brackets around an IPv6 address
- * are optional. ERR_BUSY: the lookup is waiting for a thread or has run for less than
- * `patience_ms`; call again after a resolver_watcher callback. ERR_UNAVAILABLE: the name has no
- * address, or no name server responded in time. `err` says which, and does not name the host. */
+ * are optional. Returns ERR_BUSY while the lookup waits for a thread or has run for less than
+ * `patience_ms`; call again after a resolver_watcher callback. Returns ERR_UNAVAILABLE if the name
+ * has no address or no name server responded in time; the message says which, without the host. */
 MUSTCHECK enum errc resolver_ask(const char *host, unsigned patience_ms, struct resolved *ret,
                                  struct err *err);
 /* The blocking form of resolver_ask. It waits for at most `patience_ms`, or until `is_cancelled`

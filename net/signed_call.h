@@ -8,7 +8,7 @@
 /* All members are borrowed. */
 struct signed_call {
     const char *endpoint;
-    const char *target; /* such as "secretsmanager.GetSecretValue"; NULL: the body is a form */
+    const char *target; /* such as "secretsmanager.GetSecretValue"; NULL: Query protocol */
     const char *service, *region;
     const void *body;
     size_t len;

@@ -336,7 +336,7 @@ static void take_page(struct directory_follower *follower, struct node *node,
     if (page->epoch < head->epoch) {
         complain(follower,
                  "this region has newer identities than the home region, because another "
-                 "region was the home in between. The home must copy those changes first");
+                 "region was the home for a while. The home must copy those changes first");
         rest(follower, IDLE_MS);
         return;
     }

@@ -55,7 +55,7 @@ static bool has_parts(const struct outgoing_list *list) {
     return false;
 }
 
-/* Copies the KMS keys that the replicas report. Returns false without memory. */
+/* Copies the KMS keys that the replicas report. Returns false if memory runs out. */
 static bool take_keys(struct outgoing_list *list, const Redoubt__WireVerdicts *answer) {
     for (size_t i = 0; i < list->n; i++) {
         const Redoubt__ReplicaKey *key = answer->verdicts[i]->replica_key;

@@ -16,7 +16,7 @@ struct scan {
     struct arena *arena;
     struct ties_page *page;
     const char *account;
-    uint64_t after; /* a position in the account's order of creation */
+    uint64_t after; /* the scan resumes after this position in the account's list of secrets */
     size_t scanned;
     enum errc code;
 };
@@ -84,7 +84,7 @@ enum errc region_ties_read(const struct view *view, const char *region, const ch
     if (after[0] != '\0' && !failover_place_read(after, account, &scan.after)) {
         return ERR_MALFORMED;
     }
-    /* Test `after` before clearing *ret, because it may point into *ret. */
+    /* Read `after` before clearing *ret, because the caller may pass `ret->next` as `after`. */
     const bool is_first = after[0] == '\0';
     *ret = (struct ties_page){.links = 0};
     if (is_first) {

@@ -7,8 +7,8 @@
 #include <string.h>
 
 enum errc standing_write(const struct view *view, const char *to, struct buf *out) {
-    /* Appending a second WireBatch adds its fields, because protobuf merges concatenated
-     * messages. */
+    /* `out` already holds an encoded WireBatch. Protobuf merges concatenated messages, so appending
+     * a second WireBatch that holds only the header adds the header to that batch. */
     Redoubt__WireBatch part = REDOUBT__WIRE_BATCH__INIT;
     enum errc code = standing_load(view, to, &part.standing);
 
@@ -34,7 +34,7 @@ Redoubt__Standing *standing_copy(const Redoubt__Standing *standing) {
     return copy;
 }
 
-/* Returns true if recording `standing` could change what this region knows about the peer. */
+/* Returns true if recording the peer's incarnation header could change the stored state. */
 static bool is_news(const Redoubt__Lives *own, const Redoubt__Contact *contact,
                     const Redoubt__Standing *standing) {
     size_t n_own = own == NULL ? 0 : own->n_items;

@@ -15,12 +15,13 @@
  * from which the batch was built. The caller checks out->failed. */
 MUSTCHECK enum errc standing_write(const struct view *view, const char *to, struct buf *out);
 
-/* Returns an owned copy, or NULL without memory. A NULL `standing` yields an empty header. */
+/* Returns a copy that the caller owns, or NULL if memory runs out. If `standing` is NULL, the copy
+ * is an empty header. */
 Redoubt__Standing *standing_copy(const Redoubt__Standing *standing);
 
 /* `answer` is an encoded WireVerdicts response from the region `from`. Returns a command that
- * records the response's header; the caller owns it. Returns NULL if the header has nothing new, or
- * if out of memory. The latter is harmless, because the next response repeats the header. */
+ * records the response's incarnation header; the caller owns it. Returns NULL if the header has
+ * nothing new or memory runs out. A dropped header is harmless: the next response repeats it. */
 struct proposal *standing_heard(const struct view *view, const char *from, const uint8_t *answer,
                                 size_t len, int64_t now_ms);
 

@@ -109,7 +109,8 @@ void node_standing_hear(struct node *node, uint64_t from, struct core_bytes mess
 /* ---- committed entries after a full restart ---- */
 
 /* After a restart, this node reports its applied index as committed, so the index must be durable.
- * Normally the next sync of the log persists it. When writes stop, an extra sync is needed. */
+ * Normally the next sync of the log persists it. If writes have stopped, no such sync follows, so
+ * this function requests one. */
 static void sync_applied(struct node *node) {
     struct node_standing *standing = &node->standing;
     const uint64_t applied = core_applied_index(node->core);
@@ -180,8 +181,9 @@ void node_standing_parted(struct node *node, uint64_t leader) {
 
 /* ---- reports ---- */
 
-/* Forgets what a member acknowledged before its current process started. This is for a member that
- * started with an empty log: it has joined as a new member, so it need not have those entries. */
+/* Forgets what a member acknowledged before its current process started. Called when the member
+ * reports that it started with an empty log. It has then joined as a new member, and is not
+ * expected to have the entries that it acknowledged earlier. */
 static void forget_former_runs(struct node_peer *peer) {
     const struct promises promises = peer->promises;
 

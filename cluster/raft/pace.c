@@ -13,14 +13,15 @@ static uint64_t gap_us(const struct pace *pace) {
     return us < max_us ? us : max_us;
 }
 
-/* A sample is capped at gap_max_ms, so that the pace recovers quickly after one stalled commit. */
+/* A sample is capped at `gap_max_ms`, so that the average recovers quickly after a stall. */
 void pace_note_commit(struct pace *pace, uint64_t took_ms) {
     const uint64_t us = (took_ms < pace->gap_max_ms ? took_ms : pace->gap_max_ms) * MS_US;
 
     pace->commit_us = (pace->commit_us * (AVERAGE_OF - 1) + us) / AVERAGE_OF;
 }
 
-/* Rounds down to milliseconds. The remainder stays in `until_us` and delays a later piece. */
+/* The wait is rounded down to milliseconds. The fraction remains in `work->until_us`, and is added
+ * to a later wait. */
 unsigned pace_wait_ms(const struct pace *pace, const struct paced *work, uint64_t now_ms) {
     const uint64_t allowed_us = now_ms * MS_US + pace->burst * gap_us(pace);
 

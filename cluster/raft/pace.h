@@ -16,9 +16,9 @@ struct pace {
     uint64_t commit_us;  /* moving average of the commit time; initially 0 */
 };
 
-/* The state of one rate-limited job. Several jobs may share a pace. A zeroed struct is idle. */
+/* The state of one rate-limited job; zeroed means idle. Jobs may share one struct pace. */
 struct paced {
-    uint64_t until_us; /* the time at which the gaps of all started pieces have elapsed */
+    uint64_t until_us; /* earliest start of the next piece of work, not counting `burst` */
 };
 
 /* Records how long a command took from its proposal to its result. */

@@ -10,12 +10,13 @@
 enum {
     URL_MAX = 1024,
     ANSWER_MAX = 64 * 1024,
-    WEB_TOKEN_MAX = 64 * 1024, /* AWS accepts 20,000 characters */
+    WEB_TOKEN_MAX = 64 * 1024, /* AWS accepts tokens of at most 20,000 characters */
     FORM_MAX = 4 * WEB_TOKEN_MAX,
     TIMEOUT_MS = 20 * 1000,
 };
 
-/* Returns the text of the first element called `name`, owned (wipe_free), or NULL. */
+/* Returns a copy of the text of the first XML element called `name`, or NULL. The caller frees it
+ * with wipe_free. */
 static char *copy_element(const struct buf *xml, const char *name) {
     char open[64];
     const uint8_t *at, *end;
@@ -101,7 +102,7 @@ static void begin_form(struct buf *form, const char *action, const struct aws_ro
     }
 }
 
-/* If `own` is NULL, the request is not signed. */
+/* Posts `form` to STS. The request is signed with the key `own`, or unsigned if `own` is NULL. */
 static enum errc post(const struct sts_place *sts, const char *endpoint, const struct aws_key *own,
                       const struct buf *form, struct http_answer *answer, struct err *err) {
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded", NULL};
@@ -132,7 +133,8 @@ static enum errc post(const struct sts_place *sts, const char *endpoint, const s
     return http_call(&call, answer, err);
 }
 
-/* Frees `form`. Exactly one of `own` and `web_token` is set. */
+/* Sends the request in `form` to STS, stores the returned key in *ret, and frees `form`. The caller
+ * authenticates with either the key `own` or `web_token`; the other must be NULL. */
 static enum errc exchange(const struct sts_place *sts, const struct aws_role *role,
                           const struct aws_key *own, const char *web_token, struct buf *form,
                           struct aws_key *ret, struct err *err) {

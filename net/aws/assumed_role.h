@@ -6,7 +6,7 @@
 
 #include <stdatomic.h>
 
-/* The members are borrowed and match a profile's settings. Only `arn` is required. */
+/* A role's settings, as in an AWS profile. The strings are borrowed. Only `arn` is required. */
 struct aws_role {
     const char *arn, *session_name, *external_id, *duration_seconds, *mfa_serial;
 };
@@ -26,7 +26,8 @@ struct sts_place {
 MUSTCHECK enum errc assumed_role_get(const struct sts_place *sts, const struct aws_role *role,
                                      const char *mfa_code, const struct aws_key *own,
                                      struct aws_key *ret, struct err *err);
-/* Calls AssumeRoleWithWebIdentity. The file is read each time, because its issuer replaces it. */
+/* Calls AssumeRoleWithWebIdentity. The token file is read on every call, because the token's issuer
+ * replaces the file periodically. */
 MUSTCHECK enum errc assumed_role_get_by_token(const struct sts_place *sts,
                                               const struct aws_role *role, const char *token_file,
                                               struct aws_key *ret, struct err *err);

@@ -8,7 +8,7 @@
 
 enum {
     RENEW_BEFORE_MS = 15 * 60 * 1000, /* the value that botocore uses */
-    RENEW_PAUSE_MS = 1000,            /* least time between renewals, even for short-lived keys */
+    RENEW_PAUSE_MS = 1000,            /* minimum time between renewals, even for short-lived keys */
     RETRY_MS = 10 * 1000,             /* delay after a failed renewal */
     UNDATED_MS = 5 * 60 * 1000,
     OPTIONS_MEMORY_MAX = 64 * 1024,
@@ -23,7 +23,7 @@ struct aws_credentials {
     struct aws_key key;
     /* These are wall-clock times, because a key also ages while the machine is suspended. Both are
      * 0 if there is no key. */
-    int64_t renew_ms;  /* a new key is fetched from this time on */
+    int64_t renew_ms;  /* time at which the key is due for renewal */
     int64_t usable_ms; /* if renewal fails, the key is used until this time */
 };
 

@@ -23,8 +23,8 @@ struct aws_credentials *aws_credentials_new(const struct credential_options *opt
 /* Accepts NULL. */
 void aws_credentials_free(struct aws_credentials *credentials);
 
-/* Returns a copy of the key: call aws_key_fini on *ret after any result. `is_cancelled` may be
- * NULL. The errors are those of credential_fetch. */
+/* Copies the key to *ret. The caller must call aws_key_fini on *ret, even after an error.
+ * `is_cancelled` may be NULL. The errors are those of credential_fetch. */
 MUSTCHECK enum errc aws_credentials_get(struct aws_credentials *credentials,
                                         const atomic_bool *is_cancelled, struct aws_key *ret,
                                         struct err *err);

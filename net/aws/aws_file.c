@@ -24,7 +24,7 @@ struct aws_entry {
 
 /* --- splitting words --- */
 
-/* Copies one word and advances both positions. */
+/* Copies one shell-style word from *from to *to, without its quotes, and advances both pointers. */
 static bool split_word(const char **from, char **to) {
     const char *at = *from;
     char quote = '\0';
@@ -124,8 +124,9 @@ static bool is_command(const struct aws_entry *entry) {
     return strcmp(entry->key, "credential_process") == 0;
 }
 
-/* Returns true if an indented line continues the previous value. After credential_process it always
- * does. After any other key, a line that looks like a setting or a section header does not. */
+/* Returns true if an indented line continues the previous setting's value. If that setting is
+ * credential_process, every indented line continues it. For other settings, a line that looks like
+ * a setting or a section header is not a continuation. */
 static bool continues_value(const struct parser *parser, const char *line) {
     const size_t key_len = strcspn(line, "=: \t");
     const char *const after_key = line + key_len + strspn(line + key_len, blanks);
@@ -144,7 +145,8 @@ static void continue_value(struct parser *parser, const char *line) {
 }
 
 static bool is_nested(const struct parser *parser, const char *line, size_t indent) {
-    /* Earlier releases accepted an unindented endpoint_url in a [services NAME] section. */
+    /* For compatibility with earlier releases, endpoint_url in a [services NAME] section is treated
+     * as nested even if it is not indented. */
     return parser->setting != NULL && parser->setting->value[0] == '\0' && *line != '[' &&
            (indent > parser->indent || (strncmp(parser->section, "services ", 9) == 0 &&
                                         strncmp(line, "endpoint_url", 12) == 0));
@@ -239,7 +241,7 @@ static bool is_section(const char *section, const char *kind, const char *name) 
     if (aws_split_words(section, room, words, ARRAY_LEN(words), &n)) {
         return n == 2 && strcmp(words[1], name) == 0;
     }
-    /* Earlier releases accepted an unquoted name that contains spaces. */
+    /* For compatibility with earlier releases, accept an unquoted name that contains spaces. */
     section += strlen(kind);
     return *section == ' ' && strcmp(section + strspn(section, blanks), name) == 0;
 }

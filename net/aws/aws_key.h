@@ -20,12 +20,12 @@ struct aws_key {
 MUSTCHECK enum errc aws_key_set(struct aws_key *ret, const char *id, const char *secret,
                                 const char *token, const char *expiration, const char *origin,
                                 struct err *err);
-/* Call aws_key_fini on *ret after any result. */
+/* The caller must call aws_key_fini on *ret, even after an error. */
 MUSTCHECK enum errc aws_key_copy(const struct aws_key *key, struct aws_key *ret, struct err *err);
 bool aws_key_equal(const struct aws_key *a, const struct aws_key *b);
-/* The result borrows from `key`. */
+/* The returned signer points into `key`, which must outlive it. */
 struct sigv4_signer aws_key_signer(const struct aws_key *key);
-/* Leaves the key empty. */
+/* Frees the key's secrets and leaves the key empty. */
 void aws_key_fini(struct aws_key *key);
 
 #endif

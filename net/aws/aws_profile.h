@@ -25,19 +25,19 @@ struct aws_files {
     const char *name; /* name of the chosen profile */
 };
 
-/* ERR_INVALID_PARAMETER: a file is malformed, or a profile that was named does not exist. Call
- * aws_files_fini after any result. */
+/* Returns ERR_INVALID_PARAMETER if a file is malformed, or if an explicitly named profile does not
+ * exist. Call aws_files_fini afterwards, even after an error. */
 MUSTCHECK enum errc aws_files_read(const struct aws_profile_choice *choice, struct aws_files *ret,
                                    struct err *err);
 void aws_files_fini(struct aws_files *files);
 
-/* A section of one of the files. `name` is NULL if it does not exist. */
+/* A section of AWS's config or credentials file. `name` is NULL if the section is missing. */
 struct aws_section {
     const struct aws_file *file;
     const char *name;
 };
 
-/* The sections of one profile. They borrow from the files. */
+/* The sections that make up one profile. They point into a struct aws_files. */
 struct aws_sections {
     struct aws_section credentials, config;
     /* A section with the wrong heading: [NAME] in the config file, or [profile NAME] in the
@@ -50,11 +50,11 @@ struct aws_sections {
 bool aws_sections_find(const struct aws_files *files, const char *name, struct aws_sections *ret);
 /* The next three functions return NULL for a missing or empty value. */
 const char *aws_section_get(const struct aws_section *section, const char *key);
-/* The credentials file overrides the config file. `sections->misnamed` is not searched. */
+/* Looks up `key` in the credentials file, then in the config file. Ignores `sections->misnamed`. */
 const char *aws_sections_get(const struct aws_sections *sections, const char *key);
 const char *aws_variable(const char *name);
 
-/* Environment variables override the profile. An unset value is "". */
+/* A profile's settings, overridden by environment variables. An unset value is "". */
 struct aws_profile {
     char region[LIMIT_REGION_NAME + 1];
     char endpoint[AWS_PROFILE_URL]; /* for administrative requests and Secrets Manager */
@@ -65,7 +65,7 @@ struct aws_profile {
 /* ERR_INVALID_PARAMETER: a value is too long. */
 MUSTCHECK enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
                                    struct err *err);
-/* Reads the files, and calls aws_profile_of. `choice` may be NULL. */
+/* Reads the files and fills *ret as aws_profile_of does. `choice` may be NULL. */
 MUSTCHECK enum errc aws_profile_read(const struct aws_profile_choice *choice,
                                      struct aws_profile *ret, struct err *err);
 

@@ -32,8 +32,8 @@ static enum errc take_environment(struct credential_chain *chain, struct err *er
         "the environment", err);
 }
 
-/* Does nothing if `section` has no key id. The secret key is taken from the same section if
- * possible. */
+/* Copies the access key in `section` to `chain`, or does nothing if the section has no key id. The
+ * secret key is taken from the same section if possible. */
 static enum errc take_key(struct credential_chain *chain, const char *name,
                           const struct aws_sections *sections, const struct aws_section *section,
                           struct err *err) {
@@ -192,9 +192,9 @@ static enum errc take_credential_source(struct credential_chain *chain, const ch
                          name, source);
 }
 
-/* Follows the chain of source_profile settings. If a profile has both a role and keys, the role is
- * used in the chosen profile, but the keys are used in a source profile. A profile can therefore
- * name itself as its source_profile. */
+/* Follows the chain of source_profile settings. A profile may have both a role and keys. If it is
+ * the profile that the user chose, its role is used. If it is reached through source_profile, its
+ * keys are used. A profile can therefore name itself as its source_profile. */
 static enum errc follow_roles(struct credential_chain *chain, struct aws_sections sections,
                               struct err *err) {
     const char *name = chain->files.name;

@@ -31,8 +31,8 @@ struct credential_chain {
     size_t n_roles;
 };
 
-/* ERR_MISSING_AUTHENTICATION: nothing is configured. ERR_INVALID_PARAMETER says what is wrong in a
- * profile. Call credential_chain_fini after any result. */
+/* Returns ERR_MISSING_AUTHENTICATION if no credentials are configured, and ERR_INVALID_PARAMETER if
+ * a profile is invalid. Call credential_chain_fini afterwards, even after an error. */
 MUSTCHECK enum errc credential_chain_find(const struct aws_profile_choice *choice,
                                           struct credential_chain *ret, struct err *err);
 void credential_chain_fini(struct credential_chain *chain);

@@ -104,9 +104,9 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
     fetching->sts.ca = first_of(options->ca, unless_empty(profile->ca), NULL);
     fetching->service = is_aws(options->endpoint) ? NULL : options->endpoint;
     fetching->configured = unless_empty(profile->sts_endpoint);
-    /* An environment that is set up for Redoubt often has one endpoint for all services, including
-     * STS. Ignore that STS endpoint when the key is for AWS, because Redoubt cannot issue AWS
-     * keys. */
+    /* An environment that is set up for Redoubt often directs all services, including STS, to one
+     * Redoubt endpoint. Ignore that STS endpoint when fetching a key for AWS itself, because
+     * Redoubt cannot issue AWS keys. */
     if (fetching->service == NULL && strcmp(profile->sts_endpoint, profile->endpoint) == 0 &&
         !is_aws(fetching->configured)) {
         fetching->configured = NULL;
@@ -116,8 +116,8 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
 
 /* --- the steps --- */
 
-/* A web identity token is a bearer token. It is sent only to an STS that the environment or the
- * profile names, or to AWS if the credentials are for AWS. */
+/* Anyone who sees a web identity token can use it. So the token is sent only to an STS endpoint
+ * that the environment or the profile names, or to AWS's STS if the credentials are for AWS. */
 static enum errc check_token_destination(const struct fetching *fetching, struct err *err) {
     return fetching->chain.token_file == NULL || fetching->configured != NULL ||
                    fetching->service == NULL
@@ -133,7 +133,7 @@ static bool uses_sts(const struct fetching *fetching) {
            fetching->options->role != NULL;
 }
 
-/* Call credential_chain_fini after any result. */
+/* The caller must call credential_chain_fini on `fetching->chain`, even after an error. */
 static enum errc plan(struct fetching *fetching, struct err *err) {
     enum errc code = credential_chain_find(&fetching->options->choice, &fetching->chain, err);
 
@@ -186,9 +186,10 @@ enum errc credential_fetch_check(const struct credential_options *options, struc
     return code;
 }
 
-/* The STS endpoint for AssumeRole is `options->role_endpoint` if that is set. Otherwise a profile's
- * role prefers the configured STS endpoint to the service's endpoint, and `options->role` prefers
- * the service's endpoint. Servers other than AWS usually offer STS at the service's endpoint. */
+/* AssumeRole is sent to `options->role_endpoint` if that is set. Otherwise, for a role from a
+ * profile, the configured STS endpoint is preferred to the service's endpoint. For `options->role`
+ * the preference is reversed. Servers other than AWS usually offer STS at the service's
+ * endpoint. */
 enum errc credential_fetch(const struct credential_options *options,
                            const atomic_bool *is_cancelled, struct aws_key *ret,
                            bool *ret_is_stored, struct err *err) {

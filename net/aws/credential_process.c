@@ -74,7 +74,8 @@ static bool find_program(const char *name, char ret[PATH_MAX]) {
     }
 }
 
-/* Returns ERR_IO if no program was started. `room` must be as large as `command`. */
+/* Splits `command` into arguments and runs it without a shell. `room` is a scratch buffer as large
+ * as `command`. Returns ERR_IO if no program was started. */
 static enum errc run_words(struct child_run run, const char *command, char *room,
                            struct aws_key *ret, struct err *err) {
     const char *words[CHILD_ARGUMENTS_MAX + 1] = {NULL};

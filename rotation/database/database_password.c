@@ -7,7 +7,7 @@
 
 enum {
     EACH_TYPE_MIN = 4,
-    TRIES_MAX = 2000, /* about one password in 25 qualifies */
+    TRIES_MAX = 2000, /* about one random password in 25 meets the rules */
 };
 
 static void random_bytes(void *world, void *out, size_t len) {

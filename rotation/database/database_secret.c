@@ -194,8 +194,8 @@ enum errc database_other_name(const struct database_secret *secret, char **ret, 
 
     if (secret->engine == DATABASE_POSTGRES && other > POSTGRES_NAME_MAX) {
         return err_set(err, ERR_INVALID_REQUEST,
-                       "the username is too long: the second user's name adds " CLONE_TAIL
-                       " to it");
+                       "the username is too long: there is no room to append " CLONE_TAIL
+                       " for the second user's name");
     }
     name = wipe_malloc(other + 1);
     if (name == NULL) {
@@ -299,7 +299,7 @@ enum errc database_secret_change(const void *text, size_t len, const char *usern
         return failed ? err_set(err, ERR_INVALID_REQUEST, "the secret's JSON would be too long")
                       : err_set(err, ERR_INVALID_REQUEST,
                                 "cannot replace \"username\" or \"password\" in the secret's JSON, "
-                                "because it is written in an unusual way");
+                                "because the key contains escape sequences");
     }
     buf_take(&out, &ret->data, &ret->len);
     return OK;

@@ -13,18 +13,18 @@
 
 enum {
     GRANTS_BYTES_MAX = 16 * 1024 * 1024,
-    /* Revoking one grant can also remove part of a wanted grant, so copy_grants repeats its
-     * work. */
+    /* Revoking a surplus grant can also remove part of a wanted grant, so copy_grants compares and
+     * corrects the grants at most this many times. */
     GRANT_ROUNDS = 3,
 };
 
 struct pair {
     struct database_session *master;
-    const char *present; /* the current user's name */
+    const char *present; /* name of the user in the secret's current version */
     const struct database_secret *next;
     const char *host;      /* the host part of both accounts */
     const char *account;   /* the quoted account of `next` */
-    struct buf of_present; /* the output of SHOW CREATE USER */
+    struct buf of_present; /* output of SHOW CREATE USER for `present` */
     struct buf of_next;
     bool is_unfinished; /* the account of `next` is locked until it has its password */
 };
@@ -42,7 +42,8 @@ static bool are_equal(const struct buf *a, const struct buf *b) {
            (a->len == 0 || memcmp(a->data, b->data, a->len) == 0);
 }
 
-/* Returns whether SHOW CREATE USER has a clause that consists of exactly these two words. */
+/* Returns true if `create`, the output of SHOW CREATE USER, has the clause "`first` `second`" with
+ * no further arguments. */
 static bool has_flag(const char *create, const char *first, const char *second) {
     struct buf part;
     bool is_so;
@@ -56,7 +57,8 @@ static bool has_flag(const char *create, const char *first, const char *second) 
 
 /* --- grants --- */
 
-/* Reads a user's grants, rewritten for the account of `next`. An empty row ends the list. */
+/* Reads the grants of `username`, and rewrites each to name `pair->account` instead. An empty row
+ * ends the list. */
 static bool read_grants(struct pair *pair, const char *username, struct buf *ret) {
     static const char nothing[] = "GRANT USAGE ON *.* TO ";
     struct buf shown;
@@ -220,7 +222,8 @@ static bool copy_terms(struct pair *pair) {
 
 /* --- plugins and the password --- */
 
-/* Returns whether the account of `next` has exactly the plugins that `create` names, each once. */
+/* Returns true if the account of `pair->next` has exactly the authentication plugins in `create`
+ * (the output of SHOW CREATE USER), and has each only once. */
 static bool has_plugins_of(const struct pair *pair, const char *create) {
     static const struct mysql_passwords any = {"", "", ""};
     struct mysql_methods methods;
@@ -248,9 +251,9 @@ static bool has_outside_plugin(const char *create) {
     return methods.others > 0;
 }
 
-/* Runs CREATE USER or ALTER USER (`verb`) with the plugins that `create` names. The account is left
- * both locked and expired, which marks it as unfinished. It gets a random password that is never
- * used, because a server that validates passwords requires one even for a locked account. */
+/* Runs CREATE USER or ALTER USER (`verb`) with the plugins in `create` (the output of SHOW CREATE
+ * USER). The account is left both locked and expired, which marks it as unfinished. It gets a
+ * throwaway password, because a server that validates passwords requires one even when locked. */
 static bool lock_with_plugins(struct pair *pair, const char *verb, const char *create) {
     char unused[DATABASE_PASSWORD_LENGTH + 1];
     char plain[sizeof(unused) + sizeof("PASSWORD('')")];
@@ -298,7 +301,7 @@ static enum database_outcome set_checked_password(struct pair *pair, const char 
     return sql_execute_built(pair->master, &unlock) ? DATABASE_DONE : DATABASE_CHANGE_REFUSED;
 }
 
-/* Sets the password of `next`, with the plugins that `create` names. */
+/* Sets the password of `pair->next`, for the plugins in `create` (output of SHOW CREATE USER). */
 static enum database_outcome set_password(struct pair *pair, const char *create) {
     struct buf statement;
 
@@ -320,7 +323,7 @@ static bool read_next(struct pair *pair) {
     return sql_show(pair->master, "CREATE USER ", pair->next->username, pair->host, &pair->of_next);
 }
 
-/* Reads the account of `next`, and creates it first if it is missing. */
+/* Reads the account of `pair->next`, and creates the account first if it is missing. */
 static enum database_outcome find_or_create(struct pair *pair) {
     const char *present = text_in(&pair->of_present);
     enum database_outcome outcome;

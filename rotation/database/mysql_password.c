@@ -36,7 +36,7 @@ enum database_outcome mysql_password_failure(const struct database_session *sess
 
 /* --- MariaDB: hashes --- */
 
-/* Both hashes are quoted. `ed25519` is "" if we cannot hash a password of this length. */
+/* Both hashes are quoted SQL literals. `ed25519` is "" if the password's length is unsupported. */
 struct hashes {
     char native[QUOTED_HASH];
     char ed25519[QUOTED_HASH];
@@ -125,8 +125,9 @@ static enum database_outcome set_padded(struct database_session *session, const 
     return outcome;
 }
 
-/* Sends the plaintext password, unless the general log would record it. A session whose password
- * has expired may run only SET, so the test is a SET that fails if the general log is on. */
+/* Sends the plaintext password, unless the server's general query log is on and would record it. A
+ * session whose password has expired may run only SET statements, so the log is detected with a SET
+ * statement that fails if the log is on. */
 static enum database_outcome set_plain(struct database_session *session, const char *beginning,
                                        const char *password) {
     struct buf statement;
@@ -239,7 +240,8 @@ static enum database_outcome change_in_mariadb(struct database_session *session,
     return outcome;
 }
 
-/* Gives the account both the new and the former password, with the one plugin that it uses. */
+/* Adds `password` to the session's account and keeps the current password valid. Returns false
+ * unless the account uses a single plugin, either mysql_native_password or ed25519. */
 static bool add_to_mariadb(struct database_session *session, const char *password) {
     struct mysql_methods methods;
     struct hashes next;
@@ -274,7 +276,8 @@ static bool add_to_mariadb(struct database_session *session, const char *passwor
 
 /* --- MySQL --- */
 
-/* `replaced` is the current password, or NULL. */
+/* Sets the session user's password. `replaced` is the current password for a REPLACE clause, or
+ * NULL to omit that clause. */
 static bool alter_own(struct database_session *session, const char *password, const char *replaced,
                       const char *ending) {
     struct buf statement;
@@ -325,8 +328,9 @@ bool mysql_password_add(struct database_session *session, const char *password) 
                                               " RETAIN CURRENT PASSWORD");
 }
 
-/* Discards the former password. This also succeeds for a user that cannot have two passwords: MySQL
- * then refuses the statement, and MariaDB shows only one password. */
+/* Discards the former password. Also returns true if the user cannot have two passwords, because
+ * there is then nothing to discard. In that case MySQL refuses the statement, and MariaDB lists
+ * only one password. */
 bool mysql_password_end_former(struct database_session *session) {
     struct mysql_methods methods;
     struct buf create;

@@ -18,13 +18,14 @@ bool mysql_password_undo(struct database_session *session, const char *changed_t
 bool mysql_password_add(struct database_session *session, const char *password);
 bool mysql_password_end_former(struct database_session *session);
 
-/* Appends " IDENTIFIED ..." for CREATE USER or ALTER USER, with the plugins of the account that
- * `create` (SHOW CREATE USER) describes. MariaDB gets hashes; returns false if one cannot be
- * computed. */
+/* Appends the IDENTIFIED clause for CREATE USER or ALTER USER, with the authentication plugins in
+ * `create` (the output of SHOW CREATE USER). For MariaDB the clause holds password hashes, and the
+ * function returns false if a hash cannot be computed. */
 MUSTCHECK bool mysql_password_append(struct database_session *session, const char *create,
                                      const char *password, struct buf *out);
-/* Sets the first password of a MariaDB account without hashing it, so that the server can validate
- * it. `account` is quoted, or NULL for the session's own account. Clears the expiry too. */
+/* Sets a MariaDB account's password (the first, if it has several) and clears its expiry. The
+ * password is not hashed, so that the server can validate it. `account` is a quoted account name,
+ * or NULL for the session's own account. */
 enum database_outcome mysql_password_set_checked(struct database_session *session,
                                                  const char *account, const char *password);
 /* Maps the error of a failed password change to an outcome. */

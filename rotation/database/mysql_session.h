@@ -1,5 +1,5 @@
-/* Statements in an open session with MySQL or MariaDB (database_mysql.c). The prefix is sql_,
- * because the client library has taken the names that begin with mysql_. After a failure,
+/* Runs statements in an open MySQL or MariaDB session (database_mysql.c). The function names begin
+ * with "sql_", because the client library uses the prefix "mysql_". After a failure,
  * `session->code` holds the error's number. */
 #ifndef ROTATION_DATABASE_MYSQL_SESSION_H
 #define ROTATION_DATABASE_MYSQL_SESSION_H
@@ -12,7 +12,7 @@ enum { SQL_STATEMENT_MAX = 64 * 1024 };
 bool sql_execute(struct database_session *session, const char *statement);
 /* Executes the statement in the buffer, and frees the buffer. */
 bool sql_execute_built(struct database_session *session, struct buf *statement);
-/* Appends the first column of each row to `ret` as a NUL-terminated string, then an empty one. */
+/* Appends each row's first column to `ret`, NUL-terminated. An empty string ends the list. */
 MUSTCHECK bool sql_query(struct database_session *session, const char *statement, struct buf *ret);
 /* Runs SHOW `what` for name@host. `what` must end with a space, as in "GRANTS FOR ". */
 MUSTCHECK bool sql_show(struct database_session *session, const char *what, const char *name,
@@ -25,8 +25,8 @@ unsigned sql_error(const struct database_session *session);
 void sql_append_text(struct database_session *session, struct buf *out, const char *text);
 void sql_append_account(struct database_session *session, struct buf *out, const char *name,
                         const char *host);
-/* NUL-terminates the buffer and returns its text. Returns "" if the text was too long, so that the
- * server refuses the statement. */
+/* NUL-terminates the buffer and returns its text. If the buffer has overflowed, returns "", which
+ * the server rejects, instead of a truncated statement. */
 const char *sql_text_of(struct buf *statement);
 
 #endif

@@ -112,8 +112,8 @@ static bool query(struct pair *pair, const char *text) {
                           &pair->rows);
 }
 
-/* Runs the statements of a plan, and checks that no difference is left. The check is needed because
- * PostgreSQL skips some statements with only a warning. */
+/* Runs the query `plan`, executes the statements that it returns, and checks that the two roles no
+ * longer differ. The check is needed because PostgreSQL skips some statements with a warning. */
 static bool carry_out(struct pair *pair, const char *plan) {
     if (!query(pair, plan)) {
         return false;

@@ -8,8 +8,8 @@
 
 #include "rotation/database/database_driver.h"
 
-/* Makes the user of `next` ready to get its password, in the master's open transaction. The caller
- * must not commit unless the outcome is DONE. */
+/* Prepares the database user that `next` names for its new password, in the open transaction of
+ * `master`. The caller must not commit unless the outcome is DATABASE_DONE. */
 enum database_outcome postgres_prepare_next(struct database_session *master,
                                             const struct database_secret *next,
                                             const struct database_session *current);

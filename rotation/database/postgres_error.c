@@ -19,7 +19,8 @@ static const struct {
     {"08P01", "no such database", DATABASE_NO_DATABASE},
     {"08P01", "login rejected", DATABASE_LOGIN_FORBIDDEN},
     {"08P01", "SSL required", DATABASE_TLS_REQUIRED},
-    /* LDAP, PAM and other poolers report a wrong password with the general code 28000. */
+    /* LDAP, PAM and poolers other than PgBouncer report a wrong password with the generic SQLSTATE
+     * 28000. */
     {"28", "authentication failed", DATABASE_LOGIN_REFUSED},
     {"28", "not permitted to log in", DATABASE_LOGIN_FORBIDDEN},
     {"28", "", DATABASE_LOGIN_REFUSED},
@@ -51,8 +52,8 @@ enum database_outcome postgres_login_error(const char *message, bool was_asked,
                    ? DATABASE_NO_TLS
                    : DATABASE_UNREACHABLE;
     }
-    /* A server that is out of connections reports 53300 before it asks for the password. After the
-     * password, the same code means that the user has reached a limit. */
+    /* SQLSTATE 53300 (too many connections) before the password request means that the server is
+     * full. After the password request, it means that a connection limit applies to this user. */
     if (strcmp(ret_code, "53300") == 0 && was_asked) {
         return DATABASE_AT_LIMIT;
     }

@@ -8,8 +8,8 @@
  * server had asked for the password. `ret_code` gets the SQLSTATE, or "" if there is none. */
 enum database_outcome postgres_login_error(const char *message, bool was_asked,
                                            char ret_code[DATABASE_CODE + 1]);
-/* Classifies a failed BEGIN READ WRITE by libpq's error message. That message, unlike the PGresult,
- * still has the server's error if the server closed the connection afterwards. */
+/* Classifies a failed BEGIN READ WRITE by libpq's error message. The PGresult is not used, because
+ * it loses the server's error if the server then closes the connection. */
 enum database_outcome postgres_begin_error(const char *message, char ret_code[DATABASE_CODE + 1]);
 
 #endif

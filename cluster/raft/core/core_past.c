@@ -31,7 +31,8 @@ void core_hear_past(struct core *core, uint64_t peer, const struct core_past *pa
     struct core_peer *slot = core_peer(core, peer);
 
     if (slot != NULL) {
-        slot->takes_backlog = false; /* the peer may have restarted with an older release */
+        /* The peer may have restarted with an older release that lacks this feature. */
+        slot->takes_backlog = false;
     }
     if (slot == NULL || server->role != RAFT_VOTER) {
         return;
@@ -60,8 +61,8 @@ void core_forget_past(struct core *core) {
 }
 
 /* Returns true once this node has followed a leader, has received every voter's commit index, or
- * has timed out waiting for them. Until then it does not vote or stand, because after a restart
- * of all nodes the node with the newest log may be the last to start. */
+ * has timed out waiting for them. Until then it neither votes nor starts an election, because after
+ * a restart of all nodes the node with the newest log may be the last to start. */
 static bool is_complete(const struct core *core) {
     const struct raft_configuration *members = &core->raft.configuration;
 
@@ -79,8 +80,8 @@ static bool is_complete(const struct core *core) {
 }
 
 /* `core->past.term` is the highest term that a peer has reported. This node may have voted in that
- * term or an earlier one, and lost the vote in a disk restore. So it grants no vote in those
- * terms. */
+ * term or an earlier one, and a disk restore may have erased the record of that vote. To avoid
+ * voting twice, the node grants no vote in those terms. */
 bool core_may_vote(const struct core *core, const struct raft_request_vote *request) {
     const bool is_behind = is_newer(core->past.index_term, core->past.index, request->last_log_term,
                                     request->last_log_index);

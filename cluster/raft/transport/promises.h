@@ -23,7 +23,8 @@ struct promise {
     uint64_t index;
 };
 
-/* The number of recent runs that are tracked separately. Earlier runs are merged into `older`. */
+/* Promises are tracked separately for this many of a member's latest runs (process lifetimes).
+ * Those of earlier runs are merged into `older` in struct promises. */
 enum { PROMISE_RUNS = 2 };
 
 struct promises {
@@ -37,7 +38,7 @@ struct promises {
 /* Compares by term, then by index. */
 bool promise_exceeds(const struct promise *promise, const struct promise *other);
 void promises_add(struct promises *promises, uint64_t run, const struct promise *made);
-/* Returns the highest promise that the member made in any run other than `run`. */
+/* Returns the highest promise (term and index) from the member's runs other than `run`. */
 struct promise promises_before(const struct promises *promises, uint64_t run);
 
 /* Extracts the promise that a message implies, or returns false if it implies none. The message

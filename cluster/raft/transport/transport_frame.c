@@ -18,7 +18,7 @@ enum {
 };
 _Static_assert(PROMISE_RUNS == 2, "PROMISE_RUNS is part of the wire format and must not change");
 _Static_assert((int)HELLO_MOST <= (int)FRAME_HELLO_MAX, "the largest hello must fit in a frame");
-_Static_assert(LIMIT_REGION_NAME <= 255, "its length is a byte");
+_Static_assert(LIMIT_REGION_NAME <= 255, "a region name's length must fit in one byte");
 
 void frame_header_encode(enum frame_kind kind, size_t payload_len, uint8_t out[FRAME_HEADER]) {
     put_le32(out, (uint32_t)payload_len);

@@ -12,7 +12,8 @@
 enum {
     UNDERWAY_MS = 300, /* time for frames that were in flight on the old stream to arrive */
     TALK_MS = 250,     /* two frames that arrive this far apart show that the sender is alive */
-    /* The old stream is closed after this time. A live member sends ten reports in that time. */
+    /* A stream that a newer stream may replace is watched for this long, and then closed. A live
+     * member sends ten status reports in that time. */
     WATCH_MS = 1000,
     FORGET_MS = 5000 /* a twin is forgotten after it has been disconnected for this long */
 };
@@ -132,8 +133,9 @@ void twins_tick(struct stream *stream) {
         transport->twins[place].seen_ms = now;
     } else if (place < TRANSPORT_TWINS && now - transport->twins[place].seen_ms >= FORGET_MS) {
         transport->twins[place].node = 0;
-        /* Force a reconnect, so that our hello tells the remaining process which term and index the
-         * other process had acknowledged. */
+        /* One of the two processes with this node id is gone. Force the remaining process to
+         * reconnect, so that our hello frame tells it which term and index its duplicate had
+         * acknowledged. */
         stream_close(stream, "the other process with this node's identity is gone");
     }
 }
