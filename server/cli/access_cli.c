@@ -88,7 +88,8 @@ static void print_explanation(struct cli *cli, const json_t *response) {
                                              {"resource", "the secret's resource policy"},
                                              {NULL, "{policy}"}};
     const bool is_allowed = member_bool(response, "allowed");
-    /* Policies are not the only rules for "redoubt:" actions, so the server's reason is shown. */
+    /* A "redoubt:" action can be refused for reasons other than a policy. For these actions, print
+     * the server's reason instead of a text from `obstacles`. */
     const bool is_administrative = strncmp(member_text(response, "action"), "redoubt:", 8) == 0;
     const json_t *statement;
     size_t i;

@@ -1,4 +1,5 @@
-/* `redoubt apply`: sends a document of identities to the server, in parts if it is too large. */
+/* `redoubt apply`: sends a JSON document of accounts, users, groups, roles and policies to the
+ * server. A document that is too large for one request is split into parts. */
 #include "api/iam/apply/identity_parts.h"
 #include "base/wipe.h"
 #include "model/json_guard.h"
@@ -6,7 +7,7 @@
 
 enum { FILE_MAX = 256 * 1024 * 1024 };
 
-/* The changes that the server has reported for the parts so far. */
+/* The changes that the server has reported so far, over all parts of the document. */
 struct progress {
     bool is_dry;
     json_t *changes;
@@ -14,7 +15,8 @@ struct progress {
     json_t *seen;
 };
 
-/* Returns a request's "how" member in a static buffer. With --prune it includes `prune_word`. */
+/* Returns the value for a request's "how" member, in a static buffer. The value includes
+ * `prune_word` if --prune was given. */
 static const char *how_of(const struct cli *cli, bool is_dry, const char *prune_word) {
     static char how[32];
 
@@ -38,7 +40,7 @@ static void add_changes(struct progress *progress, const json_t *changes) {
     }
 }
 
-/* Takes ownership of `parts`. NULL is reported as ERR_NO_MEMORY. */
+/* Takes ownership of `parts`. Returns ERR_NO_MEMORY if `parts` is NULL. */
 static enum errc send_parts(struct cli *cli, json_t *parts, struct progress *progress,
                             struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
@@ -67,8 +69,9 @@ static enum errc apply_account(struct cli *cli, const char *account, json_t *wan
     if (code != OK) {
         return code;
     }
-    /* A dry run lists the removals locally and does not send them. The server could not check them,
-     * because they depend on earlier parts, which a dry run does not commit. */
+    /* A dry run adds the removals to progress->changes itself, instead of sending them. The server
+     * could not check them, because they depend on earlier requests that a dry run does not
+     * commit. */
     removals =
         identity_parts_remove(account, wanted, json_object_get(existing, account),
                               arg_on(cli, "prune"), progress->is_dry ? progress->changes : NULL);
@@ -76,7 +79,8 @@ static enum errc apply_account(struct cli *cli, const char *account, json_t *wan
     return send_parts(cli, removals, progress, err);
 }
 
-/* Even after a failure, *ret lists the changes so far, in the form of a server's response. */
+/* Sets *ret to the list of changes, formatted like a response of ApplyIdentities. After a failure,
+ * the list holds the changes that preceded the failure. */
 static enum errc apply_parts(struct cli *cli, json_t *document, bool is_dry, json_t **ret,
                              struct err *err) {
     AUTO(json_text_release) json_t *seen = json_object();

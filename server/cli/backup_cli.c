@@ -114,7 +114,8 @@ static void print_log(const struct backup_status *status) {
     }
 }
 
-/* Prints the result of the leader's check for damaged backups. Release 0.2.0 has no such check. */
+/* Prints the result of the leader's check for damaged backups. A server that runs release 0.2.0
+ * reports no such result. */
 static void print_check(const struct backup_status *status) {
     char count[COUNT_TEXT], time[ISO_TIME];
 

@@ -16,8 +16,8 @@
 
 /* --- the check of the target --- */
 
-/* Saves the inventory of checked objects. It is encrypted under the same root key as the newest
- * backup, because the server must read the inventory and may have no other root key. */
+/* Saves the inventory of checked objects, encrypted under the root key of the newest backup. The
+ * server must be able to read the inventory, and that may be the only root key it has. */
 static enum errc save(struct inventory *inventory, struct repository *repository,
                       const struct name_list *backups, struct err *err) {
     char newest[TARGET_NAME];
@@ -335,7 +335,7 @@ static enum errc verify(struct backup_source *source, struct proof *ret, struct 
     if (code == OK) {
         code = folder_path(scratch, data, "verify", NULL, err);
     }
-    /* An interrupted verification may have left its folder. */
+    /* Remove the scratch folder that an interrupted verification may have left behind. */
     if (code == OK) {
         code = folder_remove(scratch, err);
     }

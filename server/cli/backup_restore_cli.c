@@ -46,7 +46,7 @@ static enum errc open_present(struct restore *restore, struct err *err) {
                        "change [node] data, or move that folder away if the region is lost",
                        data);
     }
-    /* This also removes the files of an interrupted restore. */
+    /* Remove any files that an interrupted restore has left in the data folder. */
     return code == OK ? store_forget_fetched(data, err) : code;
 }
 
@@ -97,8 +97,8 @@ static enum errc keep_roots(struct restore *restore, struct err *err) {
     return code;
 }
 
-/* Makes this node the only Raft member in the rebuilt state. The new term exceeds every term in the
- * backups, because the backed-up log may have entries after the restored point. */
+/* Makes this node the only Raft member in the rebuilt state. The new Raft term must exceed every
+ * term in the backups, including the terms of log entries after the restored point. */
 static enum errc finish_store(struct restore *restore, struct err *err) {
     struct rebuilt *rebuilt = &restore->result.rebuilt;
     const struct restored_state state = {.index = rebuilt->index,

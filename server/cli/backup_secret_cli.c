@@ -45,7 +45,8 @@ static enum errc take_folder(struct past *past, struct err *err) {
     if (past->lock < 0 && errno != ENOENT) {
         return err_set(err, ERR_IO, "cannot open %s: %s", past->folder, strerrordesc_np(errno));
     }
-    /* The inodes differ if the previous command removed the folder after this command opened it. */
+    /* Another restore-secret command may have removed and recreated the folder since we opened it.
+     * Comparing the inodes detects that. */
     if (past->lock < 0 || flock(past->lock, LOCK_EX | LOCK_NB) != 0 ||
         fstat(past->lock, &opened) != 0 || stat(past->folder, &there) != 0 ||
         opened.st_ino != there.st_ino) {
@@ -154,7 +155,8 @@ static void print_begin(struct cli *cli, const struct past *past) {
     }
 }
 
-/* A name or pattern without a match is an error. --tag and --deleted may select nothing. */
+/* Reports each name or pattern that matched no secret, and makes the command fail. It is not a
+ * failure if --tag or --deleted selects nothing. */
 static void print_unmatched(struct cli *cli, const struct secret_choice *choice,
                             uint64_t n_selected) {
     const bool is_latest = !arg_given(cli, "at");

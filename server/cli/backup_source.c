@@ -80,8 +80,8 @@ static enum errc hold(const struct backup_source *source, size_t first, size_t s
     return code;
 }
 
-/* A keyring holds only two root keys, while the objects in a target may use many. Keys are
- * therefore loaded on demand. */
+/* Loads the root key `id` into the keyring. Keys are loaded on demand because a keyring holds only
+ * two, while the backups may be encrypted under many different root keys. */
 static bool need_root(void *arg, const uint8_t id[KEYRING_ROOT_ID]) {
     struct backup_source *source = arg;
     const size_t at = find_root(source->roots, id);
@@ -157,7 +157,7 @@ static bool note_backup(void *arg, const char *name) {
     return !*(bool *)arg;
 }
 
-/* `folder` is "" or ends with '/'. */
+/* `folder` must either be empty or end with '/'. */
 static bool has_backups(struct target *target, const char *folder) {
     char name[TARGET_NAME + sizeof(BACKUPS_FOLDER)];
     struct err ignored;
@@ -314,7 +314,8 @@ enum errc backup_source_roots(struct backup_source *source, struct engine *engin
     size_t first, best;
 
     root_key_look(&look, &status);
-    if (!status.is_named) { /* a new region has not recorded its root key yet, and has only one */
+    if (!status
+             .is_named) { /* a new region has only one root key, and has not recorded its id yet */
         size_t in_force;
         (void)keyring_roots(source->keyring, status.ids, &in_force);
         memcpy(status.in_force, status.ids[in_force], KEYRING_ROOT_ID);

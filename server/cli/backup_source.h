@@ -23,7 +23,7 @@
     }
 
 struct backup_source {
-    /* The caller sets these three members, which are borrowed, and zeroes the rest. */
+    /* The caller sets the next three members and zeroes the rest. The pointers are borrowed. */
     const struct config *config;
     const char *from;         /* the target, or NULL for [backup] target */
     const char *recovery_key; /* a private key's file, or NULL to use [keys] root_key */
@@ -36,24 +36,25 @@ struct backup_source {
 
 /* May prompt for a passphrase. *source must stay at the same address until it is closed. */
 MUSTCHECK enum errc backup_source_open(struct backup_source *source, struct err *err);
-/* Call this even if backup_source_open failed or was never called. Pass the command's result in
- * `code` and `err`. Adds advice to `err` if a root key or the backups are missing. Returns
- * `code`. */
+/* Closes the source and returns `code`. Call this even if backup_source_open failed or was never
+ * called. `code` and `err` are the command's result. If the command failed because a root key or
+ * the backups are missing, advice is appended to `err`. */
 MUSTCHECK enum errc backup_source_close(struct backup_source *source, enum errc code,
                                         struct err *err);
 
 /* Refuses an --at that is in the future. */
 command_fn backup_check_time;
-/* Returns the value of --at, or REBUILD_LATEST. */
+/* Returns the value of --at, or REBUILD_LATEST if the option was not given. */
 int64_t backup_time(const struct cli *cli);
-/* Runs state_rebuild_around on the source's backups, and shows its progress on a terminal. */
+/* Rebuilds the region's state from the backups with state_rebuild_around (backup/detour.h). Shows
+ * the progress on a terminal. */
 MUSTCHECK enum errc backup_source_rebuild(struct backup_source *source,
                                           struct rebuild_options options, struct rebuilt *ret,
                                           struct detour *ret_detour, struct err *err);
 
-/* Loads the root keys that the state in `engine` needs into the keyring and into *ret, which the
- * caller wipes. The active key comes first. A second key is added if some data is still encrypted
- * under it. *ret_lost counts the KMS keys and secrets that neither key decrypts. Returns ERR_CRYPTO
+/* Loads the root keys that the state in `engine` needs, and copies them to *ret. The caller must
+ * wipe *ret. The active key comes first. A second key follows if some data is still encrypted under
+ * that key. *ret_lost counts the KMS keys and secrets that neither key decrypts. Returns ERR_CRYPTO
  * if the active key is not available. */
 MUSTCHECK enum errc backup_source_roots(struct backup_source *source, struct engine *engine,
                                         struct root_keys *ret, uint64_t *ret_lost, struct err *err);

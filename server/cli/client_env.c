@@ -6,8 +6,8 @@
 
 #include <ctype.h>
 
-/* The script unsets these variables, which may be left over in the user's shell. They would
- * override the exported variables, or make clients refuse a custom endpoint. */
+/* The generated shell script unsets these variables. If they were left over in the user's shell,
+ * they would override the exported ones, or make AWS clients refuse a custom endpoint. */
 #define IN_THE_WAY                                                                                 \
     "AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT "   \
     "AWS_USE_DUALSTACK_ENDPOINT AWS_SECURITY_TOKEN"

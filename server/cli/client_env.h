@@ -7,8 +7,9 @@
 #include "server/command/client.h"
 
 /* The AWS services that Redoubt implements, spelled as in AWS_ENDPOINT_URL_<SERVICE> and in an AWS
- * profile. Each service needs its own variable, because some SDKs ignore AWS_ENDPOINT_URL. They
- * would then send requests to Amazon, and some requests contain an identity provider's token. */
+ * profile. Each service gets its own variable, because some SDKs ignore the generic
+ * AWS_ENDPOINT_URL. Those SDKs would otherwise send their requests to Amazon, including requests
+ * that contain an identity provider's token. */
 enum { CLIENT_SERVICES = 4, CLIENT_ENV_MAX = 64 * 1024 };
 extern const char *const client_services[CLIENT_SERVICES];
 

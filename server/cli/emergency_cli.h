@@ -5,8 +5,8 @@
 #include "crypto/sigv4/credentials.h"
 #include "server/config/config.h"
 
-/* Returns the access keys in the node's credentials file. If there are none, requests a temporary
- * root key from the node. The caller frees *ret. */
+/* Sets *ret to the access keys in the node's credentials file. If there are none, requests a
+ * temporary root access key from the node instead. The caller frees *ret. */
 MUSTCHECK enum errc emergency_or_file_key(const struct config *config, struct credentials **ret,
                                           struct err *err);
 

@@ -1,6 +1,6 @@
 /* `redoubt export secrets`. Secrets are read through the API, so the access key's permissions apply
- * and each read is audited. With --config, the key comes from the node's credentials file, or is an
- * emergency key if the node has no such file. */
+ * and each read is audited. With --config, the access key comes from the node's credentials file.
+ * If the node has no such file, it is asked for a temporary root access key. */
 #include "base/locked.h"
 #include "base/print.h"
 #include "server/cli/emergency_cli.h"
@@ -129,9 +129,9 @@ static enum errc print_text(struct export_job *job, struct err *err) {
     return is_printed ? OK : err_set(err, ERR_IO, "cannot write all secrets to standard output");
 }
 
-/* With plain-env, output is buffered until the end, because two secrets may map to the same
- * variable. Nothing may be printed in that case: the reader of a pipe does not see our exit
- * status. */
+/* With `--as plain-env`, all output is buffered until the end. If two secrets map to the same
+ * variable, the export must fail without printing anything, because a program that reads from the
+ * pipe would not see our exit status. */
 static enum errc put_plain(struct export_job *job, struct moved_secret *secret, struct err *err) {
     const bool is_written = plain_write(&job->plain, secret, &job->text);
 

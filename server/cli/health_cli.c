@@ -10,7 +10,7 @@ enum { TIMEOUT_MS = 4000, REASON_MAX = 512, HTTP_OK = 200 };
 
 static enum errc ask_listener(const char *listen, bool is_live_enough, struct err *err) {
     char address[SERVER_PLACE_ADDRESS], url[sizeof(address) + sizeof("http:///readyz")];
-    /* The address comes from the operator's configuration, so it may resolve to any network. */
+    /* Any network is allowed, because the address comes from the operator's configuration. */
     const struct http_call call = {.method = "GET",
                                    .url = url,
                                    .networks = HTTP_ANY_NETWORK,
@@ -34,8 +34,9 @@ static enum errc ask_listener(const char *listen, bool is_live_enough, struct er
     return code;
 }
 
-/* Queries the admin socket, for a node that has no metrics listener. The API port is not used,
- * because its certificate may not name this machine, and it may require a client certificate. */
+/* Checks the node through its admin socket, which is needed if it has no metrics listener. The API
+ * port is unsuitable: its certificate may not name this machine, and it may require a client
+ * certificate. */
 static enum errc ask_socket(struct server *server, bool is_live_enough, struct err *err) {
     static struct admin_status report;
     const enum errc code = server_fetch(server, "ReadNode", NULL, &admin_status_json, &report, err);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-/* Leaves room for escaping, because the document travels as a JSON string. */
+/* The document is sent inside a JSON string, so leave room for the escape characters. */
 enum { DOCUMENT_MAX = LIMIT_IDENTITY_DOCUMENT * 7 / 8 };
 
 /* An account can span several pages, but each user, group, role or policy is on one page. */

@@ -124,7 +124,8 @@ static enum errc open_sealed(const struct cli *cli, const char *path, struct sou
     return code;
 }
 
-/* The command's `data` points to the file format. It is NULL for `import file` (encrypted). */
+/* cli->command->data points to the file format, or is NULL for the encrypted files that `import
+ * file` reads. */
 static enum errc open_file(const struct cli *cli, const char *path, struct source **ret,
                            struct err *err) {
     const enum secret_file_format *format = cli->command->data;

@@ -8,7 +8,7 @@
 
 #define RECOVER_WORD "yes-i-lose-what-others-have"
 
-/* The `data` of the commands whose `run` function is run_stopped. */
+/* A command that uses run_stopped points its `data` member at one of these structs. */
 struct store_change {
     enum node_id_source id_source;
     enum errc (*change)(struct cli *cli, const struct local_node *node, struct err *err);

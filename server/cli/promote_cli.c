@@ -33,7 +33,8 @@ static bool print_unreadable(const char *region, const json_t *page) {
 
 /* Guards against data loss if the region being replaced is AWS Secrets Manager. Fails if a secret
  * could not be read from AWS. With --force, also waits until all changes made before this command
- * have been replicated, because AWS's list calls show changes late. */
+ * have been replicated. The wait is needed because a change can take minutes to appear in AWS's
+ * list calls. */
 static enum errc wait_for_aws(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *page = NULL;
     const char *region = arg_text(cli, "region");

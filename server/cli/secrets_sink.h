@@ -9,7 +9,7 @@
 #define SECRETS_DRY_RUN                                                                            \
     OPT_SWITCH("dry-run", "Only show what would change, and exit with 3 if anything would")
 
-/* An outcome in addition to enum restore_outcome: the source could not supply the secret. */
+/* Extends enum restore_outcome with an outcome for a secret that the import could not read. */
 enum { SECRETS_FAILED = RESTORE_REFUSED + 1 };
 
 struct secrets_sink {

@@ -6,8 +6,9 @@
 
 #include <limits.h>
 
-/* Writes the "host:port" for connecting to the listener `listen` from this machine. "0.0.0.0"
- * becomes "127.0.0.1". "[::]" becomes "[::1]", because our IPv6 listeners accept no IPv4. */
+/* Writes the "host:port" with which this machine can connect to the listen address `listen`.
+ * "0.0.0.0" becomes "127.0.0.1". "[::]" becomes "[::1]", because our IPv6 listeners do not accept
+ * IPv4 connections. */
 enum { SERVER_PLACE_ADDRESS = CONFIG_TEXT + 16 };
 void server_place_local(const char *listen, char out[SERVER_PLACE_ADDRESS]);
 /* Writes the URL of the node's API for clients on this machine. */
@@ -17,7 +18,8 @@ void server_place_url(const struct config *config, char *out, size_t size);
  * the URL uses a host name from that certificate. Otherwise it is the URL from server_place_url. */
 struct server_access {
     char url[CONFIG_TEXT + 16];
-    char ca[PATH_MAX]; /* the absolute path of the CA certificate; "" in the fallback case */
+    /* the CA certificate's absolute path; "" if `url` is from server_place_url */
+    char ca[PATH_MAX];
 };
 void server_place_access(const struct config *config, struct server_access *ret);
 

@@ -55,8 +55,8 @@ static enum errc read_text(int fd, struct typed *ret, struct err *err) {
                          LIMIT_ROOT_TEXT);
 }
 
-/* Waits until a line is typed. Returns false if one of the blocked `signals` arrives first. That
- * signal stays pending. */
+/* Waits until a line is typed. Returns false if one of `signals`, which the caller has blocked,
+ * arrives first. That signal stays pending. */
 static bool wait_for_line(const sigset_t *signals) {
     struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                            {.fd = signalfd(-1, signals, SFD_CLOEXEC), .events = POLLIN}};
@@ -96,7 +96,8 @@ enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
     return code;
 }
 
-/* On a terminal, prompts twice, because data under a mistyped passphrase could not be recovered. */
+/* Reads a new passphrase. On a terminal it must be typed twice, because data encrypted under a
+ * mistyped passphrase could not be recovered. */
 static enum errc read_new(struct typed *ret, struct err *err) {
     enum errc code = typed_read("New passphrase", ret, err);
     struct typed *again;

@@ -13,10 +13,10 @@ struct typed {
     size_t len;
 };
 
-/* Reads a line from the terminal without echo, or else all of standard input. */
+/* Reads a line without echo if standard input is a terminal. Otherwise reads all of the input. */
 MUSTCHECK enum errc typed_read(const char *prompt, struct typed *ret, struct err *err);
-/* Reads a passphrase from the file `place`. "-" means standard input, and prompts twice on a
- * terminal. */
+/* Reads a passphrase from the file whose path is `place`, or from standard input if `place` is "-".
+ * On a terminal, the passphrase must be typed twice. */
 MUSTCHECK enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err);
 
 #endif

@@ -6,11 +6,12 @@
 
 enum { AGE_TEXT = 32 };
 
-/* "850 ms", "12.3 s", "4 min", "3 h", "5 d"; "-" for a negative duration. Returns `out`. */
+/* Formats a duration as "850 ms", "12.3 s", "4 min", "3 h" or "5 d", or as "-" if it is negative.
+ * Returns `out`. */
 const char *age_text(char out[AGE_TEXT], int64_t ms);
 
 enum { SIZE_TEXT = 32 };
 
-/* "512 bytes", "1.5 MiB". Returns `out`. */
+/* Formats a size, as in "512 bytes" or "1.5 MiB". Returns `out`. */
 const char *size_text(char out[SIZE_TEXT], uint64_t bytes);
 #endif

@@ -83,7 +83,7 @@ char *const *arg_words(const struct cli *cli, const char *name, size_t *ret_n) {
 
 /* ---- Checking values ---- */
 
-/* Writes the name that messages use: "--region" or "REGION". Returns `out`. */
+/* Writes the argument's name as error messages show it: "--region" or "REGION". Returns `out`. */
 static const char *label(const struct arg *arg, char out[LABEL]) {
     (void)snprintf(out, LABEL, "%s%s", arg->is_operand ? "" : "--",
                    arg->is_operand ? arg->placeholder : arg->name);
@@ -145,7 +145,8 @@ static bool read_choice(const char *choices, const char *text, int64_t *ret_inde
     return false;
 }
 
-/* Returns NULL if `text` is valid for `arg`. Otherwise describes the valid values. */
+/* Returns NULL if `text` is valid for `arg`. Otherwise returns a description of the valid
+ * values. */
 static const char *read_value(const struct arg *arg, const char *text, int64_t *ret_number) {
     uint64_t id = 0;
 
@@ -233,7 +234,7 @@ static enum errc refuse_option(struct cli *cli, const char *word, struct err *er
             suggestion_consider(&suggestion, arg->name);
         }
     }
-    /* cli_usage is not used, because the hint in these messages replaces the usage line. */
+    /* Avoid cli_usage, which would print the usage line. These messages include their own hint. */
     cli->status = EXIT_WRONG_USAGE;
     if (suggestion.best != NULL) {
         return err_set(err, ERR_INVALID_PARAMETER, "unrecognized option '%.*s'. Did you mean --%s?",
@@ -282,7 +283,7 @@ static enum errc take_option(struct cli *cli, const char *word, struct input *in
                     : cli_usage(cli, err, "--%s needs a value: %s", arg->name, arg->placeholder);
 }
 
-/* `is_literal` is set for a word after "--", which is an operand even if it starts with a dash. */
+/* `is_literal` means that `word` came after "--", and is an operand even if it starts with "-". */
 static enum errc take_operand(struct cli *cli, char *word, bool is_literal, size_t words_max,
                               struct err *err) {
     const struct arg *arg = args_of(cli->command);
@@ -315,7 +316,7 @@ static bool is_present(const struct arg *arg, const struct arg_value *value) {
     return value->text != NULL && (arg->kind != ARG_SWITCH || value->number != 0);
 }
 
-/* Checks the group of exclusive arguments that starts at `first`. */
+/* Checks a group of mutually exclusive arguments, of which `first` is the first. */
 static enum errc check_group(struct cli *cli, const struct arg *first, struct err *err) {
     const struct arg *chosen = NULL;
     char all[WORDS_TEXT] = "", one[LABEL], other[LABEL];
@@ -336,9 +337,9 @@ static enum errc check_group(struct cli *cli, const struct arg *first, struct er
     return chosen == NULL && first->is_required ? cli_usage(cli, err, "give one of %s", all) : OK;
 }
 
-/* Picks the server if --config is absent. values[0] is --config, and with OPT_SERVER values[1] is
- * --endpoint. An endpoint in the AWS settings takes precedence over the default configuration
- * file. */
+/* Picks the server if --config was not given. values[0] belongs to --config. With OPT_SERVER,
+ * values[1] belongs to --endpoint, and an endpoint from the user's AWS settings takes precedence
+ * over the default configuration file. */
 static enum errc find_default_server(struct cli *cli, const struct arg *arg,
                                      struct arg_value *values, struct err *err) {
     if (arg->kind == ARG_SERVER && values[1].text == NULL) {

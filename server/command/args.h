@@ -19,16 +19,16 @@ struct command;
 enum arg_kind {
     ARG_SWITCH,
     ARG_TEXT,
-    ARG_SECRET,   /* a secret's name, pattern or ARN; as an operand it may start with one dash */
-    ARG_FILE,     /* a file path; as a repeated operand it may start with one dash */
-    ARG_FOLDER,   /* the shell completes it as a folder */
+    ARG_SECRET,   /* a secret's name, pattern or ARN; an operand may start with a single "-" */
+    ARG_FILE,     /* a file path; a repeated operand may start with a single "-" */
+    ARG_FOLDER,   /* a path, for which shell completion offers folders */
     ARG_NUMBER,   /* from `min` to `max` */
     ARG_DURATION, /* 90, 90s, 15m, 1h, 30d or 2w; arg_number, `min` and `max` are in seconds */
     ARG_TIME,     /* see time_option.h; arg_number returns milliseconds since 1970 */
     ARG_ACCOUNT,
     ARG_REGION,
     ARG_ID,       /* 16 hexadecimal digits, not all zero */
-    ARG_CHOICE,   /* one of the words in the placeholder, such as "bash|zsh|fish" */
+    ARG_CHOICE,   /* one of the alternatives in `placeholder`, such as "bash|zsh|fish" */
     ARG_ENDPOINT, /* an http:// or https:// URL */
     ARG_CONFIG,   /* a configuration file; if required, it defaults to default_config() */
     ARG_NODE,     /* see OPT_NODE */
@@ -37,17 +37,18 @@ enum arg_kind {
 
 struct arg {
     enum arg_kind kind;
-    const char *name;        /* without dashes; arg_*() finds operands by this name too */
-    const char *placeholder; /* "FILE"; NULL for a switch */
+    const char *name;        /* without the leading "--"; operands need a name too, for arg_*() */
+    const char *placeholder; /* stands for the value in the help, as in "FILE"; NULL for a switch */
     const char *help;        /* starts with a capital letter, and has no final period */
-    /* If a switch defaults to "yes", the help shows "--name no", and `help` describes that form. */
-    const char *initial; /* the default, as a user would type it; the help shows it */
-    /* If set, the value is stored in this member of cli->request. A switch that is on is stored as
-     * `true`, and a number or duration as an integer. A time is stored, and may also be typed, as a
-     * prefix of the form "2026-01-31T23:59:59", such as "2026-01". All else is stored as a
-     * string. */
+    /* The default value, as a user would type it. A switch that defaults to "yes" is listed in the
+     * help as "--name no", so its `help` must describe turning it off. */
+    const char *initial;
+    /* If not NULL, the JSON key under which the value is stored in cli->request. A switch that is
+     * on is stored as `true`, a number or duration as an integer, and anything else as a string. A
+     * time is stored as "2026-01-31T23:59:59" or a prefix of that form, such as "2026-01". The user
+     * may also type such a prefix. */
     const char *member;
-    /* if set, the switch appends this word to the string in `member` instead of storing `true` */
+    /* if not NULL, a switch appends this keyword to its JSON string instead of storing `true` */
     const char *word;
     int64_t min, max; /* a `max` of 0 means no upper bound */
     /* Arguments with the same non-zero group exclude each other. They must be adjacent. If the
@@ -74,21 +75,21 @@ struct arg {
 
 #define IS_REQUIRED              .is_required = true /* an option is optional unless it has this */
 #define IS_OPTIONAL              .is_optional = true /* an operand is required unless it has this */
-#define IS_REPEATED              .is_repeated = true /* the last operand takes all remaining words */
+#define IS_REPEATED              .is_repeated = true /* the last operand takes all remaining values */
 #define IS_HIDDEN                .is_hidden = true
 
 #define CONFIG_FOLDER            "/etc/redoubt"
 
-/* --config or --endpoint, with their defaults. cli->server is opened before the command runs. */
+/* Declares --config and --endpoint, of which one is used. cli->server is opened before `run`. */
 #define OPT_SERVER                                                                                 \
     OPT(ARG_SERVER, "config", "FILE", "Use the local node that has this configuration file",       \
         IS_REQUIRED, .group = GROUP_SERVER),                                                       \
         OPT(ARG_ENDPOINT, "endpoint", "URL",                                                       \
             "Use the server at this URL, with credentials found as the AWS CLI finds them",        \
             .group = GROUP_SERVER)
-/* --config alone. cli->server is opened and has a configuration. The node need not be running. */
+/* Declares only --config. cli->server is opened with it, but the node need not be running. */
 #define OPT_NODE    OPT(ARG_NODE, "config", "FILE", "The node's configuration file", IS_REQUIRED)
-/* --config for a command that reads the file itself. */
+/* Declares --config for a command that reads the file itself. cli->server is not opened. */
 #define OPT_CONFIG  OPT(ARG_CONFIG, "config", "FILE", "The node's configuration file", IS_REQUIRED)
 #define OPT_JSON    OPT_SWITCH("json", "Print JSON")
 #define OPT_WATCH   OPT_SWITCH("watch", "Refresh every second until interrupted")
@@ -102,16 +103,15 @@ struct arg_value {
     const char *text; /* borrowed from argv, or from the argument's default */
     int64_t number;
     bool is_given;
-    char **words; /* the words of a repeated operand; the array is owned, its strings are not */
+    char **words; /* a repeated operand's values; the array is owned, its strings are not */
     size_t n_words;
 };
 
 /* If the command declares no argument called `name`, the functions below behave as if it was not
  * given. This lets several commands share code. */
 
-/* The value as it was typed, or the default, or NULL. */
+/* Returns the value as it was typed, or else the default. Returns NULL if there is neither. */
 const char *arg_text(const struct cli *cli, const char *name);
-/* Whether a switch is on. */
 bool arg_on(const struct cli *cli, const char *name);
 /* Whether the argument is on the command line. This is also true for "--name no". */
 bool arg_given(const struct cli *cli, const char *name);
@@ -119,7 +119,7 @@ bool arg_given(const struct cli *cli, const char *name);
 int64_t arg_number(const struct cli *cli, const char *name);
 /* The value of an ARG_ID, or 0. */
 uint64_t arg_id(const struct cli *cli, const char *name);
-/* The words of a repeated operand. Borrowed. */
+/* Returns the values of a repeated operand. The array is borrowed. */
 char *const *arg_words(const struct cli *cli, const char *name, size_t *ret_n);
 
 /* Returns $REDOUBT_CONFIG, or else CONFIG_FOLDER/redoubt.conf if that exists, or else NULL. */

@@ -165,9 +165,9 @@ enum errc server_call(struct server *server, const char *operation, const json_t
     return call_once(server, operation, request, ret, &status, err);
 }
 
-/* `refusal` is the response's "error" member. It overrides the HTTP status, because the API reports
- * some temporary errors as 4xx. It is empty if the request never reached the operation, for example
- * while the node starts. */
+/* `refusal` is the response's "error" member, and takes precedence over the HTTP status because the
+ * API reports some temporary errors as 4xx. `refusal` is empty if the server rejected the request
+ * before running the operation, for example during startup. */
 static bool is_temporary(const char *refusal, long status) {
     static const char *const words[] = {"busy", "disk_full", "unavailable", "outcome_unknown"};
 

@@ -22,25 +22,26 @@ struct server {
  * not call server_close on it. */
 #define SERVER_OF(config_) ((struct server){.region = (config_)->region, .config = (config_)})
 
-/* `place` is a URL or a configuration file, and is borrowed. Nothing is sent yet. */
+/* `place` is a URL or the path of a configuration file, and is borrowed. No request is sent. */
 MUSTCHECK enum errc server_open(struct server *server, const char *place, struct err *err);
 /* Like server_open, for a configuration file only. */
 MUSTCHECK enum errc server_open_local(struct server *server, const char *path, struct err *err);
 void server_close(struct server *server);
 
-/* Sends one request. `request` is borrowed and may be NULL. *ret is an owned object, best declared
- * as `AUTO(json_text_release) json_t *response = NULL`. An object that is in *ret already is
- * released, so a loop can reuse the variable. `ret` may be NULL.
+/* Sends one request. `request` is borrowed and may be NULL. Unless `ret` is NULL, *ret receives the
+ * response, which the caller owns. Declare the variable as `AUTO(json_text_release) json_t
+ * *response = NULL`. Any previous value of *ret is released, so a loop can reuse the variable.
  *
  * Returns ERR_UNAVAILABLE if the local node is not running, and ERR_INVALID_REQUEST with the
- * server's message if the server refuses. Requests and responses are kept in wiped memory. */
+ * server's message if the server refuses. The memory of requests and responses is wiped when it is
+ * freed. */
 MUSTCHECK enum errc server_call(struct server *server, const char *operation, const json_t *request,
                                 json_t **ret, struct err *err);
 /* Like server_call, for a request that is safe to repeat. Retries for about ten seconds while the
  * server reports a temporary error, such as a missing leader or an unknown outcome. */
 MUSTCHECK enum errc server_retry(struct server *server, const char *operation,
                                  const json_t *request, json_t **ret, struct err *err);
-/* server_call followed by members_read. */
+/* Calls server_call, and converts the response to the struct *ret with members_read. */
 MUSTCHECK enum errc server_fetch(struct server *server, const char *operation,
                                  const json_t *request, const struct json_struct *table, void *ret,
                                  struct err *err);

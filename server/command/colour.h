@@ -9,7 +9,7 @@ enum colour { COLOUR_NONE, COLOUR_RED, COLOUR_YELLOW, COLOUR_GREEN };
 
 /* Colours what is printed next. Set COLOUR_NONE again before the end of the line. */
 void colour_set(FILE *out, enum colour colour);
-/* Prints `text` as print's %s does, in a colour. */
+/* Prints `text` in `colour`. Control characters are escaped, as in print(). */
 void colour_print(FILE *out, enum colour colour, const char *text);
 
 #endif

@@ -22,34 +22,36 @@ enum {
 struct cli {
     const struct command *command;
     struct arg_value values[ARGS_MAX]; /* parallel to command->args; read them with arg_*() */
-    /* Opened before `run` if the command has OPT_SERVER or OPT_NODE. Any other command may open it
-     * with server_open. It is closed after `run`. */
+    /* Opened before the command runs if it declares OPT_SERVER or OPT_NODE. Any other command may
+     * open it with server_open. It is closed automatically when the command ends. */
     struct server server;
-    /* has a member for each given argument that sets `.member`; `run` may add more */
+    /* The JSON request for the server. It starts out with the command-line values whose struct arg
+     * names a JSON key in `member`. The command may add more keys. */
     json_t *request;
-    FILE *out;        /* standard output, or the current page of --watch */
+    FILE *out;        /* standard output; with --watch, a buffer for the next screen */
     bool is_json;     /* --json was given */
-    int status;       /* the exit status if `run` returns OK; initially EXIT_SUCCESS */
+    int status;       /* the exit status if the command returns OK; initially EXIT_SUCCESS */
     bool shows_usage; /* set by cli_usage */
     struct json_output json;
 };
 
-/* An error is printed as "redoubt: MESSAGE", and the program exits with 1. */
+/* If the function fails, its error is printed as "redoubt: MESSAGE" and the exit status is 1. */
 typedef enum errc command_fn(struct cli *cli, struct err *err);
 
 /* A table of commands ends with {0}. */
 struct command {
-    const char *words;       /* "region promote" */
+    const char *words;       /* the command's name, such as "region promote" */
     const char *summary;     /* at most 76 characters, without a period; NULL hides the command */
     const char *description; /* optional sentences; "\n" starts a paragraph */
     const struct arg *args;  /* ARGS(...); NULL if there are none */
-    const char *example;     /* the arguments that follow `words`; "\n" separates examples */
+    /* example arguments, without the command's name; one example per line */
+    const char *example;
 
     /* Optional. Checks the arguments before the server is opened, and fails with cli_usage. */
     command_fn *check;
     /* With OPT_WATCH and --watch, `run` is called every second, and must print to cli->out. */
     command_fn *run;
-    int failure_status; /* the exit status after an error, if that is not 1 */
+    int failure_status; /* the exit status after an error; 0 selects the default, which is 1 */
     const void *data;   /* a parameter for a `run` function that several commands share */
 
     /* A command without `run` calls the server's `operation` with cli->request. With --json it

@@ -68,7 +68,8 @@ void help_examples(struct buf *out, const struct command *command, const char *b
     }
 }
 
-/* Returns the length of the next word. In a usage line, an option and its value are one word. */
+/* Returns the length of the next piece of `text` that must stay on one line. That is normally a
+ * word, but a usage line also keeps an option together with its value. */
 static size_t unbreakable_len(const char *text, bool is_usage) {
     size_t len = strcspn(text, " \n");
 
@@ -78,8 +79,8 @@ static size_t unbreakable_len(const char *text, bool is_usage) {
     return len;
 }
 
-/* Prints `text` up to its first newline, wrapping lines to column `indent`. The cursor must already
- * be at that column. */
+/* Prints `text` up to its first newline, with word wrap. Continuation lines start at column
+ * `indent`, where the cursor must already be. */
 static void print_wrapped(FILE *out, const char *text, size_t indent, bool is_usage) {
     size_t column = indent;
 
@@ -155,7 +156,8 @@ static size_t smaller(size_t a, size_t b) {
     return a < b ? a : b;
 }
 
-/* The optimal string alignment distance: swapping two neighbours counts as one edit. */
+/* Returns the optimal string alignment distance, which is like the Levenshtein distance but counts
+ * a swap of two adjacent characters as one edit. */
 static size_t edit_distance(const char *a, size_t a_len, const char *b, size_t b_len) {
     size_t cost[WORD_MAX + 1][WORD_MAX + 1];
 

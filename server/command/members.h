@@ -10,7 +10,7 @@
 #include "model/json_struct.h"
 #include "model/json_text.h"
 
-/* Borrowed. NULL if the member is missing. Iterate over an array with json_array_foreach. */
+/* Returns a borrowed reference, or NULL if the member is missing. */
 json_t *member_get(const json_t *object, const char *name);
 const char *member_text(const json_t *object, const char *name);
 int64_t member_int(const json_t *object, const char *name);
@@ -22,11 +22,11 @@ void member_set(json_t *object, const char *name, json_t *value);
 /* A `text` of NULL or "" removes the member. */
 void member_set_text(json_t *object, const char *name, const char *text);
 
-/* Returns an owned object of strings: MEMBERS("region", name, "how", "heal"). A member whose value
- * is NULL or "" is left out. */
+/* Builds a JSON object from pairs of keys and strings: MEMBERS("region", name, "how", "heal"). A
+ * pair whose value is NULL or "" is left out. The caller owns the object. */
 #define MEMBERS(...) members_new((const char *const[]){__VA_ARGS__, NULL})
 json_t *members_new(const char *const *pairs);
-/* Returns an owned copy. NULL gives an empty object. */
+/* Returns a copy that the caller owns, or an empty object if `object` is NULL. */
 json_t *members_copy(const json_t *object);
 
 /* Converts an object to the struct that `table` describes. The caller frees what *ret owns, even

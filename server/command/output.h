@@ -21,7 +21,7 @@ void out_text(struct cli *cli, const char *name, const char *text);
 /* Prints the named members of `object`, if present: OUT_COPY(cli, page, "answers", "heard_ms"). */
 #define OUT_COPY(cli, object, ...) out_copy(cli, object, (const char *const[]){__VA_ARGS__, NULL})
 void out_copy(struct cli *cli, const json_t *object, const char *const *names);
-/* Opens an array called `name`, unless it is already open. The next member closes the array. */
+/* Opens an array called `name`, unless it is already open. Printing another member closes it. */
 void out_list(struct cli *cli, const char *name);
 /* Adds a borrowed row to the open array. */
 void out_row(struct cli *cli, const json_t *row);
@@ -38,13 +38,14 @@ struct json_output {
 /* Prints `page` without escaping control characters, so it must hold only trusted text. */
 MUSTCHECK enum errc out_page(struct cli *cli, const struct buf *page, struct err *err);
 
-/* Prints a sentence and a newline. "{name}" stands for that member of `object`, or else of
- * cli->request. "{here}" stands for the server's region. */
+/* Prints `sentence` and a newline. A placeholder such as "{id}" is replaced by the member "id" of
+ * `object`, or of cli->request if `object` lacks it. "{here}" is replaced by the server's
+ * region. */
 void cli_sentence(struct cli *cli, const char *sentence, const json_t *object);
 
 /* A missing member or an empty string is shown as "-". A missing count or size is shown as 0. */
 enum column_format {
-    COLUMN_TEXT, /* a string, or a number other than 0 */
+    COLUMN_TEXT, /* a string or a number; 0 is shown as "-" */
     COLUMN_COUNT,
     COLUMN_TIME, /* milliseconds since 1970, shown as 2026-01-31T23:59:59Z */
     COLUMN_AGE,  /* a span of milliseconds, shown as "4 min" */
@@ -56,11 +57,11 @@ struct column {
     const char *title;
     const char *member;
     enum column_format format;
-    void (*cell)(struct text_table *table, const json_t *row); /* calls text_table_add once */
+    /* optional; prints a custom cell with one call of text_table_add */
+    void (*cell)(struct text_table *table, const json_t *row);
 };
 
-/* COLUMNS(COL("SECRET", "name"), COL_AS("AT", "at_ms", COLUMN_TIME), COL_BY("STATE", state_cell))
- */
+/* Example: COLUMNS(COL("SECRET", "name"), COL_BY("STATE", state_cell)) */
 #define COLUMNS(...)       ((const struct column[]){__VA_ARGS__, {.title = NULL}})
 #define COL(title, member) COL_AS(title, member, COLUMN_TEXT)
 #define COL_AS(title_, member_, format_)                                                           \
@@ -68,7 +69,7 @@ struct column {
 #define COL_BY(title_, cell_)                                                                      \
     { .title = (title_), .cell = (cell_) }
 
-/* Prints an array of objects as a table, with or without --json. */
+/* Prints an array of objects as a table, even if --json was given. */
 void out_table(struct cli *cli, const struct column *columns, const json_t *rows);
 
 /* ---- Lists ---- */
@@ -81,12 +82,12 @@ struct pager {
     const char *list;             /* the member of a page that holds the rows */
     const char *json_name;        /* the array's name with --json, if it differs from `list` */
     const struct column *columns; /* NULL prints no table */
-    const char *unit;             /* shows progress on a terminal, as in "1200 secrets" */
-    uint64_t rows_max;            /* limits the rows of the table, but not of the JSON; 0 is all */
+    const char *unit;             /* if not NULL, labels a progress counter, as in "1200 secrets" */
+    uint64_t rows_max;            /* the table's row limit, or 0 for none; JSON is never limited */
     bool is_silent;               /* prints no rows, not even with --json */
 
-    /* Called for each page before its rows are printed. It may change the page, call the server,
-     * set `is_stopped`, and on the first page add members with out_member. */
+    /* Called for each page before its rows are printed. The callback may change the page, call the
+     * server and set `is_stopped`. For the first page only, it may also call out_member. */
     enum errc (*on_page)(struct cli *cli, struct pager *pager, json_t *page, struct err *err);
     /* Called for each row. Returning false omits the row. */
     bool (*on_row)(struct cli *cli, struct pager *pager, const json_t *row);
@@ -101,7 +102,7 @@ struct pager {
  * "after" in the following request. Rows received before a failure are still printed. An empty
  * table is not printed. */
 MUSTCHECK enum errc pager_run(struct cli *cli, struct pager *pager, struct err *err);
-/* For rows that the command produces itself: add each row, and then end the list. */
+/* For a command that produces the rows itself: call pager_add for each row, then pager_end. */
 void pager_add(struct cli *cli, struct pager *pager, const json_t *row);
 void pager_end(struct cli *cli, struct pager *pager);
 

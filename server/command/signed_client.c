@@ -63,7 +63,8 @@ static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *
         (void)atexit(forget);
     }
     code = aws_credentials_get(credentials, NULL, ret, err);
-    /* Callers would mistake a code such as ERR_UNAVAILABLE for an error from the server. */
+    /* Replace the error code, or callers would take a code such as ERR_UNAVAILABLE to mean that the
+     * server is down. */
     if (code != OK && code != ERR_NO_MEMORY) {
         err->code = code = ERR_INVALID_PARAMETER;
     }

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-/* Writes "DATA/admin.sock". False if the path is too long. */
+/* Writes the socket's path, "`data`/admin.sock". Returns false if the path is too long. */
 MUSTCHECK bool admin_client_path(const char *data, char *out, size_t size);
 /* Appends a request that asks the server to close the connection after its response. `body` may be
  * NULL. The caller checks out->failed. */

@@ -23,12 +23,12 @@ struct text_table {
 void text_table_begin(struct text_table *table, size_t n_columns);
 /* Begins a table with titles, which are separated by commas. */
 void text_table_init(struct text_table *table, const char *titles);
-/* Adds the next cell, row by row. Control characters are escaped as base/print.h does. */
+/* Adds the next cell, filling each row from left to right. Control characters are escaped. */
 void text_table_add(struct text_table *table, const char *fmt, ...) PRINTF_LIKE(2, 3);
-/* Adds a cell for each column. */
+/* Adds a whole row. `cells` must have one string for each column. */
 void text_table_row(struct text_table *table, const char *const *cells);
 #define TEXT_ROW(table, ...) text_table_row(table, (const char *const[]){__VA_ARGS__})
-/* Prints the complete rows and empties the table. Columns never get narrower in later output. */
+/* Prints the complete rows and empties the table. The column widths are kept for later rows. */
 void text_table_flush(struct text_table *table, FILE *out);
 /* Prints the complete rows, unless `out` is NULL, and frees the table. If memory ran out, the cells
  * added after that are not printed. It is safe to call this again. */

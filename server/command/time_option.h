@@ -9,8 +9,8 @@
     "a time such as \"2026-12-23 14:05\", which is UTC, \"2026-12-23 14:05 +02:00\" or \"5 "       \
     "minutes ago\""
 
-/* Reads the forms of iso_time_read, or "NUMBER UNIT ago" relative to `now_ms`. The units go from
- * milliseconds to weeks, and include those that age_text prints. */
+/* Parses a time in any form that iso_time_read accepts, or "NUMBER UNIT ago" relative to `now_ms`.
+ * The units range from milliseconds to weeks, and include those that age_text prints. */
 MUSTCHECK bool time_option_read(const char *text, int64_t now_ms, int64_t *ret_ms);
 /* Like time_option_read, but writes a UTC time of the form "2026-01-31T23:59:59", truncated to the
  * precision of the input. For example, a time given to the minute yields "2026-01-31T23:59". */

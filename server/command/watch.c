@@ -9,9 +9,9 @@
 
 enum { WATCH_SECONDS = 1 };
 
-/* Prints the first `room` columns of a line. Colour sequences have no width, and are printed even
- * past the cut, so that a colour is always reset. print() has escaped all other control
- * characters. */
+/* Prints the first `room` columns of a line. ANSI colour sequences have no width, and are printed
+ * even in the truncated part, so that the colour is always reset. The text has no other control
+ * characters, because print() has escaped them. */
 static void print_cut(const char *at, const char *end, size_t room) {
     while (at < end) {
         const bool is_colour = *at == '\033';

@@ -1,4 +1,5 @@
-/* Prints a page every second. On a terminal, each page replaces the one before. */
+/* Implements --watch, which prints a command's output every second. On a terminal, each page of
+ * output replaces the previous one. */
 #ifndef SERVER_COMMAND_WATCH_H
 #define SERVER_COMMAND_WATCH_H
 
@@ -6,7 +7,7 @@
 
 #include <stdio.h>
 
-/* Writes the page to `out`. An error is shown on the page, and the watch goes on. */
+/* Writes one page of output to `out`. An error is shown on the page, and does not end the loop. */
 typedef enum errc watch_fn(void *arg, FILE *out, struct err *err);
 
 /* Runs until the program is interrupted or its output is closed. Returns the exit status. */
