@@ -124,7 +124,7 @@ static void print_summary(const struct verify *verify) {
     for (size_t i = 0; i < verify->n_gaps; i++) {
         if (verify->gaps[i].is_told) {
             print(stdout,
-                  "; the trail reports that %" PRIu64 " to %" PRIu64
+                  "; the trail reports that records %" PRIu64 " to %" PRIu64
                   " were not delivered to this sink",
                   verify->gaps[i].first, verify->gaps[i].last);
         }

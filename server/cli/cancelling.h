@@ -8,8 +8,8 @@
  * kind kills the process. */
 const atomic_bool *cancel_on_signals(void);
 /* Makes the process exit with status 1 at most `seconds` after a signal, even if it is busy or
- * blocked. With 0 it exits at once, also if the signal has already arrived. Use this only in a
- * command that can be repeated and has nothing to clean up. */
+ * blocked. If `seconds` is 0, the exit is immediate, even for a signal that arrived before this
+ * call. Use this only in a command that can be repeated and has nothing to clean up. */
 void cancel_within(int seconds);
 
 #endif

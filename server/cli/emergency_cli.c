@@ -46,7 +46,7 @@ static enum errc run_emergency(struct cli *cli, struct err *err) {
     if (cli->is_json) {
         out_json(cli, key);
     } else {
-        print(stderr, "This key is the root of account %s until %s.\n",
+        print(stderr, "This key has root access to account %s until %s.\n",
               member_text(key, "AccountId"), member_text(key, "Expiration"));
     }
     return (cli->is_json || client_env_print(&cli->server, key)) && fflush(stdout) == 0

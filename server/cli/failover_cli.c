@@ -364,7 +364,7 @@ static void print_change_choices(const char *own, uint64_t n) {
         print(stdout, "%" PRIu64 " more are not shown. --json lists all.\n", n - CHANGES_SHOWN);
     }
     print(stdout,
-          "\n%s changed or removed by writes that %s has since lost.\n"
+          "\n%s changed or removed by writes that %s no longer has, for example after a restore.\n"
           "Each replica stays Failed until you choose one of these:\n\n"
           "  Overwrite or recreate the replica with the state in %s:\n"
           "      redoubt region rejoin (--send NAME,... | --send-all)\n"
@@ -403,8 +403,9 @@ static enum errc list_conflicts(struct cli *cli, bool is_partial, struct err *er
         print(stdout, "\n");
     } else if (code == OK && !cli->is_json) {
         cli_sentence(cli,
-                     is_partial ? "No promotion of a secret of {here} is known so far."
-                                : "No secret of {here} needs a decision about a promotion.",
+                     is_partial
+                         ? "So far, no other region is known to have promoted a secret of {here}."
+                         : "No secret of {here} is in conflict with a promoted replica.",
                      NULL);
     }
     out_list(cli, "lost_changes");
@@ -413,8 +414,9 @@ static enum errc list_conflicts(struct cli *cli, bool is_partial, struct err *er
         print_change_choices(cli->server.region, changes.n_rows);
     } else if (code == OK && !cli->is_json) {
         cli_sentence(cli,
-                     is_partial ? "No replica is known to have a change that {here} has lost."
-                                : "No replica has a change that {here} has lost.",
+                     is_partial
+                         ? "No replica is known to reflect a write that {here} no longer has."
+                         : "No replica reflects a write that {here} no longer has.",
                      NULL);
     }
     if (promotions.may_omit_regions) {
@@ -523,10 +525,10 @@ static enum errc run_return(struct cli *cli, struct err *err) {
 const struct command failover_commands[] = {
     {.words = "region rejoin",
      .summary = "List and resolve conflicts after this region was lost or restored",
-     .description =
-         "Run this in the region that has come back, before clients use it. It lists the "
-         "secrets that other regions have promoted, and the replicas with changes that "
-         "this region has lost. It exits with 1 if a peer cannot be asked.",
+     .description = "Run this in the region that has come back, before clients use it. It lists "
+                    "the secrets that other regions have promoted. It also lists replicas in other "
+                    "regions that reflect writes which this region no longer has, for example "
+                    "after a restore from a backup. It exits with 1 if a peer cannot be queried.",
      .args =
          ARGS(OPT_SERVER,
               OPT_NAMES("keep", "Keep these secrets, independent of their promoted replicas"),

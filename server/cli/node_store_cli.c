@@ -116,7 +116,7 @@ const struct command node_store_commands[] = {
      .example = "--config redoubt.conf",
      .run = run_id},
     {.words = "node bootstrap",
-     .summary = "Found a new region on a node that was configured by hand",
+     .summary = "Create a new region on a node that was configured by hand",
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "members", "ID=RAFT,PEER;...",
                       "The founding nodes; run the same command on each (default: only this node)"),
@@ -124,7 +124,7 @@ const struct command node_store_commands[] = {
      .example = "--config redoubt.conf",
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_RANDOM, bootstrap},
-     .success = "Node {id} is a first member of region {here}. Start its server."},
+     .success = "Node {id} is a founding member of region {here}. Start its server."},
     {.words = "node join",
      .summary = "Add a node that was configured by hand to its region",
      .args = ARGS(
@@ -141,7 +141,7 @@ const struct command node_store_commands[] = {
     {.words = "node prepare",
      .summary = "Prepare a node's store before each start under an orchestrator",
      .description = "An existing store is kept. A node without a store joins the region, or founds "
-                    "the region if no founding is on record.",
+                    "the region if --record shows that this has not happened yet.",
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "nodes", "HOST:PEERPORT,...",
                       "The peer listeners of all nodes; only the first may found the region",
@@ -160,13 +160,14 @@ const struct command node_store_commands[] = {
      .example = "--address node1:7500",
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_CERTIFICATE, rebuild},
-     .success = "Node {id} is a spare of region {here}. Start its server. The node copies the "
+     .success = "Node {id} is now a non-voting spare in region {here}. Start its server. The node "
+                "copies the "
                 "region's data, and then becomes a voter."},
     {.words = "node recover",
      .summary = "Continue with this node alone after a majority is lost for good",
      .args = ARGS(OPT_NODE,
                   OPT(ARG_TEXT, "force-single", RECOVER_WORD,
-                      "Confirm that writes which only other nodes have are lost"),
+                      "Accept the loss of writes that this node has not received"),
                   NODE_IGNORED),
      .example = "--force-single " RECOVER_WORD,
      .check = check_recover,

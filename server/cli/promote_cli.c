@@ -66,7 +66,8 @@ static enum errc wait_for_aws(struct cli *cli, struct err *err) {
         }
         if (!has_waited) {
             print(stderr,
-                  "Waiting for the changes that %s had at %s, because AWS can take five minutes to "
+                  "Waiting for the changes made in %s before %s, because AWS can take five minutes "
+                  "to "
                   "list a change.\nMake sure that no client writes to %s any more. To promote "
                   "without the latest changes, add --at-once.\n",
                   region, since, region);
@@ -188,8 +189,8 @@ static enum errc run_promote(struct cli *cli, struct err *err) {
         print_outcome(cli, first, pager.n_rows);
     }
     if (!cli->is_json && code != OK) {
-        print(stderr,
-              "redoubt: the command was interrupted. Run it again for the other replicas.\n");
+        print(stderr, "redoubt: the command was interrupted. Run it again to promote the remaining "
+                      "replicas.\n");
     }
     return code;
 }

@@ -60,9 +60,8 @@ static enum errc check_their_authority(const struct cli *cli, const char *addres
             err_set(err, ERR_ACCESS_DENIED, "%s is not the peer port of a region (HTTP status %d)",
                     address, call.status);
     } else if (tls_authority_find(call.answer.data, call.answer.len, fingerprint, err) != OK) {
-        code =
-            err_set(err, ERR_ACCESS_DENIED,
-                    "%s does not have the authority with the fingerprint %s", address, fingerprint);
+        code = err_set(err, ERR_ACCESS_DENIED, "%s does not use the CA with the fingerprint %s",
+                       address, fingerprint);
     }
     buf_fini(&call.answer);
     return code;
@@ -83,8 +82,8 @@ static enum errc check_our_authority(const struct cli *cli, struct err *err) {
         return code;
     }
     return err_set(err, code,
-                   "%s has another authority than --ca-sha256 specifies: its CA has the "
-                   "fingerprint %s. All regions of a deployment must use the same CA",
+                   "--ca-sha256 does not match the CA of the local region %s, whose CA "
+                   "fingerprint is %s. All regions of a deployment must use the same CA",
                    cli->server.region,
                    tls_fingerprint(path, ours, err) == OK ? ours : "(unreadable)");
 }
@@ -250,7 +249,8 @@ static void print_ties(const char *region, const struct ties *ties) {
 
     print(stderr, "redoubt: %s cannot be removed yet:\n", region);
     if (ties->links > 0) {
-        print(stderr, "  %s replicated to %s. End that with RemoveRegionsFromReplication.\n",
+        print(stderr,
+              "  %s replicated to %s. Stop the replication with RemoveRegionsFromReplication.\n",
               count_text(many, ties->links, "secret is", "secrets are"), region);
     }
     if (ties->replicas > 0) {
@@ -261,7 +261,7 @@ static void print_ties(const char *region, const struct ties *ties) {
               region, region);
     }
     if (ties->notices > 0) {
-        print(stderr, "  %s not reached %s yet. They are sent when it can be reached.\n",
+        print(stderr, "  %s not reached %s yet. Delivery resumes when that region is reachable.\n",
               count_text(many, ties->notices, "removal or promotion has",
                          "removals or promotions have"),
               region);
@@ -390,13 +390,14 @@ const struct command region_commands[] = {
          "Run this in both regions. Nothing changes unless a node of REGION answers with the "
          "right certificate. An address that starts with aws: makes AWS Secrets Manager the "
          "peer, and needs no --ca-sha256.",
-     .args = ARGS(OPERAND_PEER, OPT_NODE,
-                  OPT(ARG_TEXT, "address", "HOST:PORT,...", "The peer ports of the region's nodes",
-                      IS_REQUIRED, .member = "addresses"),
-                  OPT(ARG_TEXT, "ca-sha256", "HEX",
-                      "The fingerprint of the deployment's certificate authority"),
-                  OPT_SWITCH("isolated",
-                             "Share no users or access keys with it; `--isolated no` undoes this")),
+     .args =
+         ARGS(OPERAND_PEER, OPT_NODE,
+              OPT(ARG_TEXT, "address", "HOST:PORT,...", "The peer ports of the region's nodes",
+                  IS_REQUIRED, .member = "addresses"),
+              OPT(ARG_TEXT, "ca-sha256", "HEX",
+                  "The fingerprint of the deployment's certificate authority"),
+              OPT_SWITCH("isolated",
+                         "Share no users or access keys with REGION; `--isolated no` undoes this")),
      .example = "eu-west-1 --address west1.example.org:7500 --ca-sha256 $FINGERPRINT",
      .check = check_add,
      .run = run_add},

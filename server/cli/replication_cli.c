@@ -214,7 +214,7 @@ static enum errc run_report(struct cli *cli, struct err *err) {
 
 const struct command replication_commands[] = {
     {.words = "region status",
-     .summary = "Show how far replication to each peer is behind, and why",
+     .summary = "Show the replication lag to each peer, and its cause",
      .args = ARGS(OPT_SERVER, OPT_PEER, OPT_WATCH, OPT_JSON),
      .example = "--region eu-west-1 --watch",
      .operation = "ReadReplication",

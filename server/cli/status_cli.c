@@ -184,7 +184,7 @@ const struct command status_commands[] = {
                     "Run a suggested command in the region that has the problem, except for "
                     "`redoubt region promote`.\n"
                     "Exits with 0 if there is no problem, with 3 if there is one, and with 1 if "
-                    "the server cannot be asked. Set NO_COLOR to turn colours off.",
+                    "the server cannot be queried. Set NO_COLOR to turn colours off.",
      .args = ARGS(OPT_SERVER, OPT_WATCH, OPT_JSON),
      .example = "--watch",
      .run = run_status},

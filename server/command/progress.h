@@ -6,7 +6,7 @@
 
 /* `total` is 0 if it is unknown. The line is redrawn at most ten times a second. */
 void progress_show(const char *what, uint64_t n, uint64_t total);
-/* Call this before printing anything else. */
+/* Erases the progress line. Call this before printing anything else. */
 void progress_clear(void);
 
 #endif

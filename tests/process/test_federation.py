@@ -60,7 +60,7 @@ def refuse_strangers(cluster):
     """Nothing of what is refused is stored."""
     other = "ab" * 32
     dead = f"127.0.0.1:{cluster.port + 999}"
-    for reason, arguments in [("does not have the authority|another authority", {"ca": other}),
+    for reason, arguments in [("does not use the CA|does not match the CA", {"ca": other}),
                               ("its certificate names another", {"address": cluster.peer_address(EU)}),
                               ("cannot be reached", {"address": dead}),
                               ("host:port", {"address": "nowhere"})]:
@@ -72,7 +72,7 @@ def refuse_strangers(cluster):
     with Federation(regions=[WEST]) as strangers:
         strangers.start()
         printed = cluster.add(EAST, WEST, address=strangers.peer_address(WEST), ca=strangers.fingerprint(), fails=True)
-        assert f"{EAST} has another authority" in printed
+        assert f"does not match the CA of the local region {EAST}" in printed
     assert cluster.listed(EAST) == {}
 
 

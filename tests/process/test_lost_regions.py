@@ -141,7 +141,7 @@ def test_writes_on_both_sides(fresh):
 
     # The east cannot know of it, and says so.
     said = region_command(fresh, EAST, "rejoin", fails=True)
-    assert f"\n  {WEST}: it cannot be reached\n" in said and f"{EU}:" not in said and "needs a decision" not in said
+    assert f"\n  {WEST}: it cannot be reached\n" in said and f"{EU}:" not in said and "is in conflict with" not in said
 
     fresh.spoil({})
     stale = {row["name"]: row for row in region_json(fresh, EAST, "rejoin")["secrets"]}
