@@ -138,15 +138,14 @@ const struct command access_commands[] = {
      .description = "Shows the decision and the policy statements that apply. For GetSecretValue "
                     "it also checks the KMS key of the current value. The exit status is 0 if the "
                     "request is allowed, and 3 if it is denied.",
-     .args = ARGS(
-         OPERAND(ARG_TEXT, "principal", "PRINCIPAL",
-                 "A user's or role's name, role/NAME, or an ARN"),
-         OPERAND(ARG_TEXT, "action", "ACTION",
-                 "Such as GetSecretValue or secretsmanager:GetSecretValue"),
-         OPERAND(ARG_SECRET, "resource", "RESOURCE",
-                 "An existing secret's name, or an ARN; omit it if the action takes no resource",
-                 IS_OPTIONAL),
-         OPT_DEFAULT_ACCOUNT, OPT_SERVER, OPT_JSON),
+     .args = ARGS(OPERAND(ARG_TEXT, "principal", "PRINCIPAL",
+                          "A user's or role's name, role/NAME, or an ARN"),
+                  OPERAND(ARG_TEXT, "action", "ACTION",
+                          "Such as GetSecretValue or secretsmanager:GetSecretValue"),
+                  OPERAND(ARG_SECRET, "resource", "RESOURCE",
+                          "An existing secret's name, or an ARN; omit it if the action needs none",
+                          IS_OPTIONAL),
+                  OPT_DEFAULT_ACCOUNT, OPT_SERVER, OPT_JSON),
      .example = "alice GetSecretValue db/main",
      .check = set_action,
      .run = run_check},

@@ -314,8 +314,7 @@ enum errc backup_source_roots(struct backup_source *source, struct engine *engin
     size_t first, best;
 
     root_key_look(&look, &status);
-    if (!status
-             .is_named) { /* a new region has only one root key, and has not recorded its id yet */
+    if (!status.is_named) { /* a new region has one root key, whose id is not recorded yet */
         size_t in_force;
         (void)keyring_roots(source->keyring, status.ids, &in_force);
         memcpy(status.in_force, status.ids[in_force], KEYRING_ROOT_ID);

@@ -211,10 +211,9 @@ const struct command import_commands[] = {
      FORMAT(SECRET_FILE_JSON)},
     {.words = "import csv",
      .summary = "Import the rows of a CSV file, such as a password manager's export",
-     .args = ARGS(
-         FILES, PREFIX,
-         OPT(ARG_TEXT, "columns", "TITLE,...", "The column titles, if the file has no header row"),
-         IMPORT_OPTIONS),
+     .args = ARGS(FILES, PREFIX,
+                  OPT(ARG_TEXT, "columns", "TITLE,...", "Column titles, if the file has no header"),
+                  IMPORT_OPTIONS),
      .example = "passwords.csv --prefix team/ --dry-run",
      FORMAT(SECRET_FILE_CSV)},
     {.words = "import kubernetes",

@@ -161,8 +161,7 @@ const struct command node_store_commands[] = {
      .run = run_stopped,
      .data = &(const struct store_change){NODE_ID_CERTIFICATE, rebuild},
      .success = "Node {id} is now a non-voting spare in region {here}. Start its server. The node "
-                "copies the "
-                "region's data, and then becomes a voter."},
+                "copies the region's data, and then becomes a voter."},
     {.words = "node recover",
      .summary = "Continue with this node alone after a majority is lost for good",
      .args = ARGS(OPT_NODE,

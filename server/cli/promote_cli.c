@@ -67,8 +67,7 @@ static enum errc wait_for_aws(struct cli *cli, struct err *err) {
         if (!has_waited) {
             print(stderr,
                   "Waiting for the changes made in %s before %s, because AWS can take five minutes "
-                  "to "
-                  "list a change.\nMake sure that no client writes to %s any more. To promote "
+                  "to list a change.\nMake sure that no client writes to %s any more. To promote "
                   "without the latest changes, add --at-once.\n",
                   region, since, region);
         }

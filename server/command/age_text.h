@@ -6,8 +6,7 @@
 
 enum { AGE_TEXT = 32 };
 
-/* Formats a duration as "850 ms", "12.3 s", "4 min", "3 h" or "5 d", or as "-" if it is negative.
- * Returns `out`. */
+/* Writes "850 ms", "12.3 s", "4 min", "3 h" or "5 d", or "-" if `ms` < 0. Returns `out`. */
 const char *age_text(char out[AGE_TEXT], int64_t ms);
 
 enum { SIZE_TEXT = 32 };

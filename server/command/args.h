@@ -75,7 +75,7 @@ struct arg {
 
 #define IS_REQUIRED              .is_required = true /* an option is optional unless it has this */
 #define IS_OPTIONAL              .is_optional = true /* an operand is required unless it has this */
-#define IS_REPEATED              .is_repeated = true /* the last operand takes all remaining values */
+#define IS_REPEATED              .is_repeated = true /* the last operand accepts several values */
 #define IS_HIDDEN                .is_hidden = true
 
 #define CONFIG_FOLDER            "/etc/redoubt"

@@ -24,13 +24,13 @@ struct server {
 
 /* `place` is a URL or the path of a configuration file, and is borrowed. No request is sent. */
 MUSTCHECK enum errc server_open(struct server *server, const char *place, struct err *err);
-/* Like server_open, for a configuration file only. */
 MUSTCHECK enum errc server_open_local(struct server *server, const char *path, struct err *err);
 void server_close(struct server *server);
 
 /* Sends one request. `request` is borrowed and may be NULL. Unless `ret` is NULL, *ret receives the
- * response, which the caller owns. Declare the variable as `AUTO(json_text_release) json_t
- * *response = NULL`. Any previous value of *ret is released, so a loop can reuse the variable.
+ * response, which the caller owns. Initialize the variable to NULL and declare it with
+ * AUTO(json_text_release). Any previous value of *ret is released, so a loop can reuse the
+ * variable.
  *
  * Returns ERR_UNAVAILABLE if the local node is not running, and ERR_INVALID_REQUEST with the
  * server's message if the server refuses. The memory of requests and responses is wiped when it is

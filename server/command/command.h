@@ -44,8 +44,7 @@ struct command {
     const char *summary;     /* at most 76 characters, without a period; NULL hides the command */
     const char *description; /* optional sentences; "\n" starts a paragraph */
     const struct arg *args;  /* ARGS(...); NULL if there are none */
-    /* example arguments, without the command's name; one example per line */
-    const char *example;
+    const char *example;     /* example arguments without the name; one example per line */
 
     /* Optional. Checks the arguments before the server is opened, and fails with cli_usage. */
     command_fn *check;

@@ -23,7 +23,7 @@ void out_text(struct cli *cli, const char *name, const char *text);
 void out_copy(struct cli *cli, const json_t *object, const char *const *names);
 /* Opens an array called `name`, unless it is already open. Printing another member closes it. */
 void out_list(struct cli *cli, const char *name);
-/* Adds a borrowed row to the open array. */
+/* Prints `row`, which is borrowed, as the next element of the open array. */
 void out_row(struct cli *cli, const json_t *row);
 /* Closes the JSON object now, for a command that prints several objects. */
 void out_end(struct cli *cli);

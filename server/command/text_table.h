@@ -19,7 +19,6 @@ struct text_table {
     enum colour colour; /* set this to colour the next cell */
 };
 
-/* Begins a table without titles. */
 void text_table_begin(struct text_table *table, size_t n_columns);
 /* Begins a table with titles, which are separated by commas. */
 void text_table_init(struct text_table *table, const char *titles);

@@ -27,7 +27,6 @@ static void print_cut(const char *at, const char *end, size_t room) {
     }
 }
 
-/* Overwrites the screen with as many lines of `text` as fit. */
 static void redraw(const char *text) {
     struct winsize size = {.ws_row = 0};
     unsigned left;
