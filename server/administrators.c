@@ -16,8 +16,8 @@ const char *administrators_of(const struct config *config, const struct credenti
     return config->administrators[0] != '\0' ? config->administrators : usual != NULL ? usual : "";
 }
 
-/* A reload never clears `admin_ops`, because a running request may still use it. If `accounts`
- * becomes "-", administration is disabled all the same, because "-" matches no account. */
+/* A reload never clears `service->admin_ops`, because a running request may still use it. Setting
+ * `accounts` to "-" still disables administration, because "-" matches no account. */
 void administrators_appoint(struct service *service, const char *accounts) {
     service->administrators = accounts;
     if (strcmp(accounts, "-") != 0) {

@@ -6,8 +6,8 @@
 #include "base/errc.h"
 #include "server/config/config.h"
 
-/* Returns the administering accounts as "A, B", or "-" or "" if there are none. The text is
- * borrowed from `config` or `credentials`. */
+/* Returns the comma-separated ids of the accounts that may call the administrative API. Both "-"
+ * and "" mean that no account may. The string is borrowed from `config` or `credentials`. */
 const char *administrators_of(const struct config *config, const struct credentials *credentials);
 /* May be called while the service runs. Borrows `accounts` until the service ends. */
 void administrators_appoint(struct service *service, const char *accounts);

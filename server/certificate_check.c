@@ -53,7 +53,8 @@ static bool check_key(struct findings *findings, const char *setting, const char
     return fits;
 }
 
-/* The file may hold many CA certificates, so an expired certificate is not an error. */
+/* Checks that the CA bundle is readable. Expiry is ignored, because a bundle may hold expired
+ * certificates beside valid ones. */
 static bool check_authorities(struct findings *findings, const char *setting, const char *path) {
     int64_t end_s = 0;
     struct err err;
@@ -77,8 +78,8 @@ void certificate_check_api(const struct config *config, struct findings *finding
     }
 }
 
-/* Returns 0 if the node has no id yet. The id file is tested first, because node_identity_load
- * would create a missing one. */
+/* Returns 0 if the node has no id yet. Checks first that the id file exists, because
+ * node_identity_load would otherwise create it. */
 static uint64_t node_id_of(const struct config *config, struct findings *findings) {
     char path[PATH_MAX];
     uint64_t id = 0;
@@ -128,7 +129,7 @@ void certificate_check_peer(const struct config *config, struct findings *findin
     }
 }
 
-/* Only a warning: the server needs the CA key when a node joins, but not to start. */
+/* Problems are only warnings: the server needs the CA key to admit new nodes, but not to start. */
 void certificate_check_authority_key(const struct config *config, struct findings *findings) {
     const struct tls_files files = {.cert_path = config->peer_ca, .key_path = config->peer_ca_key};
     struct tls_context *context = NULL;

@@ -1,6 +1,7 @@
 /* Checks the certificates that a configuration names, without installing them in a listener.
  *
- * Each problem is reported under its own setting. Empty settings are skipped. Main thread. */
+ * Each problem is reported with the name of the setting that causes it. Empty settings are skipped.
+ * Call these functions on the main thread. */
 #ifndef SERVER_CERTIFICATE_CHECK_H
 #define SERVER_CERTIFICATE_CHECK_H
 

@@ -62,7 +62,7 @@ static const struct command_family families[] = {
 
 /* ---- Iterating ---- */
 
-/* Includes hidden commands. */
+/* Iterates over all commands, including hidden ones. */
 static const struct command *row_next(const struct command *after) {
     bool is_next = after == NULL;
 
@@ -111,7 +111,8 @@ const char *family_summary(const struct command_family *family) {
     return family->summary != NULL ? family->summary : command_next(family->word, NULL)->summary;
 }
 
-/* `words` ends with NULL. The longer match wins: "export secrets" is preferred to "export". */
+/* Looks up the command that the NULL-terminated arguments `words` begin with. The longer match
+ * wins: "export secrets" is preferred to "export". */
 static const struct command *find_command(char **words) {
     const struct command *found = NULL;
 
@@ -150,7 +151,6 @@ static void print_overview(FILE *out) {
     print(out, "\nRun `redoubt COMMAND --help` for a command's options and an example.\n");
 }
 
-/* Lists the two-word commands whose first word is `word`. */
 static void print_verbs(FILE *out, const char *word) {
     size_t column = 0;
 
@@ -195,9 +195,9 @@ static const struct command_family *find_family(const char *word) {
     return family;
 }
 
-/* Returns the command that the mistyped `word` most resembles, or NULL. With a `family`, only its
- * commands are candidates. Without one, all first and second words are candidates, so that
- * "promote" yields "region promote". */
+/* Returns the command that the mistyped `word` most resembles, or NULL. If `family` is not NULL,
+ * only that family's commands are considered. Otherwise `word` is compared with both words of every
+ * command name, so that "promote" yields "region promote". */
 static const char *suggest(const struct command_family *family, const char *word) {
     struct suggestion suggestion = {.word = word};
     const char *best = NULL;

@@ -9,8 +9,8 @@
 
 struct command_family {
     const char *word;
-    const char *section; /* its heading in `redoubt --help`; NULL lists it under "More" */
-    const char *summary; /* NULL if the family is one command, whose summary is used */
+    const char *section; /* heading in `redoubt --help`; NULL selects the heading "More" */
+    const char *summary; /* if NULL, the summary of the family's only command is used */
 };
 
 const struct command_family *family_next(const struct command_family *after);

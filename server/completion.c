@@ -25,8 +25,8 @@ struct offer {
     char choices[HELP_TEXT]; /* separated by spaces */
 };
 
-/* If the placeholder lists alternatives, as in "1|3|5" or "aws|URL", the literal ones become
- * candidates. An upper-case word such as "URL" is not a literal. */
+/* If the argument's placeholder in the help lists alternatives, as in "1|3|5" or "aws|URL", adds
+ * them as completion candidates. Upper-case alternatives such as "URL" are skipped. */
 static void add_offer(struct offer *offer, const struct arg *arg) {
     const bool has_choices = arg->kind != ARG_SWITCH && strchr(arg->placeholder, '|') != NULL;
 
@@ -61,7 +61,6 @@ static struct offer operands_offer(const struct command *command) {
     return offer;
 }
 
-/* Returns the visible option that follows `after` (the first if `after` is NULL), or NULL. */
 static const struct arg *option_next(const struct command *command, const struct arg *after) {
     const struct arg *arg = after != NULL ? after + 1 : args_of(command);
 
@@ -164,7 +163,7 @@ static bool has_offer(struct offer offer) {
     return offer.has_files || offer.has_folders || offer.choices[0] != '\0';
 }
 
-/* Writes the end of a specification for _arguments: "message:action". */
+/* Writes the "message:action" part of a specification for zsh's _arguments function. */
 static void zsh_put_offer(struct buf *out, const char *message, struct offer offer) {
     for (; *message != '\0'; message++) {
         buf_printf(out, "%s%c", *message == ':' ? "\\" : "", *message);

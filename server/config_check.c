@@ -28,7 +28,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* With --json the findings are collected in this array, because their callback has no argument. */
+/* Collects the findings for --json. It is global because the callback that reports a finding has no
+ * context argument. */
 static json_t *json_findings;
 
 static bool is_given(const char *setting) {
@@ -180,9 +181,9 @@ static void check_audit(const struct config *config, struct findings *findings) 
     }
 }
 
-/* Returns the credentials file for the backup bucket, or NULL if this process has no access key for
- * it. In that case a dummy key is put into the environment, so that the target's URL can still be
- * validated. The user's default AWS profile is ignored, because the server's may differ. */
+/* Returns the credentials file for the backup bucket. If this process has no access key for the
+ * bucket, returns NULL and puts a dummy key into the environment, so that the bucket's URL can
+ * still be validated. The user's default AWS profile is ignored: the server may use another one. */
 static const char *bucket_key_file(const struct config *config, struct findings *findings) {
     if (strncmp(config->backup_target, "s3://", strlen("s3://")) != 0) {
         return config->backup_credentials;

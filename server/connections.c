@@ -13,7 +13,8 @@ enum {
     OTHERS_MIN = 4,
     OTHERS_MAX = 16,
     REGIONS_MIN = 3, /* budget for at least this many peers, as more can be added at run time */
-    /* Warn below this many API connections. That is about 100 SDK clients with ten each. */
+    /* Warn if fewer API connections are possible. This allows for 100 SDK clients with a pool of
+     * ten connections each. */
     CLIENTS_USEFUL = 1000,
 };
 

@@ -20,13 +20,13 @@ enum {
     START_PIECES = 2, /* this many pieces (reserve files) are kept for the next startup */
     POLL_MS = 250,
     RETRY_MS = 10 * 1000,    /* delay after a failed allocation */
-    BLOCK = 64 * 1024,       /* the size of a piece is a multiple of this */
+    BLOCK = 64 * 1024,       /* the size of a reserve file is a multiple of this */
     STAT_BLOCK = 512,        /* the unit of st_blocks */
     AUDIT_LOW = 1024 * 1024, /* the audit file needs space if less than this is preallocated */
     /* At startup, RocksDB flushes up to 64 MiB of write-ahead log and allocates a new log. */
     START_BYTES = 128 * 1024 * 1024,
-    /* The store and the audit trail preallocate about this much at their first writes. During the
-     * first SETTLE_MS, the reserve leaves that space free for them. */
+    /* The store and the audit trail preallocate about this much at their first writes. For
+     * SETTLE_MS after startup, refill() leaves that much extra space free for them. */
     SETTLE_BYTES = 64 * 1024 * 1024,
     SETTLE_MS = 1000,
 };
@@ -66,7 +66,7 @@ static void remove_piece(const struct disk_reserve *reserve, unsigned number) {
     }
 }
 
-/* Checks the file system, because an operator may have deleted the files. */
+/* Counts the reserve files on disk, because an operator may have deleted some of them. */
 static unsigned count_pieces(struct disk_reserve *reserve) {
     unsigned held = 0;
 
@@ -117,7 +117,7 @@ static int add_piece(const struct disk_reserve *reserve, unsigned number) {
     return error;
 }
 
-/* Adds pieces until `wanted` exist, but leaves `keep_free` bytes free. Returns 0 or an errno. */
+/* Creates reserve files until `wanted` exist, leaving `keep_free` bytes. Returns 0 or an errno. */
 static int grow(struct disk_reserve *reserve, unsigned wanted, uint64_t keep_free) {
     unsigned held = count_pieces(reserve);
     int error = 0;
@@ -141,7 +141,8 @@ static void log_release(const struct disk_reserve *reserve, uint64_t bytes, cons
                              "some space on this disk"));
 }
 
-/* Returns false if only the pieces for startup are left. The caller holds the lock. */
+/* Deletes one reserve file. Returns false instead if only the files kept for startup are left. The
+ * caller holds the lock. */
 static bool release_piece(struct disk_reserve *reserve, const char *purpose) {
     unsigned number = PIECES - 1;
 
@@ -163,9 +164,10 @@ bool disk_reserve_has_spare(void *arg) {
     return atomic_load(&reserve->held) > START_PIECES;
 }
 
-/* Makes room for a log entry of `bytes`. The entry needs twice its size, because it is written to
- * the log and to the state. If less than 1.5 pieces would then remain free for the store's flushes,
- * one piece is released. More are released if the entry itself still does not fit. */
+/* Makes room for a Raft log entry of `bytes`. The entry needs twice its size, because it is first
+ * logged and then applied to the store. The store's flushes need another 1.5 times the size of a
+ * reserve file. If less is free, one reserve file is deleted. More are deleted only while the entry
+ * itself does not fit. */
 void disk_reserve_spend(void *arg, uint64_t bytes) {
     struct disk_reserve *reserve = arg;
     const uint64_t free_bytes = disk_free_bytes(reserve->data);
@@ -181,8 +183,8 @@ void disk_reserve_spend(void *arg, uint64_t bytes) {
     CHECK(pthread_mutex_unlock(&reserve->lock) == 0);
 }
 
-/* A node that ran low on space accepts writes again once 125% of the threshold is free. Refilling
- * leaves 150% free, so that it never keeps the node from accepting writes. */
+/* Recreates missing reserve files, but leaves 150% of `threshold` free. A node that ran low on
+ * space accepts writes again at 125%, so refilling never keeps it from accepting writes. */
 static int refill(struct disk_reserve *reserve) {
     const bool is_settled = world_mono_ms(world_system()) >= reserve->started_ms + SETTLE_MS;
     const uint64_t keep_free = reserve->threshold / 2 * 3;
@@ -224,7 +226,7 @@ void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t 
     CHECK(pthread_mutex_init(&reserve->lock, NULL) == 0);
     for (unsigned number = 0; number < PIECES; number++) {
         const uint64_t bytes = piece_bytes(reserve, number);
-        /* A piece is too large if disk_reserve_mib was lowered since the last run. */
+        /* A reserve file is too large if disk_reserve_mib was lowered since the last run. */
         if (bytes > 0 && (is_needed || bytes >= piece + BLOCK)) {
             reserve->held_at_start += has_piece(reserve, number);
             remove_piece(reserve, number);
@@ -239,11 +241,11 @@ void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t 
 void disk_reserve_start(struct disk_reserve *reserve) {
     metric_set(METRIC_DISK_HELD_TARGET, (int64_t)disk_reserve_size(reserve));
     reserve->started_ms = world_mono_ms(world_system());
-    /* Recreate the pieces that disk_reserve_open deleted, as far as they fit, for the next
-     * startup. */
+    /* Recreate as many of the files that disk_reserve_open deleted as fit on the disk, because the
+     * next startup may need them too. */
     (void)grow(reserve, reserve->held_at_start, reserve->piece / 2);
     if (reserve->piece > 0) {
-        (void)refill(reserve); /* poll_disk retries and logs a failure */
+        (void)refill(reserve); /* if this fails, poll_disk retries and logs the error */
         ticker_start(&reserve->ticker, "disk-reserve", POLL_MS, poll_disk, reserve);
     }
 }

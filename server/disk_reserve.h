@@ -1,10 +1,10 @@
 /* Emergency space that a node allocates in its data folder, in case another program fills the disk.
  *
- * `[node] disk_reserve_mib` stops only the node's own writes. The node therefore also holds eight
- * preallocated files in `reserve/`. The other program would take any space that the node frees, so
- * the node deletes a file only when the log or the audit trail needs the space. The last two files
- * are kept for startup. The node recreates the files when the disk has room, but never if that
- * would make it refuse writes.
+ * `[node] disk_reserve_mib` makes the node stop writing when space is low, but cannot stop other
+ * programs. The node therefore also holds eight preallocated files in `reserve/`. Another program
+ * could take any space that the node frees, so the node deletes a file only when the Raft log or
+ * the audit trail needs the space. The last two files are kept for startup. The node recreates the
+ * files when that leaves enough free space for it to accept writes.
  *
  * Call the functions on the main thread, unless stated otherwise. */
 #ifndef SERVER_DISK_RESERVE_H
@@ -25,13 +25,14 @@ struct disk_reserve {
     struct ticker ticker;
 };
 
-/* Call before opening the store. Frees the space if startup may need it. Borrows `data`. */
+/* Call before opening the store. Deletes the reserve files if the disk may otherwise be too full
+ * for startup. Borrows `data`, the path of the data folder. */
 void disk_reserve_open(struct disk_reserve *reserve, const char *data, uint64_t threshold);
 /* Returns the size of the emergency space when all its files exist. */
 uint64_t disk_reserve_size(const struct disk_reserve *reserve);
 /* Call after opening the store. Allocates the space, and starts a thread that refills it. */
 void disk_reserve_start(struct disk_reserve *reserve);
-/* Keeps the files for the next run. Accepts a zeroed struct. */
+/* Leaves the reserve files on disk for the next run. Accepts a zeroed struct. */
 void disk_reserve_close(struct disk_reserve *reserve);
 
 /* The callbacks of struct node_options, with a struct disk_reserve as `arg`. Any thread. */

@@ -77,7 +77,7 @@ enum errc live_settings_prepare(struct live_settings *live, const struct config 
     return code;
 }
 
-/* Quotas need no update: requests read them from atomic members of the configuration. */
+/* Quotas are not copied here, because requests read them atomically from the configuration. */
 void live_settings_apply(struct live_settings *live, const struct config *config,
                          struct service *service) {
     service->credentials = live->newest->credentials;

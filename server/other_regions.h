@@ -9,14 +9,14 @@
 #include "transfer/region/cloud_regions.h"
 
 struct other_regions {
-    /* Counts client requests. The shipper reads it to gauge the load. */
+    /* Counts client requests. The replication sender reads it to estimate the load. */
     _Atomic uint64_t client_calls;
     struct shipper *shipper; /* owned */
     struct cloud_regions *clouds;
 };
 
-/* Does not start any thread. Sets `peers`, `regions`, `board` and `calls` in the service. The
- * caller must free the objects that were created, even after an error. */
+/* Creates the subsystems without starting any thread. Sets the fields `peers`, `regions`, `board`
+ * and `calls` of `service`. The caller must free the created objects, even after an error. */
 MUSTCHECK enum errc other_regions_open(struct service *service, const struct config *config,
                                        struct other_regions *ret, struct err *err);
 /* Call after peer_client_close. */

@@ -18,7 +18,7 @@ static void log_finding(bool is_error, const char *text) {
     }
 }
 
-/* Returns owned, or NULL if the file has an error. */
+/* Returns a configuration that the caller must free, or NULL if the file has an error. */
 static struct config *read_again(const char *path, struct findings *findings) {
     struct config *wanted;
     struct stat st;
@@ -40,8 +40,9 @@ static bool differs(const char *a, const char *b) {
     return strcmp(a, b) != 0;
 }
 
-/* A certificate at a new path must be valid now, because the reload forgets the old path. Unchanged
- * paths are left to reload_certificates, which keeps the old certificate on error. */
+/* Checks the certificates whose paths have changed. They must be valid, because after the reload
+ * the server no longer knows the old paths. Unchanged paths need no check: reload_certificates
+ * keeps the old certificate if the new one is invalid. */
 static void check_new_paths(const struct config *running, const struct config *next,
                             struct findings *findings) {
     if (differs(running->api_cert, next->api_cert) || differs(running->api_key, next->api_key) ||

@@ -45,8 +45,8 @@
 #include <unistd.h>
 
 enum {
-    /* How long a shutdown waits for requests in flight. This is enough for an election. A request
-     * that takes longer is waiting for a machine that does not answer. */
+    /* How long a shutdown waits for requests in flight. The time is long enough for a Raft
+     * election, so a request that takes longer is probably waiting for an unresponsive machine. */
     SERVER_GRACE_MS = 2000,
     SERVER_PATH = CONFIG_TEXT + 64,
 };
@@ -95,8 +95,8 @@ static void free_files(struct parts *parts) {
     live_settings_free(&parts->live);
 }
 
-/* A user who can write to the folder can replace the files in it. This is only a warning, because
- * container volumes are often created with such a mode. */
+/* Warns if other users can write to the folder, because they could replace its files. This is not
+ * an error, because container volumes are often created with such a mode. */
 static void warn_of_open_folder(const char *path) {
     struct stat st;
 
@@ -132,7 +132,8 @@ static enum errc open_store(struct parts *parts, struct err *err) {
         return code;
     }
     warn_of_open_folder(config->data);
-    /* `redoubt dev` gets no reserve: its nodes together would take a gigabyte of one disk. */
+    /* Nodes of `redoubt dev` allocate no emergency space, because together they would take a
+     * gigabyte of the developer's disk. */
     disk_reserve_open(&parts->disk_reserve, config->data,
                       parts->service.dev_socket != NULL ? 0
                                                         : (uint64_t)config->disk_reserve_mib << 20);
@@ -205,7 +206,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
             connections_share(http_server_workers(parts->http), config->n_peers, &connections, err);
     }
     const struct {
-        const char *setting; /* prefix of the error message */
+        const char *setting; /* the setting's name, for error messages */
         struct listener_options options;
     } listeners[] = {
         {"[api] listen: ",
@@ -285,7 +286,7 @@ static enum errc open_trail(struct parts *parts, struct err *err) {
 }
 
 static void close_trail(struct parts *parts) {
-    trail_close(parts->service.trail); /* the last responses needed the audit trail until now */
+    trail_close(parts->service.trail); /* after the last request has written its audit record */
 }
 
 /* Runs on the Raft thread. A node may lead only while it can write audit records. */
@@ -295,8 +296,8 @@ static bool may_lead(void *arg) {
     return service->trail == NULL || trail_is_working(service->trail);
 }
 
-/* Runs on the Raft thread when changes are queued for replication to `region`, or when a
- * cross-account copy is stale (`region` is COPIES). NULL stands for all of them. */
+/* Called on the Raft thread when changes are queued for replication to `region`. The special value
+ * COPIES means that a cross-account copy is stale. NULL means all regions and COPIES. */
 static void on_dirty(void *arg, const char *region) {
     struct parts *parts = arg;
 
@@ -488,7 +489,7 @@ static enum errc start_node(struct parts *parts, struct err *err) {
     return code == OK ? make_backup_manager(parts, err) : code;
 }
 
-/* Stopping the node fails its pending proposals, which unblocks the threads joined below. */
+/* node_stop fails all pending proposals, which unblocks the threads that are joined after it. */
 static void stop_node(struct parts *parts) {
     backlog_free(parts->backlog);
     cloud_regions_join(parts->others.clouds);
@@ -580,7 +581,7 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
 size_t subsystems_start(struct parts *parts, enum errc *ret_code, struct err *err) {
     size_t n = 0;
 
-    resolver_set_stopping(false); /* this may be a restart on a new store */
+    resolver_set_stopping(false); /* subsystems_stop sets this flag, and may have run before */
     do {
         *ret_code = subsystems[n++].start(parts, err);
     } while (*ret_code == OK && n < ARRAY_LEN(subsystems));

@@ -4,7 +4,7 @@
 #include "base/world.h"
 
 /* Refreshes the providers' signing keys periodically, because providers rotate them. A token with
- * an unknown key id also wakes this thread, in case a key is used before the next refresh. */
+ * an unknown key id wakes this thread early, because the provider may just have added that key. */
 static uint64_t refresh_keys(void *arg) {
     struct web_identities *identities = arg;
     const uint64_t now_ms = world_mono_ms(world_system());

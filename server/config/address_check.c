@@ -29,7 +29,7 @@ static bool is_same(const union resolved_address *a, const struct sockaddr *othe
                                        : IN6_ARE_ADDR_EQUAL(&a->v6.sin6_addr, &b.v6.sin6_addr);
 }
 
-/* Returns whether this machine has any of the addresses. Returns true if getifaddrs fails. */
+/* Returns true if an address in `found` belongs to this machine, or if getifaddrs fails. */
 static bool is_local(const struct resolved *found) {
     struct ifaddrs *interfaces = NULL;
     bool has_one = getifaddrs(&interfaces) != 0;
@@ -60,7 +60,8 @@ static bool collide(const struct listener *a, const struct listener *b) {
     return false;
 }
 
-/* A DNS timeout or a missing local address is only a warning: both may be temporary. */
+/* Resolves the listener's address. A DNS timeout, or an address that no local interface has, is
+ * only a warning, because both may be temporary. */
 static void resolve(struct listener *listener, struct findings *findings) {
     const char *address = listener->address, *colon = strrchr(address, ':');
     char host[CONFIG_TEXT];
@@ -108,8 +109,8 @@ static void check_listeners(const struct config *config, struct findings *findin
     }
 }
 
-/* A wildcard such as 0.0.0.0 is valid for listening but not as the advertised address: a node that
- * dials it connects to itself. */
+/* A wildcard such as 0.0.0.0 is valid for listening but must not be advertised: another node that
+ * dialed it would connect to its own machine. */
 static void check_advertised(const char *section, const char *address, const char *listen,
                              struct findings *findings) {
     const char *advertised = address[0] != '\0' ? address : listen;

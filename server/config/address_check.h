@@ -5,7 +5,7 @@
 #include "server/config/config.h"
 #include "server/config/findings.h"
 
-/* Checks the four listeners, the advertised addresses, and [raft] members. */
+/* Checks all listen addresses, the addresses advertised to other nodes, and [raft] members. */
 void address_check(const struct config *config, struct findings *findings);
 
 #endif

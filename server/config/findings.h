@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-enum { FINDINGS_SHOWN = 50 }; /* more problems than this suggest a wrong file */
+enum { FINDINGS_SHOWN = 50 }; /* more problems than this suggest that the wrong file was given */
 
 struct findings {
     void (*show_cb)(bool is_error, const char *text);
@@ -21,7 +21,7 @@ void findings_warning(struct findings *findings, const char *fmt, ...) PRINTF_LI
 /* Returns true if `code` is OK. Otherwise reports `err` under `setting`, e.g. "[api] tls_key". */
 bool findings_pass(struct findings *findings, const char *setting, enum errc code,
                    const struct err *err);
-/* A config_problem_cb; `findings` is a struct findings. */
+/* Reports `problem`. This is a config_problem_cb, whose first argument is a struct findings. */
 void findings_on_problem(void *findings, const struct err *problem);
 
 #endif

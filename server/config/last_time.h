@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns milliseconds since 1970, or 0 if the time is unknown. */
+/* Reads the time saved in the folder `data`, in milliseconds since 1970. Returns 0 if unknown. */
 int64_t last_time_read(const char *data);
 /* Returns false on failure, and the file is then unchanged. */
 bool last_time_write(const char *data, int64_t time_ms);

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-/* The name of a file in the data folder with one line, "ACCOUNT PATH": the account and the path of
- * the credentials file. ACCOUNT is "-" if that file has keys of several accounts. */
+/* This file in the data folder has one line, "ACCOUNT PATH". PATH is the credentials file, and
+ * ACCOUNT is the account that owns its keys, or "-" if they belong to several accounts. */
 #define NOTE "root-account"
 
 enum { NOTE_MAX = LIMIT_ACCOUNT + PATH_MAX + CONFIG_TEXT + 4 };

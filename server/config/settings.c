@@ -50,8 +50,8 @@ static const char *read_text(struct reading *reading, const struct setting *sett
     return copy(out, given->value);
 }
 
-/* Members are separated by ";", but the INI parser treats " ;" as the start of a comment. Members
- * that the parser cut off in this way are recovered from `given->whole`. */
+/* The entries of [raft] members are separated by ";", but the INI parser treats " ;" as the start
+ * of a comment. Entries that the parser cut off in this way are recovered from `given->whole`. */
 static const char *read_members(struct reading *reading, const struct setting *setting,
                                 const struct ini_setting *given, void *out) {
     char *text = out;
@@ -180,7 +180,7 @@ static const char *read_level(struct reading *reading, const struct setting *set
                                                       : "must be debug, info, warn or error";
 }
 
-/* The first character must be a digit, because strtoll would also accept spaces and signs. */
+/* Requires a leading digit, because strtoll alone would also accept spaces and signs. */
 static const char *read_number(struct reading *reading, const struct setting *setting,
                                const struct ini_setting *given, void *out) {
     const char *value = given->value;

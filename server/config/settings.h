@@ -29,7 +29,8 @@ struct setting_type {
 /* The C type of the member in struct config. A quota is an atomic number. */
 enum setting_kind { SETTING_TEXT, SETTING_BOOL, SETTING_NUMBER, SETTING_QUOTA };
 
-/* How a running server gets a new value. conf.def explains the three ways. */
+/* How a changed setting takes effect: by a restart, or by a reload. With CHANGE_MOVE a reload
+ * applies a new path, but adding or removing the setting needs a restart. */
 enum setting_change { CHANGE_RESTART, CHANGE_RELOAD, CHANGE_MOVE };
 
 struct setting {
@@ -69,7 +70,7 @@ enum setting_verdict { SETTING_SAME, SETTING_TAKEN, SETTING_WAITS };
 enum setting_verdict setting_compare(const struct setting *setting, const struct config *running,
                                      const struct config *wanted);
 
-/* These two are also used for [peers], which has no rows in the table. */
+/* config.c also uses the next two functions for [peers], which has no rows in settings_table. */
 bool setting_address_is_valid(const char *value);
 void setting_drop_blanks(char *text);
 

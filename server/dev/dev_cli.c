@@ -36,7 +36,7 @@ const struct command dev_commands[] = {
      .args = ARGS(
          OPT(ARG_TEXT, "regions", "NAME,...", "The regions",
              .initial = "us-east-1,us-west-2,eu-west-1"),
-         OPT(ARG_NUMBER, "nodes", "1|3|5", "The nodes of each new region; one if this is left out"),
+         OPT(ARG_NUMBER, "nodes", "1|3|5", "The number of nodes in each new region (default: 1)"),
          OPT(ARG_NUMBER, "port", "PORT",
              "The API port of the first region; each further region adds 10", .initial = "7401",
              .min = 1, .max = DEV_PORT_MAX),

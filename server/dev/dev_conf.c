@@ -134,7 +134,8 @@ enum errc dev_conf_read(struct dev *dev, struct err *err) {
                : dev_write_file(own->path, print_nothing_yet, dev, NULL, NULL, err);
 }
 
-/* Loads a written file as a server would, so that a bad setting does not cause endless restarts. */
+/* Loads a generated configuration file as a server would. Without this check, a bad setting would
+ * make the node exit and be restarted endlessly. */
 static enum errc check(const struct dev *dev, const char *path, struct err *err) {
     struct config *config = NULL;
     char reason[sizeof(err->message)];
@@ -273,7 +274,7 @@ static void print_all(FILE *out, const struct dev *dev, const struct dev_region 
     put(&page, "root_key", "%sroot.key", up);
     put_peer(&page, dev, node, up);
     put_raft(&page, dev, region, node);
-    /* Metrics stay on this machine, whatever the rest is bound to. */
+    /* The metrics listener uses the loopback address, regardless of --bind. */
     begin_section(&page, "metrics");
     put(&page, "listen", "%s:%u", dev->loopback, node->port + DEV_METRICS_OFFSET);
     /* In development, rotation functions and databases run on this machine. */

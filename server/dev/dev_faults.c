@@ -80,7 +80,7 @@ static bool wait_stopped(pid_t pid) {
 
 static const char *pause_node(struct dev_node *node) {
     if (node->pid == 0) {
-        return node->fault == DEV_KILLED ? "is killed: start it first" : "does not run";
+        return node->fault == DEV_KILLED ? "is killed: start it first" : "is not running";
     }
     if (node->fault == DEV_PAUSED) {
         return "is paused already";

@@ -70,9 +70,9 @@ static enum errc write_url(const char *name, const char *attempt, char out[REQUE
     return code;
 }
 
-/* Creates the ConfigMap by server-side apply, with the attempt id as the field manager. The same
- * attempt can repeat the request, but any other attempt gets a conflict. A POST is not used,
- * because RBAC cannot restrict a POST to one object name. */
+/* Creates the ConfigMap by Kubernetes server-side apply, with `attempt` as the field manager.
+ * Repeating the request with the same `attempt` succeeds, and any other value gets a conflict. A
+ * POST is not used, because RBAC cannot restrict a POST to one object name. */
 static enum errc apply(const char *url, const char *name, const char *attempt, const char *token,
                        struct http_answer *answer, struct err *err) {
     char body[REQUEST], bearer[LINE + 32];

@@ -1,9 +1,9 @@
-/* The record that a region was founded. The record is stored outside the nodes' volumes, so that
- * a node can distinguish a lost volume from a first start. It is written once, and contains the id
- * of the attempt that wrote it.
+/* The founding record shows that a region has been created before. It is stored outside the nodes'
+ * volumes, so that a node can distinguish a lost volume from a first start. It is written once, and
+ * contains a random id that identifies the attempt to create the region.
  *
- * `place` is the path of a file, or "configmap:NAME" for a ConfigMap in the namespace of this
- * Kubernetes pod. The ConfigMap is written with the pod's service account. Calls block. */
+ * The argument `place` is the path of a file, or "configmap:NAME" for a ConfigMap in the namespace
+ * of this Kubernetes pod. The ConfigMap is written with the pod's service account. Calls block. */
 #ifndef SERVER_NODE_FOUNDING_RECORD_H
 #define SERVER_NODE_FOUNDING_RECORD_H
 

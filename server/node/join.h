@@ -8,7 +8,7 @@
 #include "model/json_text.h"
 #include "server/node/local_node.h"
 
-enum { JOIN_TOKEN_TEXT = 64 }; /* hexadecimal digits */
+enum { JOIN_TOKEN_TEXT = 64 }; /* the length of a join token, in hexadecimal digits */
 
 /* Reads a join token from a file, or from standard input for "-". The caller wipes `out`. */
 MUSTCHECK enum errc join_token_read(const char *path, char out[JOIN_TOKEN_TEXT + 1],

@@ -24,7 +24,8 @@ static enum errc restore_id(const struct config *config, struct err *err) {
     const enum errc code = tls_cert_name(config->peer_cert, &name, err);
 
     if (code != OK || name.node == 0 || strcmp(name.region, config->region) != 0) {
-        return code; /* A wrong region or a missing id is reported when the file is used. */
+        /* A certificate with the wrong region or without a node id is reported when it is used. */
+        return code;
     }
     return node_identity_restore(config->data, name.node, err);
 }

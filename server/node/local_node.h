@@ -13,7 +13,7 @@ struct local_node {
     uint64_t id;
 };
 
-/* The source of the id if the data folder has none yet. */
+/* Selects where the node's id comes from if the data folder has no id yet. */
 enum node_id_source {
     NODE_ID_RANDOM,
     NODE_ID_CERTIFICATE,

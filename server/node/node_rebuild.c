@@ -74,7 +74,7 @@ void node_install(const struct config *config, const struct installer *installer
     const struct engine_options options = {.path = path};
     const char *id;
     const struct core_snapshot *fetched = installer_fetched(installer, &id);
-    /* The snapshot's manifest is left out, because it lists the files of another node. */
+    /* Copy the snapshot's metadata except its file manifest, which lists another node's files. */
     const struct log_snapshot row = {.index = fetched->index,
                                      .term = fetched->term,
                                      .configuration_index = fetched->configuration_index,

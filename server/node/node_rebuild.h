@@ -7,11 +7,13 @@
 
 #include <stdbool.h>
 
-/* Does the work of `redoubt node rebuild` for an outdated node (node_is_outdated in
- * cluster/raft/node.h). The caller must have blocked SIGTERM and SIGINT; the result is false if one
- * of them arrived. A true result means that the node has rejoined with an empty store, or that the
- * rebuild failed and the old store is still in place. The next call finishes an interrupted
- * rebuild, even after a restart. */
+/* Moves the store aside and rejoins the region with an empty one, as `redoubt node rebuild` does.
+ * The server calls this if its store lacks writes that it had acknowledged (node_is_outdated), or
+ * to finish an interrupted rebuild. The caller must have blocked SIGTERM and SIGINT.
+ *
+ * Returns whether the server should start again, which is true after a successful rebuild. It is
+ * also true after a failure that left the old store in place. After a failure that left no store,
+ * the function keeps retrying, and returns false if SIGTERM or SIGINT arrives. */
 bool node_rebuild(const struct config *config);
 /* Returns true if an interrupted rebuild has left the node without a store. */
 bool node_rebuild_is_pending(const struct config *config);

@@ -85,9 +85,10 @@ static int close_one(const char *path, const struct stat *st, int kind, struct F
     return is_ours ? chmod(path, st->st_mode & S_IRWXU) : 0;
 }
 
-/* Kubernetes makes all files of a volume accessible to the pod's group if the volume's root belongs
- * to another group. The server refuses such key files, so remove the group's permissions. The
- * folder itself is changed last, so that an interrupted walk is repeated. */
+/* Creates the data folder and makes its files private. Kubernetes may have made all files of the
+ * volume accessible to the pod's group (fsGroup), and the server refuses key files with such
+ * permissions. The folder's own mode is changed last, so that an interrupted walk is repeated at
+ * the next start. */
 static enum errc make_data(const char *data, struct err *err) {
     struct stat st;
     const enum errc code = folder_make(data, err);
@@ -100,7 +101,8 @@ static enum errc make_data(const char *data, struct err *err) {
     return code;
 }
 
-/* The certificate may be issued after the node has started. */
+/* Reads the node's id from its certificate. Returns ERR_UNAVAILABLE if the certificate is missing,
+ * because it may be issued after the node has started. */
 static enum errc learn_id(struct local_node *node, struct err *err) {
     const struct config *config = node->config;
     struct tls_name name;
@@ -132,7 +134,8 @@ static enum errc learn_id(struct local_node *node, struct err *err) {
     return code;
 }
 
-/* A server that was started on an empty folder leaves an uninitialized store. Ignore that store. */
+/* Sets *ret if the node has an initialized store. A server that was started on an empty folder
+ * leaves an uninitialized store behind, which is treated as no store. */
 static enum errc has_store(const struct local_node *node, bool *ret, struct err *err) {
     char path[PATH_MAX];
     struct engine *engine = NULL;
@@ -204,9 +207,9 @@ static enum errc found(struct preparation *self, struct err *err) {
     return code;
 }
 
-/* Writes the founding record if it is missing, as it is for a region that was restored from a
- * backup or moved with its volumes. A failure is not fatal, because the node already has a
- * store. */
+/* Writes the founding record (founding_record.h) if it is missing. That happens after a region was
+ * restored from a backup, or its volumes were moved. A failure is not fatal, because the node
+ * already has a store. */
 static void renew_record(const struct preparation *self) {
     char attempt[FOUNDING_ATTEMPT + 1];
     struct err err;
@@ -273,8 +276,8 @@ static enum errc prepare(struct preparation *self, struct err *err) {
     struct local_node *node = &self->node;
     const char *address;
     bool is_stored = false;
-    /* Store the id before checking the hold file. Otherwise a command that an operator runs during
-     * the hold would create a random id. */
+    /* Save the node's id before waiting for the file `options->hold` to disappear. Otherwise a
+     * command that an operator runs during the wait would give the node a random id. */
     enum errc code = learn_id(node, err);
 
     if (self->options->hold != NULL && access(self->options->hold, F_OK) == 0) {
@@ -338,8 +341,8 @@ enum errc node_prepare(const struct config *config, const struct prepare_options
         return code;
     }
     renew_record(&self);
-    /* Delete the attempt id. It matches the founding record, so it would let this node found the
-     * region again after losing its store. */
+    /* Delete the saved attempt id. If it were kept and the node later lost its store, the id would
+     * match the founding record, and the node would found the region a second time. */
     if (unlink(self.attempt_path) != 0 && errno != ENOENT) {
         return err_set(err, ERR_IO, "cannot remove %s: %s", self.attempt_path, strerror(errno));
     }

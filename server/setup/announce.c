@@ -9,8 +9,8 @@
 
 enum { CALL_MS = 10 * 1000 };
 
-/* Peers that were added with --isolated are skipped, because the new region would treat them as
- * ordinary peers. */
+/* Peers that were added with --isolated are skipped, because the new region would not know that
+ * they are isolated and would trust them like any other peer. */
 bool announce_is_for(const json_t *peer) {
     const char *addresses = member_text(peer, "addresses");
 
@@ -56,7 +56,7 @@ void announce_to_peers(const struct config *config, const json_t *peers, const j
         if (announce_is_for(peer) && introduce(config, peer, request, &why) != OK) {
             print(stderr,
                   "redoubt: could not announce %s to %s: %s\n"
-                  "When both regions run, type this on a node of %s:\n"
+                  "When both regions are up, run this on a node of %s:\n"
                   "  sudo redoubt region add %s --address %s --ca-sha256 %s%s\n",
                   region, name, why.message, name, region, member_text(request, "addresses"),
                   ca_sha256, member_is(request, "how", "isolated") ? " --isolated" : "");

@@ -58,7 +58,7 @@ static enum errc on_setting(void *arg, const struct ini_setting *given, struct e
         if (is_regular(path)) {
             return add_named_file(inheriting->setup, name, path, err);
         }
-        value = path; /* A folder must have the same path on all nodes. */
+        value = path; /* A folder is not copied, so it must have the same path on all nodes. */
     }
     setup_add_text(inheriting->setup, SETUP_SETTING, name, value);
     return OK;

@@ -13,7 +13,8 @@ struct init {
     char hosts_with_port[2 * TLS_HOSTS_MAX];
 };
 
-/* Returns the answer, or `usual` for an empty line, or NULL at the end of the input. */
+/* Prompts with `question` and returns the answer. Returns the default `usual` if the answer is
+ * empty, and NULL at the end of the input. */
 static const char *ask(const char *question, const char *usual, char out[TLS_HOSTS_MAX]) {
     size_t len = 0;
 
@@ -22,7 +23,7 @@ static const char *ask(const char *question, const char *usual, char out[TLS_HOS
         print(stderr, "\n");
         return NULL;
     }
-    /* Strip whitespace, except for a space inside a name, which must fail validation later. */
+    /* Strip whitespace, but keep a space inside a name, so that validation rejects the name. */
     for (const char *at = out; *at != '\0'; at++) {
         if (strchr(" \t\r\n", *at) == NULL ||
             (*at == ' ' && len > 0 && out[len - 1] != ',' && strchr(" \t\r\n,", at[1]) == NULL)) {

@@ -19,7 +19,8 @@ enum errc install_check(struct cli *cli, struct err *err) {
     const char *bind = arg_text(cli, "bind");
 
     if (arg_given(cli, "dir") && arg_on(cli, "start")) {
-        return cli_usage(cli, err, "--start starts the systemd service, which --dir does not use");
+        return cli_usage(cli, err,
+                         "--start cannot be used with --dir, which sets up no systemd service");
     }
     if (arg_given(cli, "data") && !arg_given(cli, "dir")) {
         return cli_usage(cli, err,
@@ -45,7 +46,8 @@ static enum errc own_address(const struct setup *setup, struct setup_address *re
     return setup_address_read(address, ret, err);
 }
 
-/* An "account" entry makes the new node create its own credentials file. */
+/* Returns whether the new node will have a credentials file. Either the setup contains the file, or
+ * it has an "account" entry, which makes the node create one. */
 static bool has_credentials(const struct setup *setup) {
     return setup_find(setup, SETUP_FACT, "account") != NULL ||
            setup_find(setup, SETUP_PRIVATE, SETUP_CREDENTIALS) != NULL;

@@ -14,7 +14,7 @@
             "With --dir: the data folder (default: `data` inside --dir)"),                         \
         OPT(ARG_TEXT, "bind", "ADDRESS", "Listen only on this local address"),                     \
         OPT_SWITCH("start",                                                                        \
-                   "Start the service, which is the default without --dir; `--start no` does not")
+                   "Start the service (the default without --dir); `--start no` skips that")
 command_fn install_check;
 
 /* If the setup has a join token, the node joins its region. Otherwise the node founds a new region

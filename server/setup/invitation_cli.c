@@ -4,7 +4,8 @@
 #include "base/print.h"
 #include "server/command/command.h"
 
-/* Returns {"invitations": [...], "missing_nodes": [...]}, owned. */
+/* Asks each node of the region for its invitations. The caller owns *ret, which has the form
+ * {"invitations": [...], "missing_nodes": [...]}. */
 static enum errc survey_region(struct server *server, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *status = NULL;
     AUTO(json_text_release) json_t *response = NULL;

@@ -1,5 +1,5 @@
-/* `redoubt invite`: stores a setup for each new machine at this node, and prints the line with
- * which the machine fetches its setup. */
+/* `redoubt invite`: builds the settings and files of each new machine (setup.h) and stores them on
+ * this node. Prints the command line with which the machine fetches them. */
 #include "api/invitations.h"
 #include "base/ini_file.h"
 #include "base/print.h"
@@ -35,7 +35,7 @@ struct invite {
     struct credentials *credentials; /* owned; has no keys if the node has no credentials file */
     char usual_ca_key[PATH_MAX];
     json_t *status, *regions; /* owned; the responses of ReadNode and ListRegions */
-    struct invitation common; /* the part that all invitations share; it has no secret */
+    struct invitation common; /* the fields that all invitations share; the secret is not set */
     struct guest guests[GUESTS];
     size_t n;
 };
@@ -196,7 +196,8 @@ static void add_peer(struct setup *setup, const char *region, const char *addres
     setup_add(setup, SETUP_SETTING, name, addresses, len);
 }
 
-/* Adds this region as a peer, including the nodes that this command invites. */
+/* Adds this region to the [peers] settings of a new region. The address list includes the nodes
+ * that this command is inviting. */
 static void add_own_region(const struct invite *invite, struct setup *setup) {
     char text[LIMIT_ADDRESS + 1];
     struct member_address member;
@@ -315,7 +316,8 @@ static enum errc store_invitation(struct server *server, const struct invitation
     return code;
 }
 
-/* `echo` is built into the shell, so the invitation appears in no process's command line. */
+/* The printed command passes the invitation through `echo`. That is a shell builtin, so the
+ * invitation does not show up in the process list. */
 static enum errc print_line(struct cli *cli, const struct guest *guest,
                             const struct invitation *invitation, struct err *err) {
     AUTO(buf_fini) struct buf text;

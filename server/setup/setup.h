@@ -13,7 +13,8 @@ enum {
     SETUP_PEER = 100,
     SETUP_RAFT = 200,
     SETUP_METRICS = 300,
-    SETUP_HOST = 120, /* the longest host; two hosts and their ports must fit in a member address */
+    /* The maximum length of a host name. A Raft member's address must hold two HOST:PORT pairs. */
+    SETUP_HOST = 120,
 };
 
 /* The files in a node's configuration folder. The credentials file is optional. */

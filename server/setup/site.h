@@ -31,17 +31,17 @@ MUSTCHECK enum errc site_check_new(const struct site *site, struct err *err);
 const char *site_path(const struct site *site, const char *name, char out[PATH_MAX]);
 MUSTCHECK enum errc site_put(struct site *site, enum setup_kind kind, const char *name,
                              const void *data, size_t len, struct err *err);
-/* Sets the owner and mode of a file that the caller created at site_path, and records the file for
- * site_close. `made` is the error code from creating the file. A failure is passed on, except for
- * ERR_RESOURCE_EXISTS when `is_resumed` is set. */
+/* Sets the owner and mode of a file that the caller created at site_path(), and records the file so
+ * that site_close can delete it. `made` is the result of creating the file, and is returned if it
+ * is an error. ERR_RESOURCE_EXISTS is ignored if `site->is_resumed` is set. */
 MUSTCHECK enum errc site_adopt(struct site *site, enum setup_kind kind, const char *name,
                                enum errc made, struct err *err);
 /* Call this before creating the node's data. If the data folder has no data yet, site_close will
  * delete the new data after a failure. */
 void site_claim_data(struct site *site);
 
-/* If the process runs as root, switches to the folder's owner until act_as_self. New files then
- * belong to the owner, and the owner's symbolic links cannot redirect a write by root. */
+/* If the process runs as root, switches to the folder's owner until act_as_self is called. New
+ * files then belong to the owner, who also cannot redirect a write by root with a symlink. */
 MUSTCHECK enum errc act_as_owner(const char *folder, struct err *err);
 void act_as_self(void);
 

@@ -36,7 +36,7 @@ static enum errc take_signer(struct service *service, const struct sigv4_signer 
     return aws_key_copy(&borrowed, &service->given, err);
 }
 
-/* Gets the first key at once, so that wrong credentials are reported before any work begins. */
+/* Fetches an access key now, so that wrong credentials are reported before any work begins. */
 static enum errc open_credentials(struct service *service, const struct service_options *options,
                                   const struct aws_profile_choice *choice, struct err *err) {
     const struct credential_options wanted = {.choice = *choice,
@@ -149,8 +149,8 @@ enum errc service_key_get(struct service *service, struct aws_key *ret, struct e
         return aws_key_copy(&service->given, ret, err);
     }
     code = aws_credentials_get(service->credentials, service->call.is_cancelled, ret, err);
-    /* Report the failure as ERR_EXPIRED_TOKEN. Callers would take STS's own code, such as
-     * ERR_ACCESS_DENIED, to concern only the secret that they requested. */
+    /* Report the failure as ERR_EXPIRED_TOKEN. If STS's own code, such as ERR_ACCESS_DENIED, were
+     * passed on, callers would assume that only the requested secret is affected. */
     if (code != OK && code != ERR_UNAVAILABLE && code != ERR_NO_MEMORY) {
         err->code = code = ERR_EXPIRED_TOKEN;
     }

@@ -1,7 +1,7 @@
 /* The address and the credentials of AWS Secrets Manager, or of a compatible service.
  *
  * Credentials come from net/aws/aws_credentials.h, and are read again when the service reports that
- * they have expired. Any thread. Reading a profile and assuming a role block. */
+ * they have expired. Thread-safe. A call may block while it reads a profile or assumes a role. */
 #ifndef TRANSFER_AWS_SERVICE_H
 #define TRANSFER_AWS_SERVICE_H
 
@@ -30,7 +30,8 @@ struct service_options {
 struct service;
 struct signed_call;
 
-/* Reads the credentials. Returns owned. ERR_INVALID_PARAMETER names the missing or wrong option. */
+/* Creates the service and reads its credentials. The caller owns *ret. If an option is missing or
+ * invalid, returns ERR_INVALID_PARAMETER with a message that names the option. */
 MUSTCHECK enum errc service_new(const struct service_options *options, struct service **ret,
                                 struct err *err);
 /* Accepts NULL. */

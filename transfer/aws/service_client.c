@@ -109,7 +109,8 @@ static enum errc code_of(const char *name, long status) {
                            : ERR_INVALID_REQUEST;
 }
 
-/* The service's message may be quoted, because it names secrets but never contains their values. */
+/* Converts an error response. The service's message is safe to include in `err`, because it may
+ * name secrets but never contains their values. */
 static enum errc read_refusal(const char *operation, const struct http_answer *answer,
                               const json_t *body, struct err *err) {
     const char *message = json_string_value(json_object_get(body, "Message"));

@@ -11,7 +11,7 @@
 
 struct service_client;
 
-/* Borrows the service. Returns owned, or NULL without memory. */
+/* Borrows `service`. The caller owns the result, which is NULL if memory runs out. */
 struct service_client *service_client_new(struct service *service);
 /* Accepts NULL. */
 void service_client_free(struct service_client *client);
@@ -24,7 +24,7 @@ const char *service_client_region(const struct service_client *client);
 
 enum { SERVICE_ERROR = 64 };
 
-/* Returns true if the error would also hit any other call, whichever secret it is about. */
+/* Returns true if the error would also make the calls for all other secrets fail. */
 static inline bool service_ends_all(enum errc code) {
     return code == ERR_EXPIRED_TOKEN || code == ERR_UNAVAILABLE || code == ERR_THROTTLING ||
            code == ERR_NO_MEMORY || code == ERR_INVALID_SIGNATURE;

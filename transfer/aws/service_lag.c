@@ -11,15 +11,17 @@ uint64_t service_lag_pause_ms(uint64_t waited_ms) {
     return pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS;
 }
 
-/* Some services round the date to whole seconds in DescribeSecret, but not in ListSecrets. */
+/* Returns whether `read` is older than the change time that ListSecrets reported. Allows for
+ * services that truncate the time to whole seconds in DescribeSecret but not in ListSecrets. */
 static bool is_older(const Redoubt__Secret *read, int64_t listed_ms) {
     return read->changed_ms < listed_ms &&
            (read->changed_ms % 1000 != 0 || read->changed_ms + 1000 <= listed_ms);
 }
 
-/* Returns how long to wait for a missing secret or value. Lag lasts at most SERVICE_LAG_MAX_MS
- * after the secret's last change. If the change is older, the secret was probably deleted
- * (ListSecrets shows deleted secrets for minutes), and only the minimum wait applies. */
+/* Returns how long to wait for a listed secret or value to become readable. Reads can be stale for
+ * at most SERVICE_LAG_MAX_MS after the last change, at `changed_ms`. A secret that is still missing
+ * after that was probably deleted (ListSecrets shows deleted secrets for minutes), so only the
+ * minimum wait applies. */
 static uint64_t timeout_ms(int64_t changed_ms) {
     const int64_t age_ms = world_wall_ms(world_system()) - changed_ms;
     const int64_t left_ms = SERVICE_LAG_MAX_MS - (age_ms > 0 ? age_ms : 0);

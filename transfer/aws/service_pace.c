@@ -50,7 +50,7 @@ bool service_pace_take(struct service_pace *pace) {
     return false;
 }
 
-/* Reserves the group's next slot, and returns the microseconds until then. */
+/* Schedules a call within the rate limit of `group`, and returns the microseconds to wait. */
 static uint64_t take_turn(struct service_pace *pace, unsigned group, unsigned rate) {
     const uint64_t now_us = world_mono_ms(world_system()) * MS_US;
     uint64_t at_us;

@@ -1,7 +1,8 @@
 /* Counts and rate-limits the calls to a service.
  *
- * AWS documents a rate for each group of operations. All callers in an account share that rate, so
- * Redoubt uses at most half of it. Calls to other services are not delayed. Any thread. */
+ * AWS documents a rate limit for each group of operations. All callers in an account share that
+ * limit, so Redoubt uses at most half of it. Calls to a compatible service that is not AWS are not
+ * delayed. Thread-safe. */
 #ifndef TRANSFER_AWS_SERVICE_PACE_H
 #define TRANSFER_AWS_SERVICE_PACE_H
 

@@ -7,9 +7,9 @@
 
 #include <string.h>
 
-/* Refuses a policy that names the original's account if the copy belongs to another account. A Deny
- * for the original account's users would then have no effect. An Allow would grant access to
- * whoever has that account number in the destination service. */
+/* If a secret is copied to a different account, refuses a policy that names the source account. In
+ * the copy, a Deny for the source account's users would have no effect. An Allow would grant access
+ * to whoever has that account number in the destination service. */
 static enum errc check_account(const struct policy_copy *copy, const char *text, const char *arn,
                                struct err *err) {
     const char *account = copy->original->account;

@@ -1,7 +1,7 @@
-/* Copies a secret's resource policy to its copy in another service.
+/* Copies a secret's resource policy to the secret's copy in another service.
  *
- * The copy has another ARN. A statement that selects the original by its ARN is changed to select
- * the copy, because a Deny would otherwise have no effect. One thread; calls block. */
+ * The copy has a different ARN. Statements that name the original's ARN are rewritten to name the
+ * copy's, because a Deny would otherwise have no effect. Not thread-safe; calls block. */
 #ifndef TRANSFER_AWS_SERVICE_POLICY_H
 #define TRANSFER_AWS_SERVICE_POLICY_H
 
@@ -17,9 +17,9 @@ struct policy_copy {
     bool may_write;     /* if false, the policies are only compared */
 };
 
-/* Sets *ret_was_same to whether the copy had the policy already. The service's errors are passed
- * on. ERR_MALFORMED_POLICY_DOCUMENT also means that the policy names the original's account
- * although the copy belongs to another one. A public policy is refused with ERR_PUBLIC_POLICY. */
+/* Sets *ret_was_same to whether the destination secret already had the policy. The service's errors
+ * are passed on. Returns ERR_MALFORMED_POLICY_DOCUMENT if the policy names the source account but
+ * the destination is in a different account. Returns ERR_PUBLIC_POLICY for a public policy. */
 MUSTCHECK enum errc service_policy_copy(const struct policy_copy *copy, bool *ret_was_same,
                                         struct err *err);
 

@@ -12,7 +12,6 @@ static const char *text_of(const json_t *object, const char *member) {
     return json_string_value(json_object_get(object, member));
 }
 
-/* Returns 0 if the timestamp is absent or invalid. */
 static int64_t service_time_ms(const json_t *object, const char *member) {
     const double seconds = json_number_value(json_object_get(object, member));
 
@@ -108,7 +107,7 @@ static bool read_versions(const json_t *entry, struct moved_secret *secret) {
         if (!moved_secret_add(secret, &version)) {
             return false;
         }
-        /* The kind is unknown until the value has been read. */
+        /* Whether the value is a string or binary is unknown until it has been read. */
         secret->record->versions[secret->record->n_versions - 1]->has_kind = false;
     }
     return true;
@@ -162,7 +161,7 @@ enum errc service_secret_describe(struct service_client *client, const char *nam
 
 struct filling {
     struct service_client *client;
-    struct moved_secret *secret; /* owned; the fresh read */
+    struct moved_secret *secret; /* owned; receives the newly read data */
     json_t *description;         /* owned */
     const char *arn;             /* points into `description` */
     service_wants_fn *wants;
@@ -231,8 +230,9 @@ static enum errc add_value(struct filling *filling, struct moved_version *versio
     return is_good ? OK : err_default(filling->err, ERR_NO_MEMORY);
 }
 
-/* A rotation creates its pending version before it has a value. Any other version has a value, so
- * either this read lags behind the description, or the secret has been deleted since. */
+/* Handles a listed version that has no value. That is normal for a rotation's pending version,
+ * which is created before its value. For any other version, either the read was stale or the secret
+ * has been deleted since DescribeSecret. */
 static void note_missing(struct filling *filling, const struct moved_version *version) {
     if (version->n_labels == 0 ||
         (version->n_labels == 1 && strcmp(version->labels[0], STAGE_PENDING) == 0)) {

@@ -6,8 +6,8 @@
 #include "transfer/aws/service.h"
 #include "transfer/source.h"
 
-/* Selects the secrets that match a pattern in `names`, or all if `n_names` is 0. Borrows its
- * arguments until source_free. Returns owned. */
+/* Opens a source for the secrets that match a pattern in `names`, or for all secrets if `n_names`
+ * is 0. Borrows its arguments until source_free. The caller owns *ret. */
 MUSTCHECK enum errc service_source_open(struct service *service, const char *const *names,
                                         size_t n_names, struct source **ret, struct err *err);
 

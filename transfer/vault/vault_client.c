@@ -206,7 +206,8 @@ static enum errc read_url(struct vault_client *client, const struct vault_read *
     }
 }
 
-/* A server that is not Vault may return any page with the status 200. */
+/* Finds the "data" member of the response. The body is validated, because a server that is not
+ * Vault may return an arbitrary page with status 200. */
 static enum errc find_data(const struct vault_client *client, const struct buf *answer,
                            struct raw_json *ret, struct err *err) {
     struct raw_json whole;

@@ -7,7 +7,7 @@
 
 enum { MOUNT_ANSWER = 64 * 1024, PATH = 2 * HTTP_PATH };
 
-/* `data` is Vault's description of the engine that contains `path`. */
+/* Parses `data`, Vault's description of the secrets engine that contains `path`. */
 static enum errc take_engine(const struct raw_json *data, const char *path,
                              struct vault_engine *ret, const char **ret_rest, struct err *err) {
     struct raw_json mount, type, options, version;

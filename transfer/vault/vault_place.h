@@ -19,8 +19,8 @@ struct vault_place {
 };
 
 /* Returns ERR_INVALID_PARAMETER for an invalid address, token or namespace, ERR_IO for an
- * unreadable file, and ERR_MISSING_AUTHENTICATION without a token. Call vault_place_fini after any
- * result. */
+ * unreadable file, and ERR_MISSING_AUTHENTICATION if no token is found. Call vault_place_fini even
+ * after a failure. */
 MUSTCHECK enum errc vault_place_init(struct vault_place *ret,
                                      const struct vault_source_options *options, struct err *err);
 void vault_place_fini(struct vault_place *place);

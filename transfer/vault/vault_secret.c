@@ -14,7 +14,7 @@
 enum { PATH = 2 * HTTP_PATH, WORD = 64, ID_BYTES = 16 };
 
 enum version_state {
-    VERSION_UNREAD, /* not read, for example because LIMIT_VERSIONS_KEPT newer ones were */
+    VERSION_UNREAD, /* not read, e.g. because LIMIT_VERSIONS_KEPT newer versions were read */
     VERSION_THERE,
     VERSION_DELETED,
     VERSION_DESTROYED,
@@ -50,7 +50,6 @@ static void take_word(const struct raw_json *object, const char *name, char out[
     secret_fini(&text);
 }
 
-/* Returns 0 if the text is not a time. */
 static int64_t time_of(const char *text) {
     int64_t ms = 0;
 
@@ -247,7 +246,7 @@ static size_t count_state(const struct reading *reading, enum version_state stat
     return n;
 }
 
-/* Adds a note about the versions in this state, and names the first few. */
+/* Adds a note to the import report that lists the first few versions in `state`. */
 static void note_versions(struct reading *reading, enum version_state state, const char *what) {
     const size_t n = count_state(reading, state);
     char numbers[MOVED_NOTE / 4] = "";

@@ -5,9 +5,9 @@
 #include "transfer/moved_secret.h"
 #include "transfer/vault/vault_engine.h"
 
-/* Fills an empty `secret` from `path`, which is below the mount and at most LIMIT_NAME bytes long.
- * A secret that cannot be imported gets a `problem`. Returns the errors of vault_client_read, which
- * leave `secret` partly filled. */
+/* Fills an empty `secret` from `path`, which is relative to the mount and at most LIMIT_NAME bytes
+ * long. If the secret cannot be imported, the reason is stored in `secret->problem`. Returns the
+ * errors of vault_client_read, which leave `secret` partly filled. */
 MUSTCHECK enum errc vault_secret_read(struct vault_client *client,
                                       const struct vault_engine *engine, const char *path,
                                       struct moved_secret *secret, struct err *err);

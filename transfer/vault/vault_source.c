@@ -30,7 +30,7 @@ struct vault_source {
     size_t n_found;              /* secrets found so far */
     struct moved_secret *ready[LIMIT_VAULT_READY];
     size_t n_ready;
-    enum errc code; /* the error that has ended the source */
+    enum errc code; /* the error that aborted the import, or OK */
     struct err err;
 };
 
@@ -143,7 +143,7 @@ static struct moved_secret *make_secret(const struct vault_source *source, const
     return secret;
 }
 
-/* Returns an owned secret in *ret. */
+/* The caller owns *ret. */
 static enum errc read_secret(const struct vault_source *source, struct vault_client *client,
                              const char *path, struct moved_secret **ret, struct err *err) {
     struct moved_secret *const secret = make_secret(source, path);
@@ -184,9 +184,9 @@ static enum errc ask_again(const struct vault_source *source, struct vault_clien
     return code == OK ? OK : err_set(err, code, "%s", reason.message);
 }
 
-/* Handles the failure `reason`. If it affects only this path, *ret is a placeholder secret whose
- * `problem` describes it. Any other error is returned, and ends the import. *ret stays NULL if the
- * path was deleted after it was listed. */
+/* Decides how the failure `reason` affects the import. If only this path is affected, sets *ret to
+ * a placeholder secret whose `problem` describes the failure. If the path was deleted after it was
+ * listed, *ret stays NULL. Any other error is returned, and ends the import. */
 static enum errc judge(const struct vault_source *source, struct vault_client *client,
                        const struct work *work, const struct err *reason, struct moved_secret **ret,
                        struct err *err) {

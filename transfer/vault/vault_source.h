@@ -12,9 +12,10 @@
 
 #include <stdatomic.h>
 
-/* `is_cancelled` is borrowed until source_free, and the other pointers only during the call. If one
- * of the first four members is NULL, it is read from the environment as Vault's CLI does, for
- * example from BAO_ADDR or VAULT_ADDR. The token falls back to ~/.vault-token. */
+/* `is_cancelled` is borrowed until source_free, and the other pointers until vault_source_open
+ * returns. If `address`, `ca`, `vault_namespace` or `token` is NULL, it is read from the
+ * environment as in Vault's CLI (BAO_ADDR, VAULT_ADDR and so on). The token falls back to
+ * ~/.vault-token. */
 struct vault_source_options {
     const char *address; /* a URL */
     const char *ca;      /* the path of a file of trusted authorities */
@@ -26,8 +27,8 @@ struct vault_source_options {
     const atomic_bool *is_cancelled;
 };
 
-/* Looks up the engine at once, so that a wrong address or token fails early. Returns owned
- * (source_free). */
+/* Looks up the engine immediately, so that a wrong address or token fails early. The caller frees
+ * the source with source_free. */
 MUSTCHECK enum errc vault_source_open(const struct vault_source_options *options,
                                       struct source **ret, struct err *err);
 

@@ -29,8 +29,8 @@ const char *vault_variable(const char *name) {
     return NULL;
 }
 
-/* Appends the certificates of all files in the folder and below it, whatever their names are.
- * Other files and links to folders are skipped. */
+/* Appends the certificates in all files under `path`, to a depth of FOLDER_DEPTH_MAX. File names
+ * are ignored. Files without a certificate and symbolic links to folders are skipped. */
 static enum errc read_folder(const char *path, int depth, struct buf *out, struct err *err) {
     DIR *folder = opendir(path);
     const struct dirent *entry;
