@@ -7,10 +7,9 @@
 #include <string.h>
 
 enum {
-    LISTED = 100, /* secrets in a batch */
-    FILLED = 16,  /* secrets whose values are fetched, and are in memory, at the same time */
-    BYTES_TOGETHER =
-        8 * 1024 * 1024, /* ends a batch early if the source lists secrets with values */
+    LISTED = 100,                     /* secrets in a batch */
+    FILLED = 16,                      /* secrets whose values are held in memory at once */
+    BYTES_TOGETHER = 8 * 1024 * 1024, /* a batch also ends once its values reach this many bytes */
 };
 
 /* The current batch. Functions refer to its secrets by arrays of indexes, called `places`. */
@@ -97,8 +96,8 @@ static void report(struct running *running, size_t at) {
     running->is_reported[at] = true;
 }
 
-/* A secret without its policy would lose the policy's Deny statements. If the policy cannot be
- * read, the secret is imported only with --without-policies. */
+/* Importing a secret without its resource policy would drop the policy's Deny statements. A secret
+ * whose policy cannot be read is therefore refused, unless --without-policies is given. */
 static void decide_on_policy(const struct import_options *options, struct moved_secret *secret) {
     if (!options->is_without_policies && secret->is_policy_unknown) {
         moved_secret_refuse(
@@ -111,8 +110,7 @@ static void decide_on_policy(const struct import_options *options, struct moved_
     }
 }
 
-/* A dry run reads no values of new secrets, but it reads their policies to report problems with
- * them. */
+/* For a dry run, reads the policies of new secrets to report any problems. No values are read. */
 static enum errc preview(struct running *running, const size_t *places, size_t n, struct err *err) {
     struct moved_secret *group[LISTED];
     size_t again[LISTED], n_again = 0;
@@ -138,8 +136,8 @@ static enum errc preview(struct running *running, const size_t *places, size_t n
     return code;
 }
 
-/* Compares the listed metadata with the region's secrets, and reports every secret whose values
- * need not be read. */
+/* Compares the source's metadata with the destination's secrets. Reports the result at once for
+ * each secret whose values need not be fetched, such as an unchanged or refused secret. */
 static enum errc compare_listed(struct running *running, struct err *err) {
     const struct import_options *options = running->options;
     /* With --replace and --without-policies, even an unchanged secret may need its policy
@@ -165,8 +163,7 @@ static enum errc compare_listed(struct running *running, struct err *err) {
     return code == OK && n_new > 0 ? preview(running, places, n_new, err) : code;
 }
 
-/* Fetches the values, and reports unreadable secrets. The other secrets' indexes go into
- * `whole`. */
+/* Fetches the values and reports unreadable secrets. Stores the indexes of the rest in `whole`. */
 static enum errc fill(struct running *running, const size_t *places, size_t n, size_t *whole,
                       size_t *ret_n, struct err *err) {
     struct moved_secret *group[FILLED];
@@ -191,7 +188,7 @@ static enum errc fill(struct running *running, const size_t *places, size_t n, s
     return code;
 }
 
-/* Imports the next unreported secrets from index *at, and frees their values. */
+/* Imports the next few pending secrets, starting at index *at, and then frees their values. */
 static enum errc import_some(struct running *running, size_t *at, struct err *err) {
     size_t places[FILLED], whole[FILLED], n = 0, n_whole = 0;
     enum errc code;

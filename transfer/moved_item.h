@@ -1,4 +1,4 @@
-/* Converts a moved secret into a replication item (replication/PROTOCOL.md). One thread. */
+/* Converts a struct moved_secret into a replication item (replication/PROTOCOL.md). One thread. */
 #ifndef TRANSFER_MOVED_ITEM_H
 #define TRANSFER_MOVED_ITEM_H
 
@@ -12,7 +12,7 @@ struct moved_item {
 };
 
 /* Borrows the secret. The caller sets the item's account, generation and revision. Returns false
- * without memory. Call moved_item_fini even after a failure. */
+ * if memory runs out. Call moved_item_fini even after a failure. */
 MUSTCHECK bool moved_item_init(struct moved_item *ret, const struct moved_secret *secret);
 void moved_item_fini(struct moved_item *moved);
 

@@ -61,7 +61,7 @@ static void add_values(struct packing *packing, struct moved_place *place, size_
     }
 }
 
-/* Protobuf merges concatenated messages, so appending a list of one secret extends the list. */
+/* Appends `past` as a one-element list. Protobuf decodes concatenated lists as a single list. */
 static bool append(struct buf *out, Redoubt__PastSecret *past) {
     Redoubt__PastSecrets list = REDOUBT__PAST_SECRETS__INIT;
     size_t size;
@@ -114,7 +114,7 @@ bool moved_pack(const struct moved_secret *secret, const char *account, bool is_
     return is_good;
 }
 
-/* The record must outlive the decoded message, whose memory is wiped. */
+/* Copies the record, which is still needed after the decoded message has been wiped and freed. */
 static Redoubt__Secret *copy_record(const Redoubt__Secret *record) {
     const size_t len = redoubt__secret__get_packed_size(record);
     uint8_t *packed = malloc(len + 1);

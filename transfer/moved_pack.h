@@ -1,4 +1,4 @@
-/* Converts between moved secrets and import documents (api/restore/past_secrets.proto). One
+/* Converts between struct moved_secret and import documents (api/restore/past_secrets.proto). One
  * thread. */
 #ifndef TRANSFER_MOVED_PACK_H
 #define TRANSFER_MOVED_PACK_H
@@ -15,7 +15,7 @@ struct moved_place {
 
 /* Appends the secret to `out`, with as many values as fit, newest first. If place->is_done is still
  * false, call again with an empty buffer for the remaining values. If `is_bare` is set, only the
- * metadata is written. Returns false without memory. */
+ * metadata is written. Returns false if memory runs out. */
 MUSTCHECK bool moved_pack(const struct moved_secret *secret, const char *account, bool is_bare,
                           struct moved_place *place, struct buf *out);
 

@@ -48,7 +48,7 @@ void moved_secret_free(struct moved_secret *secret) {
     free(secret);
 }
 
-/* Grows an array of `n` items so that one more fits. Returns NULL without memory. */
+/* Grows an array of `n` items so that one more fits. Returns NULL if memory runs out. */
 static void *one_more(void *items, size_t n, size_t size) {
     const bool is_full = (n & (n - 1)) == 0; /* the capacity is a power of two */
 

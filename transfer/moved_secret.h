@@ -22,9 +22,8 @@ struct moved_value {
 };
 
 struct moved_secret {
-    char account[LIMIT_ACCOUNT + 1]; /* the owner at the source; "" if it has no accounts */
-    /* The source gives only a name and a value, so an existing secret keeps its other
-     * attributes. */
+    char account[LIMIT_ACCOUNT + 1]; /* the owning account at the source, or "" if none */
+    /* The source has only a name and a value, so an existing secret keeps its other attributes. */
     bool is_plain;
     bool is_policy_unknown;     /* the source withheld the resource policy; `note` says why */
     bool is_behind;             /* a part was not found, perhaps because the source's reads lag */
@@ -38,7 +37,7 @@ struct moved_secret {
     char note[MOVED_NOTE];    /* sentences for the operator */
 };
 
-/* Returns NULL without memory. A name that is too long sets the secret's `problem`. */
+/* Returns NULL if memory runs out. A name that is too long sets the secret's `problem`. */
 struct moved_secret *moved_secret_new(const char *name);
 /* Accepts NULL. */
 void moved_secret_free(struct moved_secret *secret);
@@ -56,7 +55,8 @@ struct moved_version {
     const void *data; /* NULL adds the version without its value */
     size_t len;
 };
-/* These functions return false without memory. Versions are added from the oldest to the newest. */
+/* These functions return false if memory runs out. Versions are added from the oldest to the
+ * newest. */
 MUSTCHECK bool moved_secret_add(struct moved_secret *secret, const struct moved_version *version);
 /* Adds the secret's only version, as AWSCURRENT. An empty value sets `problem`. */
 MUSTCHECK bool moved_secret_set_value(struct moved_secret *secret, bool is_binary, const void *data,

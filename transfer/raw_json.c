@@ -508,7 +508,7 @@ bool raw_json_string(const struct raw_json *string, struct secret *ret) {
     struct buf out;
     bool is_good;
 
-    /* Decoding never lengthens a character, and the two quotes leave room for the NUL. */
+    /* `string->len` bytes suffice: decoding never adds bytes, and the NUL replaces the quotes. */
     buf_init(&out, string->len);
     is_good = buf_reserve(&out, string->len) != NULL;
     for (uint32_t c = next_character(&at); c != NO_CHARACTER; c = next_character(&at)) {

@@ -48,7 +48,7 @@ bool raw_json_member(const struct raw_json *object, const char *name, struct raw
 bool raw_json_find(const struct raw_json *object, const char *name, struct raw_json *ret);
 
 /* Decodes a string into owned memory. The result is NUL-terminated, but may also contain NUL.
- * Returns false without memory. */
+ * Returns false if memory runs out. */
 MUSTCHECK bool raw_json_string(const struct raw_json *string, struct secret *ret);
 /* Returns true if the value is a string that decodes to this ASCII text. */
 bool raw_json_is(const struct raw_json *value, const char *text);

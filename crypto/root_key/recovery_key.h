@@ -13,7 +13,8 @@
 #include <stdint.h>
 
 enum {
-    RECOVERY_KEY_ID = 8,       /* the id is this many bytes of the public key's SHA-256 */
+    /* A key's id is the first RECOVERY_KEY_ID bytes of the SHA-256 hash of its public key. */
+    RECOVERY_KEY_ID = 8,
     RECOVERY_SEALED_MAX = 2048 /* fits a 16384-bit key, the largest that OpenSSL generates */
 };
 

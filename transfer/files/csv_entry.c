@@ -131,8 +131,8 @@ static void add_member(struct object *object, const char *key, size_t column, co
     json_text_behind(json, "\":", value, strlen(value));
 }
 
-/* Returns a field's JSON key, "" if it has no title, or NULL if it is the label of the next
- * field. */
+/* Returns the JSON key for the field in `column`, or "" if the field has no title. Returns NULL if
+ * the field is not a value but the label of the next field. */
 static const char *key_of(const struct csv_header *header, const struct csv_rows *rows,
                           size_t column) {
     if (column < header->n_columns) {

@@ -10,7 +10,8 @@
 const char *csv_entry_field(const struct csv_header *header, const struct csv_rows *rows,
                             enum csv_role role);
 /* Sets the secret's value, description and tags from the current row. If the value is a JSON
- * object, it includes the entry's title only with `keeps_title`. Returns false without memory. */
+ * object, it includes the entry's title only if `keeps_title` is set. Returns false if memory runs
+ * out. */
 MUSTCHECK bool csv_entry_fill(const struct csv_header *header, const struct csv_rows *rows,
                               bool keeps_title, struct moved_secret *secret);
 

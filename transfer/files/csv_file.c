@@ -30,7 +30,7 @@ struct row {
     char *title;            /* owned (wipe_free); the entry's title */
 };
 
-/* Files that were joined with `cat` have a header each, perhaps after a byte order mark. */
+/* Files that were concatenated with `cat` repeat the header, perhaps after a byte order mark. */
 static bool repeats_header(const struct csv_header *header, const struct csv_rows *rows) {
     for (size_t i = 0; i < header->n_columns; i++) {
         size_t len;
@@ -85,8 +85,8 @@ static const char *fault_of_fields(const struct csv_header *header, const struct
     return NULL;
 }
 
-/* Reads the next row, skipping empty rows, folders and repeated headers. Returns false without
- * memory. */
+/* Reads the next row, skipping empty rows, folders and repeated headers. Returns false if memory
+ * runs out. */
 static bool read_row(const struct csv_header *header, struct csv_rows *rows, struct row *ret) {
     size_t len;
     const char *title;
@@ -101,7 +101,8 @@ static bool read_row(const struct csv_header *header, struct csv_rows *rows, str
     ret->line = ret->last_line = rows->row_line;
     ret->fault = rows->fault;
     if (ret->fault != NULL) {
-        /* Resume at a row that is at most one field short: Chrome omits an empty last field. */
+        /* Skip to the next complete row. It may lack one field, since Chrome omits an empty last
+         * field. */
         ret->last_line =
             csv_rows_recover(rows, header->n_columns - (header->n_columns > 3 ? 1 : 0));
         return !rows->text.failed;

@@ -27,7 +27,8 @@ static bool has_role(const struct csv_header *header, enum csv_role role) {
     return header->columns[role] != CSV_NO_COLUMN;
 }
 
-/* If exactly one titled column exists besides the name column, returns it; else CSV_NO_COLUMN. */
+/* Returns the only titled column other than the name column, or CSV_NO_COLUMN if there is no such
+ * column or more than one. */
 static size_t find_other(const struct csv_header *header) {
     size_t other = CSV_NO_COLUMN;
 
@@ -42,7 +43,7 @@ static size_t find_other(const struct csv_header *header) {
     return other;
 }
 
-/* Returns how many roles have a column. */
+/* Finds the column for each role (name, value, ...), and returns how many were found. */
 static size_t find_roles(struct csv_header *header, enum csv_vocabulary vocabulary) {
     size_t n = 0;
 
@@ -54,12 +55,13 @@ static size_t find_roles(struct csv_header *header, enum csv_vocabulary vocabula
     return n;
 }
 
-/* Assigns the roles to columns. Returns false if the row is not a header. */
+/* Decides from the titles which column holds what. Returns false if they are not a valid header. */
 static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabulary) {
     const size_t n_roles = find_roles(header, vocabulary);
     size_t *value = &header->columns[CSV_VALUE];
 
-    /* With the larger vocabulary, one matching title is not enough: the row may be data. */
+    /* CSV_ALL_TITLES has so many words that a data row could match one by chance, so require
+     * two. */
     if (vocabulary == CSV_ALL_TITLES && n_roles < 2) {
         return false;
     }
@@ -80,7 +82,7 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
         *value = header->n_columns <= known ? find_title(header, "secret") : CSV_NO_COLUMN;
     }
     if (has_title(header, "title") && *value == find_title(header, "note")) {
-        *value = CSV_NO_COLUMN; /* Dashlane's secure notes are stored as JSON objects */
+        *value = CSV_NO_COLUMN; /* a Dashlane secure note: store the whole row as a JSON object */
     }
     /* The value column may have a title such as "url" that also gives it another role. Clear that
      * role, because roles such as CSV_URL are used to build names, which must not reveal values. */
@@ -134,7 +136,9 @@ static bool has_address(const struct csv_rows *rows) {
     return false;
 }
 
-/* Returns false if the next rows have no header. Sets rows->text.failed without memory. */
+/* Reads the header into `header`, skipping rows with fewer than two non-blank fields. Returns false
+ * if the first remaining row is not a header. If memory runs out, it also returns false, and sets
+ * `rows->text.failed`. */
 static bool read_header(struct csv_rows *rows, enum csv_vocabulary vocabulary,
                         struct csv_header *header) {
     bool is_there;
@@ -208,8 +212,8 @@ static enum errc guess(const char *text, size_t line, const char *candidates, st
         }
         header->guessed = layout->program;
         if (!layout->has_pairs) {
-            /* A layout that was guessed from just five columns may be wrong. The supposed user
-             * column could then hold passwords, so it is not used to build names. */
+            /* This layout was guessed from only five columns, so the guess may be wrong. Keep the
+             * "user" column out of secret names, because it might really hold passwords. */
             header->columns[CSV_USER] = CSV_NO_COLUMN;
         }
         return OK;
@@ -276,7 +280,7 @@ static void find_dialect(struct csv_rows *rows, struct csv_header *header) {
                 !has_role(header, CSV_VALUE))) {
         header->extra = CSV_EXTRA_FIELDS;
     } else if (has_title(header, "sharedfolder") && has_title(header, "websiteaddress")) {
-        header->extra = CSV_EXTRA_PAIRS; /* Keeper's template for imports */
+        header->extra = CSV_EXTRA_PAIRS; /* Keeper's CSV import template */
     }
     header->has_folder_rows = has_title(header, "cardholdername") || has_title(header, "!type");
     find_keepass(rows, header);

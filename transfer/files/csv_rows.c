@@ -60,7 +60,7 @@ static const char *read_escape(struct csv_rows *rows, const char *at) {
     return at + 2;
 }
 
-/* `at` is after the opening quote. Returns the closing quote, or the end of the text. */
+/* `at` is just after the opening quote. Returns a pointer to the closing quote or the final NUL. */
 static const char *read_to_quote(struct csv_rows *rows, const char *at) {
     for (;;) {
         const size_t n = strcspn(at, rows->has_escapes ? "\"\r\n\\" : "\"\r\n");

@@ -41,7 +41,7 @@ void csv_rows_init(struct csv_rows *rows, const char *text, size_t line, char de
 /* Starts a second reader at the next row of `from`, with the same dialect. */
 void csv_rows_init_copy(struct csv_rows *rows, const struct csv_rows *from);
 void csv_rows_fini(struct csv_rows *rows);
-/* Returns false after the last row. Sets text.failed without memory. */
+/* Reads the next row, or returns false at the end. Sets `rows->text.failed` if memory runs out. */
 bool csv_rows_next(struct csv_rows *rows);
 /* After a row with a fault, skips to the next line that begins a well-formed row of at least
  * `min_fields` fields. The skipped lines may be the inside of a value, so they must not be read as

@@ -7,8 +7,9 @@
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-/* Earlier words take precedence. Add a new word only at the end of a list in `more_words`. In any
- * other position it could change which column is chosen for a file that users already import. */
+/* The column titles that are recognized for each role, in order of precedence. Add a new title only
+ * at the end of a list in `more_words`. In any other position it could change which column is
+ * chosen for a file that users already import. */
 static const char *const *const basic_words[CSV_ROLES] = {
     [CSV_NAME] = WORDS("name", "title", "secretname", "secretid", "key", "id", "variable",
                        "account", "item", "entry"),

@@ -12,19 +12,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Four parts of this length and a numeric suffix leave about 100 characters for a name prefix. */
+/* The longest group, title, user or host in a derived name. A name with all four and a numeric
+ * suffix still leaves about 100 characters for the user's prefix. */
 enum { PART_MAX = 96 };
 
 /* Each candidate name is a substring of GROUP/TITLE/USER/HOST. */
 enum candidate { TITLE, WITH_GROUP, WITH_USER, WITH_HOST };
 
 struct entry {
-    const char *text; /* set after the last entry is added, because the buffer may move */
+    const char *text; /* set only after all entries are added, since realloc may move it */
     uint32_t at;
     uint32_t number; /* appended to the name, unless it is 0 */
     uint16_t title_at, title_end, user_end, host_end;
     uint8_t candidate;
-    uint8_t origin; /* the entry_name_origin if the candidate TITLE is used */
+    uint8_t origin; /* the `enum entry_name_origin` to report if `candidate` is TITLE */
     bool is_named;
 };
 
@@ -144,7 +145,8 @@ static void derive_title(const char *title, struct parts *parts) {
     }
 }
 
-/* Returns the length of the entry's text so far. */
+/* Appends "/PART" unless `part` is empty or equals `title`. Returns the length of `text` after
+ * `from`. */
 static uint16_t append_part(struct buf *text, size_t from, const char *part, const char *title) {
     if (part[0] != '\0' && strcmp(part, title) != 0) {
         buf_printf(text, "/%s", part);
@@ -190,7 +192,7 @@ static struct name name_of(const struct entry *entry) {
     const size_t ends[] = {entry->title_end, entry->title_end, entry->user_end, entry->host_end};
     const size_t from = entry->candidate == TITLE ? entry->title_at : 0;
     const size_t len = ends[entry->candidate] - from;
-    /* A very long valid title is cut, so that a number can still be appended. */
+    /* Truncate a very long title in the longer name forms, to leave room for a numeric suffix. */
     const size_t max = entry->candidate == TITLE ? LIMIT_NAME : 4 * PART_MAX + 3;
 
     return (struct name){.text = entry->text + from, .len = len < max ? len : max};
@@ -236,8 +238,9 @@ static size_t end_of_run(const struct entry *entries, size_t n, size_t from) {
     return end;
 }
 
-/* Accepts each proposed name that is unique. If a title that is a valid name collides only with
- * derived names, the title wins, as in version 0.2.0. Returns how many entries remain unnamed. */
+/* Assigns each proposed name that is unique. If a title that is already a valid name collides only
+ * with derived names, its entry keeps that name, for compatibility with version 0.2.0. Returns how
+ * many entries remain unnamed. */
 static size_t accept_unique(struct entry *entries, size_t n, enum candidate candidate) {
     size_t n_left = 0;
 

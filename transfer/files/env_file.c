@@ -36,7 +36,7 @@ static enum errc tell_faults(struct env_file *file, struct err *err) {
     return err_set(err, ERR_MALFORMED, "line %zu: %s%s%s", first, fault, others, n > 0 ? ")" : "");
 }
 
-/* Sets *ret to false after the last variable. */
+/* Reads the next variable. Sets *ret to false if there is none left. */
 static enum errc read_variable(struct env_file *file, bool *ret, struct err *err) {
     *ret = env_variable_next(&file->at, &file->line, &file->variable);
     if (file->variable.value.failed) {
@@ -45,7 +45,8 @@ static enum errc read_variable(struct env_file *file, bool *ret, struct err *err
     return *ret && file->variable.fault != NULL ? tell_faults(file, err) : OK;
 }
 
-/* Adds a note for each interpretation that the user may not have intended. */
+/* Warns the user, in the secret's `note`, wherever the value may not have been parsed as
+ * intended. */
 static void note(struct moved_secret *secret, const struct env_file *file) {
     static const char pem[] = "-----BEGIN ";
     const struct env_variable *variable = &file->variable;

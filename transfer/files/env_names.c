@@ -5,8 +5,8 @@
 
 #include <stddef.h>
 
-/* Some prefixes are not matched as a whole, because harmless names share them: for example
- * LD_SDK_KEY, GIT_TOKEN and NODE_AUTH_TOKEN. */
+/* There are no blanket patterns such as "LD_*", "GIT_*" or "NODE_*", because they would also match
+ * harmless names such as LD_SDK_KEY, GIT_TOKEN and NODE_AUTH_TOKEN. */
 /* clang-format off */
 static const char *const reserved[] = {
     /* The dynamic loader and the C library (ld.so(8), "Secure-execution mode"). */

@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
-/* Returns whether the upper-case variable controls which code the loader, a shell or a common
- * runtime runs, where programs connect, or which certificates they trust. The list cannot be
- * complete, because any program can give a variable such a meaning. */
+/* Returns true if the variable `name` (in upper case) affects which code a program runs, where it
+ * connects, or which certificates it trusts. The list cannot be complete, because any program can
+ * give a variable such a meaning. */
 bool env_name_is_reserved(const char *name);
 
 #endif

@@ -21,7 +21,7 @@ static bool is_expansion(const char *at) {
            *at == '`';
 }
 
-/* Only the first fault is kept. */
+/* Records a syntax error in the variable, unless it already has one. */
 static void blame(struct env_variable *variable, const char *fault) {
     variable->fault = variable->fault != NULL ? variable->fault : fault;
 }
@@ -210,7 +210,8 @@ static int padding_of(const char *line, size_t *ret_len) {
                : -1;
 }
 
-/* Returns true if the value ends with a base64 run of a length at which common encoders wrap. */
+/* Returns true if the value ends with as many base64 characters as common encoders put on a
+ * line. */
 static bool fills_line(const struct buf *value) {
     size_t n = 0;
 
@@ -227,7 +228,8 @@ static const char *check_wrapping(const char *at, struct env_variable *variable)
     size_t len;
     int padding = *at == '\n' && fills_line(&variable->value) ? padding_of(at + 1, &len) : -1;
 
-    /* "TIMEOUT=" is valid base64 too, but without mixed case it is probably an empty variable. */
+    /* A next line such as "TIMEOUT=" is valid base64, but unless it mixes upper and lower case it
+     * is more likely an empty variable. */
     if (padding == 1 && !has_both_cases(at + 1, len) && strspn(at + 1, LETTERS) > 0 &&
         strspn(at + 1, LETTERS "0123456789") == len) {
         variable->may_continue = true;

@@ -24,7 +24,7 @@ struct env_variable {
 };
 
 /* Parses the next variable of a NUL-terminated text, and advances *at and *line. Returns false at
- * the end. Sets value.failed without memory. */
+ * the end. Sets `variable->value.failed` if memory runs out. */
 bool env_variable_next(const char **at, size_t *line, struct env_variable *variable);
 
 #endif

@@ -33,27 +33,28 @@ struct file_reader {
     size_t line; /* the first line of the secret that was returned last */
 };
 
-/* These constructors borrow the text, and return owned, or NULL without memory. */
+/* These constructors borrow `text`. The caller owns the result, which is NULL if memory runs
+ * out. */
 struct file_reader *env_reader_new(const struct file_text *text);
 struct file_reader *json_reader_new(const struct file_text *text);
 struct file_reader *csv_reader_new(const struct file_text *text);
 struct file_reader *kubernetes_reader_new(const struct file_text *text);
 
-/* Returns a trimmed copy of a title or a name, with Unicode blanks normalized. The copy is owned
- * (wipe_free), or NULL without memory. */
+/* Returns a trimmed copy of a title or a name, with Unicode blanks normalized, or NULL if memory
+ * runs out. The caller frees the copy with wipe_free. */
 MUSTCHECK char *file_word(const char *text, size_t len);
 /* Creates a secret named by the prefix and `name`. An invalid name sets the secret's `problem`.
- * Returns NULL without memory. */
+ * Returns NULL if memory runs out. */
 MUSTCHECK struct moved_secret *file_secret_new(const struct file_text *text, const char *name);
 /* Sets the value, and adds notes if it looks suspicious. A NULL `id` generates a version id.
- * Returns false without memory. */
+ * Returns false if memory runs out. */
 MUSTCHECK bool file_secret_set_value(struct moved_secret *secret, const char *id, bool is_binary,
                                      const void *data, size_t len);
-/* An invalid tag is left out with a note. Both functions return false without memory. */
+/* An invalid tag is left out with a note. Both functions return false if memory runs out. */
 MUSTCHECK bool file_secret_describe(struct moved_secret *secret, const char *description);
 MUSTCHECK bool file_secret_tag(struct moved_secret *secret, const char *key, const char *value);
 /* Decodes base64 that may span lines into an owned, NUL-terminated *ret. Sets ret->data to NULL if
- * the text is not base64. Returns false without memory. */
+ * the text is not base64. Returns false if memory runs out. */
 MUSTCHECK bool file_decode(const struct secret *text, struct secret *ret);
 
 #define FILE_IS_NOT_UTF8                                                                           \

@@ -12,7 +12,8 @@ static bool find_either(const struct raw_json *object, const char *name, const c
     return raw_json_find(object, name, ret) || raw_json_find(object, other, ret);
 }
 
-/* Finds the "key" member, which names an Infisical entry. Returns false if there is a "name". */
+/* Finds the "key" member, which holds the secret's name in an Infisical export. Returns false if
+ * there is none, or if the entry has a "name" member, which takes precedence. */
 static bool find_key(const struct raw_json *entry, struct raw_json *ret) {
     struct raw_json name;
 
@@ -56,7 +57,8 @@ struct moved_secret *json_secret_new(const struct file_text *text, const struct 
     return secret;
 }
 
-/* Decodes a string member. ret->data is NULL for any other value. Returns false without memory. */
+/* Decodes the member `name` into *ret. ret->data is NULL unless the member is a string. Returns
+ * false if memory runs out. */
 static bool read_text(const struct raw_json *entry, const char *name, struct secret *ret) {
     struct raw_json value;
 

@@ -7,12 +7,13 @@
 #include "transfer/files/file_reader.h"
 #include "transfer/raw_json.h"
 
-/* Returns owned, or NULL without memory. A fault in the entry becomes the secret's `problem`. */
+/* Returns a secret that the caller owns, or NULL if memory runs out. If the entry is invalid, the
+ * secret's `problem` says why. */
 struct moved_secret *json_entry_read(const struct file_text *text, const struct raw_json *entry);
 /* Returns a refused secret for an element of BatchGetSecretValue's Errors. */
 struct moved_secret *json_entry_missing(const struct file_text *text, const struct raw_json *error);
 /* Sets *ret to the decoded content of a JSON string, or to the source text of any other value. *ret
- * is owned and NUL-terminated. Returns false without memory. */
+ * is owned and NUL-terminated. Returns false if memory runs out. */
 MUSTCHECK bool json_text_of(const struct raw_json *value, struct secret *ret);
 /* Creates a secret named by a JSON string. Any other value yields a refused secret without a
  * name. */

@@ -25,7 +25,7 @@ struct json_file {
     struct raw_json_items items;
     struct raw_json errors; /* the Errors that follow the entries; text is NULL if none */
     size_t n_documents;
-    /* `line` is the line number at the position `counted`, so no text is scanned twice. */
+    /* Caches the line number (`line`) of the position `counted`, to avoid recounting lines. */
     const char *counted;
     size_t line;
 };
@@ -55,7 +55,7 @@ enum mark {
     NAME = 1 << 13,
 };
 
-/* Returns the `enum mark` bits of the object. It is scanned only once, because it may be large. */
+/* Returns the `enum mark` bits for the object's members, in one pass because it may be large. */
 static unsigned marks_of(const struct raw_json *object) {
     static const char *const names[] = {
         "sops",  "SecretList", "NextToken", "SecretValues", "apiVersion",   "kind", "encrypted",
@@ -142,7 +142,7 @@ static enum errc fail(struct json_file *file, const char *at, const char *fault,
     return err_set(err, ERR_MALFORMED, "line %zu: %s", line_of(file, at), fault);
 }
 
-/* Sets *ret to the document if the document is a single secret. */
+/* Prepares to iterate over a JSON document. If it describes just one secret, copies it to *ret. */
 static enum errc begin_document(struct json_file *file, const struct raw_json *document,
                                 struct raw_json *ret, struct err *err) {
     const bool is_object = raw_json_kind(document) == RAW_OBJECT;

@@ -33,7 +33,7 @@ struct kubernetes_file {
     struct raw_json_items binaries[2];       /* iterators over data and stringData */
     struct raw_json strings[KEYS_MAX];       /* the keys of its stringData */
     size_t n_strings;
-    /* `line` is the line number at the position `counted`, so no text is scanned twice. */
+    /* Caches the line number (`line`) of the position `counted`, to avoid recounting lines. */
     const char *counted;
     size_t line;
 };
@@ -255,8 +255,8 @@ static bool read_keys(struct kubernetes_file *file, struct moved_secret *secret,
     return is_good;
 }
 
-/* Reports members whose content would be lost: only mappings in `data` and `stringData` are
- * read. */
+/* Reports content that would be lost, since only the `data` and `stringData` mappings are
+ * imported. */
 static void judge_members(const struct raw_json *manifest, struct moved_secret *secret) {
     static const char *const others[] = {"apiVersion", "kind",      "metadata",
                                          "type",       "immutable", NULL};

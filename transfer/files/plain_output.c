@@ -48,8 +48,9 @@ static void variable_of(const char *name, char out[LIMIT_NAME + 2]) {
     out[len] = '\0';
 }
 
-/* Shells, dotenv and Docker Compose read quoted text alike, with two exceptions: a backslash before
- * another backslash or the closing quote, and special characters between double quotes. */
+/* Returns true if shells, dotenv and Docker Compose all read `text` literally between `quote`
+ * characters. They disagree on a backslash before another backslash or before the closing quote,
+ * and on special characters between double quotes. */
 static bool can_be_quoted(const char *text, size_t len, char quote) {
     for (size_t i = 0; i < len; i++) {
         if ((quote == '"' && strchr("\"$\\`!", text[i]) != NULL) ||
@@ -118,7 +119,8 @@ static int compare_names(const void *a, const void *b) {
     return strcmp(a, b);
 }
 
-/* An entry of the tree is the variable's name and the secret's name, each with its NUL. */
+/* Reserves the variable for this secret, or reports a collision. Each entry of the tree
+ * `output->variables` is the variable's name followed by the secret's name, both NUL-terminated. */
 static void claim_variable(struct plain_output *output, struct moved_secret *secret,
                            const char *variable) {
     const size_t variable_size = strlen(variable) + 1, name_size = strlen(secret->record->name) + 1;
@@ -133,7 +135,7 @@ static void claim_variable(struct plain_output *output, struct moved_secret *sec
     if (*found != entry) {
         free(entry);
         output->has_collision = true;
-        secret->problem[0] = '\0'; /* the collision stops the export, so it is the one to report */
+        secret->problem[0] = '\0'; /* replace any earlier problem: a collision stops the export */
         moved_secret_refuse(secret, "This secret and %.200s would both set %.200s.",
                             *found + variable_size, variable);
     }

@@ -17,8 +17,9 @@
 #define LABEL      "redoubt secrets file"
 
 enum {
-    PIECE = 1024 * 1024,           /* a piece is written once it reaches this size */
-    PIECE_MOST = 32 * 1024 * 1024, /* fits a secret with the most and largest values */
+    /* the size at which buffered secrets are encrypted and written */
+    PIECE = 1024 * 1024,
+    PIECE_MOST = 32 * 1024 * 1024, /* enough for the largest possible secret */
     LINE_MOST = 2 * RECOVERY_SEALED_MAX + 64,
 };
 
@@ -176,7 +177,7 @@ enum errc sealed_file_close(struct sealed_file *file, struct err *err) {
     enum errc code = file->piece.len > 0 ? write_piece(file, err) : OK;
 
     if (code == OK) {
-        code = write_piece(file, err); /* the empty last piece */
+        code = write_piece(file, err); /* an empty piece marks the end of the file */
     }
     if (code == OK && (fflush(file->out) != 0 || fsync(fileno(file->out)) != 0)) {
         code = err_set(err, ERR_IO, "cannot write %s: %s", file->path, strerrordesc_np(errno));
@@ -197,7 +198,7 @@ struct sealed_source {
     FILE *in;             /* owned */
     uint8_t key[GCM_KEY];
     uint32_t n_pieces;
-    struct moved_secret **secrets; /* owned; the current piece, from `at` on */
+    struct moved_secret **secrets; /* owned; those from index `at` on are not yet returned */
     size_t n, at;
 };
 
@@ -214,8 +215,8 @@ static enum errc damaged(const struct sealed_source *self, struct err *err) {
     return err_set(err, ERR_CORRUPT, "%s is damaged, or was cut off", self->path);
 }
 
-/* Nothing but white space may follow the last piece. Each export has a key of its own, so a second
- * one that was appended with `cat` or `>>` has to be opened separately. */
+/* Checks that only white space follows the end of the export. A second export that was appended
+ * with `cat` or `>>` is encrypted with a different key, so it must be imported separately. */
 static enum errc check_end(struct sealed_source *self, struct err *err) {
     char start[sizeof(FIRST_LINE)] = "";
     long at;

@@ -24,7 +24,7 @@ struct sealed_file_key {
 };
 
 struct sealed_file;
-/* Creates the file with mode 0600, and fails if it exists. Returns owned. */
+/* Creates the file with mode 0600, and fails if it exists. The caller owns *ret. */
 MUSTCHECK enum errc sealed_file_create(const char *path, const struct sealed_file_key *key,
                                        struct sealed_file **ret, struct err *err);
 MUSTCHECK enum errc sealed_file_add(struct sealed_file *file, const struct moved_secret *secret,
@@ -34,8 +34,8 @@ MUSTCHECK enum errc sealed_file_close(struct sealed_file *file, struct err *err)
 /* Removes the unfinished file, and frees `file`. */
 void sealed_file_discard(struct sealed_file *file);
 
-/* Returns owned (source_free). ERR_INVALID_PARAMETER means a wrong passphrase or key, and
- * ERR_CORRUPT a damaged file. */
+/* The caller frees *ret with source_free. ERR_INVALID_PARAMETER means a wrong passphrase or key,
+ * and ERR_CORRUPT a damaged file. */
 MUSTCHECK enum errc sealed_file_open(const char *path, const struct sealed_file_key *key,
                                      struct source **ret, struct err *err);
 

@@ -28,8 +28,8 @@ struct secret_file_options {
     const char *columns;
 };
 
-/* Returns owned (source_free). ERR_INVALID_PARAMETER reports a malformed file, with its path and
- * the line. ERR_IO reports an unreadable file. */
+/* The caller frees *ret with source_free. ERR_INVALID_PARAMETER reports a malformed file, with its
+ * path and the line. ERR_IO reports an unreadable file. */
 MUSTCHECK enum errc secret_file_open(const struct secret_file_options *options, struct source **ret,
                                      struct err *err);
 

@@ -33,7 +33,7 @@ static bool is_rounded(const char *text, size_t len) {
            strspn(text + DIGITS_KEPT, "0") == len - DIGITS_KEPT;
 }
 
-/* Matches 2-Jan or Jan-02, which a spreadsheet makes of a text such as 1-2. */
+/* Matches a date such as "2-Jan" or "Jan-02", into which a spreadsheet converts the text "1-2". */
 static bool is_date(const char *text, size_t len) {
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     const size_t n = strspn(text, DIGITS);

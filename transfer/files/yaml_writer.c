@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Both bounds are stated in the messages below and in docs/import-files.md. */
+/* If you change these limits, update the error messages below and docs/import-files.md. */
 enum { COPIED_MAX = 64 * 1024 * 1024, ANCHORS_MAX = 100000 };
 
 /* A member of a mapping that is still open. */
@@ -70,8 +70,7 @@ static bool may_copy(struct yaml_writer *writer, size_t len) {
     return is_usable(writer);
 }
 
-/* Appends `json` with line breaks replaced by spaces, so that expanding it shifts no line
- * numbers. */
+/* Appends `json` with line breaks replaced by spaces, so that aliases shift no line numbers. */
 static void copy_as_line(struct yaml_writer *writer, const uint8_t *json, size_t len,
                          struct buf *to) {
     uint8_t *copy = may_copy(writer, len) ? buf_reserve(to, len + 1) : NULL;
@@ -129,7 +128,8 @@ static void list_mapping(struct yaml_writer *writer, const struct level *level,
         writer->fault = "the value of a merge key (<<) in the mapping that ends here must be a "
                         "mapping or a list of mappings";
     }
-    /* Charge each struct member against COPIED_MAX too, because it can be larger than its text. */
+    /* Count the struct's size toward COPIED_MAX too: it can exceed the size of the member's
+     * text. */
     while (may_copy(writer, sizeof(struct member)) && raw_json_next(&items, &key, &value)) {
         const struct member member = {.at = (uint32_t)(key.text - (char *)level->merged.data),
                                       .key_len = (uint32_t)key.len,
@@ -345,7 +345,8 @@ void yaml_writer_alias(struct yaml_writer *writer, size_t line, const char *anch
 
 void yaml_writer_end_document(struct yaml_writer *writer) {
     if (writer->anchored.len > 0) {
-        /* The table is replaced, because clearing a large one would slow every later document. */
+        /* Allocate a new table: a large one that is merely cleared would slow every later
+         * document. */
         json_decref(writer->anchors);
         writer->anchors = json_object();
         writer->has_failed = writer->anchors == NULL;

@@ -13,7 +13,7 @@
 
 struct yaml_writer;
 
-/* Borrows both arguments. Returns owned, or NULL without memory. */
+/* Borrows both arguments. The caller owns the result, which is NULL if memory runs out. */
 struct yaml_writer *yaml_writer_new(struct buf *out, const char *const *lenient);
 void yaml_writer_free(struct yaml_writer *writer);
 

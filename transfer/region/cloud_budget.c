@@ -20,7 +20,7 @@ uint64_t cloud_budget_most(struct cloud_budget *budget, uint64_t calls, int64_t 
     uint64_t made, ret;
 
     CHECK(pthread_mutex_lock(&budget->lock) == 0);
-    /* Another thread may already have passed a higher total. */
+    /* `calls` can be below `counted` if another thread has already reported a newer total. */
     made = calls > budget->counted ? calls - budget->counted : 0;
     budget->counted += made;
     budget->today = day == budget->day ? budget->today + made : made;

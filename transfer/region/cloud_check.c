@@ -36,8 +36,8 @@ static enum errc pair_read(const struct cloud_context *context, const char *acco
     return code;
 }
 
-/* Returns true if AWS has acknowledged the primary's latest revision. Only then do we know what the
- * replica should contain. An unsettled replica is checked by the next write instead. */
+/* Returns true if the link is "settled": AWS has acknowledged the primary's latest revision. Only
+ * then do we know what the replica should contain. Otherwise the next write checks the replica. */
 static bool is_settled(const struct pair *pair) {
     return pair->secret != NULL && pair->link != NULL && !pair->link->has_failure &&
            pair->link->acked_revision == pair->secret->revision;
@@ -57,7 +57,7 @@ static enum errc decide(const struct cloud_context *context, struct proposal *pr
 }
 
 /* Records that the replica in AWS is newer than its primary, which happens after this region was
- * restored from a backup. The command for comparing two Redoubt regions is reused for this. */
+ * restored from a backup. This reuses COMMAND_REGION_COMPARED, which serves Redoubt peers too. */
 static enum errc tell_newer(const struct cloud_context *context, const char *account,
                             const struct pair *pair, const Redoubt__ItemVerdict *verdict,
                             struct err *err) {
@@ -135,9 +135,9 @@ static enum errc tell(const struct cloud_context *context, const char *account,
                : tell_answer(context, account, pair, verdict, err);
 }
 
-/* Returns true, with a verdict in *ret, if the replica in AWS is not what its link last wrote.
- * `there` is NULL if the replica is missing. The revision in the replica's mark tag differs from
- * the link's revision if this region or the service was restored from a backup. */
+/* Returns true, with a verdict in *ret, if the replica in AWS (`there`, NULL if missing) differs
+ * from what this region last wrote. The revision in the replica's REPLICA_TAG can differ from the
+ * last acknowledged revision if this region or AWS was restored from a backup. */
 static bool judge(const struct cloud_context *context, const struct pair *pair,
                   const Redoubt__Secret *there, Redoubt__ItemVerdict *ret) {
     struct replica_mark mark;
@@ -172,16 +172,17 @@ static bool judge(const struct cloud_context *context, const struct pair *pair,
            mark.fingerprint[0] == '\0';
 }
 
-/* Returns true if the link is settled at the same revision as when the follow-up began, which means
- * that no write has happened in between. */
+/* Returns true if no write has happened since `followup` was scheduled: the primary still has the
+ * same revision, and AWS has acknowledged it. */
 static bool is_unchanged(const struct pair *pair, const struct followup *followup) {
     return followup != NULL && followup->kind == FOLLOWUP_CHECK && is_settled(pair) &&
            pair->secret->revision == followup->revision &&
            pair->link->generation == followup->generation;
 }
 
-/* Returns how long a difference must persist before it is reported. A stale read cannot show a
- * newer revision, so that case needs no wait. An older revision most likely is a stale read. */
+/* Returns how long a difference in the replica must persist before it is reported, to rule out a
+ * stale read. A newer revision cannot be a stale read, so it is reported at once. An older revision
+ * is most likely a stale read, so it gets the longest wait. */
 static uint64_t doubt_ms(const struct cloud_context *context, const Redoubt__ItemVerdict *verdict) {
     if (verdict->verdict == REDOUBT__VERDICT__VERDICT_STALE) {
         return 0;

@@ -21,7 +21,7 @@ struct cloud_context {
     struct node *node;
     const struct world *world;
     struct service_client *client; /* belongs to the thread that uses this context */
-    atomic_bool *has_listed;       /* is set whenever the service answers ListSecrets */
+    atomic_bool *has_listed;       /* set whenever a ListSecrets call succeeds */
 };
 
 /* Maps an account of the service to the local account that owns its replicas. */

@@ -53,9 +53,9 @@ static struct followup *start(struct cloud_following *following, const struct li
     return followup;
 }
 
-/* Schedules a retry of a failed pull; `followup` may be NULL. A refusal is reported at once. A
- * stale read is reported only once it persists, because ListSecrets may still list a deleted
- * secret. */
+/* Schedules a retry of a failed read; `followup` may be NULL. If the read was refused, the secret
+ * is reported as unreadable at once. Stale reads are reported only if they persist, because
+ * ListSecrets may briefly keep listing a deleted secret. */
 static void note_failure(struct cloud_following *following, const struct listing *listing,
                          struct followup *followup, const struct cloud_pull *pull) {
     const struct cloud_context *context = following->context;
@@ -133,7 +133,7 @@ enum errc cloud_follow_listed(struct cloud_following *following, struct moved_se
     followup = followups_find(following->followups, listing.account, listing.name);
     if (followup != NULL && followup->kind == FOLLOWUP_PULL) {
         if (listing.changed_ms < followup->changed_ms || is_same_change(followup, &listing)) {
-            return OK; /* the scheduled follow-up will read the secret */
+            return OK; /* a re-read of the secret is already scheduled */
         }
         pull.rereads = true;
     }
@@ -205,7 +205,8 @@ enum errc cloud_follow_missing(struct cloud_following *following, const char *ac
     return OK;
 }
 
-/* *ret_is_gone is also true if another secret has taken the name. */
+/* Asks AWS whether the replica's primary is deleted. A new secret of the same name means that it
+ * is. */
 static enum errc ask_if_gone(struct cloud_following *following, const Redoubt__Secret *replica,
                              bool *ret_is_gone) {
     json_t *answer = NULL;
@@ -223,8 +224,8 @@ static enum errc ask_if_gone(struct cloud_following *following, const Redoubt__S
     return *ret_is_gone ? OK : code;
 }
 
-/* Removes the local replica if DescribeSecret confirms that the secret is deleted. The response
- * cannot be stale, because the follow-up has waited for the read lag. */
+/* Removes the local replica if DescribeSecret confirms that the secret is deleted. The response is
+ * trusted because this call is delayed by cloud_read_lag_ms, after which reads are not stale. */
 static enum errc drop_if_gone(struct cloud_following *following, struct followup *followup) {
     Redoubt__Secret *replica = NULL;
     bool is_gone = false;

@@ -14,13 +14,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Secrets that do not fit into the table are only counted. The hourly full scan retries them. */
+/* Secrets beyond this limit get no entry and are only counted. The hourly full scan retries
+ * them. */
 enum { FOLLOWUPS_MAX = 4096 };
 
 enum followup_kind {
-    FOLLOWUP_PULL,    /* a listed change has not reached the replica yet */
+    FOLLOWUP_PULL,    /* ListSecrets shows a change that the local replica lacks */
     FOLLOWUP_CONFIRM, /* a change was copied, but its policy or pending value may be stale */
-    FOLLOWUP_DROP,    /* the list lacks a secret that has a local replica */
+    FOLLOWUP_DROP,    /* a secret with a local replica is missing from ListSecrets */
     FOLLOWUP_CHECK,   /* our replica in AWS is listed with an unexpected state */
 };
 

@@ -16,12 +16,12 @@
 #include <string.h>
 
 enum {
-    PAGE = 100, /* the service's largest page */
+    PAGE = 100, /* the most entries that ListSecrets returns at once */
     WHOLE_MS = 3600 * 1000,
     SECOND_MS = 1000,
     OVERLAP_MS = 60 * 1000, /* a margin on top of the configured lag */
     NAMES_PAGE = 256,       /* local names that are collected per storage snapshot */
-    MANY = 10,              /* this many deletions are never a mass deletion */
+    MANY = 10,              /* more missing secrets than this may be a mass deletion */
     AUDIT_HOURS = 24,       /* each replica is re-read this often, if the budget allows */
     AUDIT_CALLS = 2,        /* calls to re-read one replica */
     AUDIT_SHARE = 8,        /* re-reads use at most 1/8 of the budget */
@@ -144,7 +144,8 @@ static enum errc look_at_entry(struct looking *looking, const json_t *entry, boo
              changed_ms < looking->look->since_ms - lag_ms(looking->context) - OVERLAP_MS;
     *ret_is_over = is_old && !looking->is_to_end;
     if (secret->record->has_deletion_ms) {
-        looking->look->end_at_ms = 0; /* the next poll reads to the end and finds the deletion */
+        /* make the next poll list all secrets, to find the deletion */
+        looking->look->end_at_ms = 0;
     } else if (!note_name(looking, secret->record->name)) {
         code = err_default(looking->err, ERR_NO_MEMORY);
     }
@@ -173,7 +174,7 @@ static enum errc next_page(struct looking *looking, const char *token, json_t **
 
     if (token == NULL && !look->cannot_sort &&
         (code == ERR_VALIDATION || code == ERR_INVALID_PARAMETER || code == ERR_SERIALIZATION)) {
-        /* Services from before 2026 do not know SortBy. */
+        /* Implementations of the API from before 2026 do not support the SortBy parameter. */
         look->cannot_sort = looking->is_whole = looking->is_to_end = true;
         code = service_call(looking->context->client, "ListSecrets", list_input(looking, token),
                             ret, looking->err);
@@ -252,8 +253,9 @@ static bool count_replica(void *arg, const struct name_place *place,
     return true;
 }
 
-/* Fails if most secrets are missing from the list. Otherwise credentials for the wrong account, or
- * an emptied account, would delete the replicas that exist for just such a disaster. */
+/* Guards against mass deletion: fails if most replicated secrets are missing from AWS's list.
+ * Without this check, credentials for the wrong account or an emptied account would delete the
+ * local replicas, which exist for just such a disaster. */
 static enum errc check_many(struct looking *looking) {
     struct tally tally = {.looking = looking};
     struct view *view = view_new(looking->context->engine);
@@ -297,7 +299,7 @@ static enum errc check_link(struct looking *looking, const struct name_place *pl
                        NULL, &is_own, looking->err);
 }
 
-/* Handles the replicas or the links whose names are missing from the list, a page at a time. */
+/* Handles local replicas (replication links, if `is_of_links`) whose secrets AWS did not list. */
 static enum errc walk(struct looking *looking, bool is_of_links) {
     struct missing *missing = calloc(1, sizeof(*missing));
     enum errc code = missing != NULL ? OK : err_default(looking->err, ERR_NO_MEMORY);
@@ -325,7 +327,7 @@ static enum errc walk(struct looking *looking, bool is_of_links) {
     return code;
 }
 
-/* Ends the pending pulls of secrets that no longer exist. Returns true if it ended any. */
+/* Cancels the scheduled reads of secrets that no longer exist. Returns true if there were any. */
 static bool forget_unlisted(struct looking *looking) {
     struct followups *followups = &looking->look->followups;
     const size_t n = followups->n;
@@ -373,7 +375,7 @@ static uint64_t rest_ms(const struct looking *looking) {
     return ms < WHOLE_MS ? ms : WHOLE_MS;
 }
 
-/* Runs the follow-ups that were due at `began_ms`, so that no secret is read twice in a poll. */
+/* Runs only the re-reads that were due at `began_ms`, so that a poll reads no secret twice. */
 static enum errc follow_up(struct looking *looking, uint64_t began_ms) {
     struct followups *followups = &looking->look->followups;
     enum errc code = OK;

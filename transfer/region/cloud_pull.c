@@ -75,9 +75,9 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     if (code == OK) {
         code = view_tombstone(view, account, name, suffix, &dead);
     }
-    /* A replica that is created again after its removal needs the next generation number. If the
-     * replica was promoted and then deleted, the old number is used, so that its tombstone prevents
-     * the replica from being created again. */
+    /* A replica that is recreated after its removal needs a higher generation than its tombstone.
+     * The exception is a replica that was promoted and then deleted: it must stay deleted, so we
+     * reuse the tombstone's generation, which makes the region reject the new replica. */
     *ret_generation = 1;
     for (size_t i = 0; dead != NULL && i <= dead->n_others; i++) {
         const Redoubt__Tombstone *one = i == 0 ? dead : dead->others[i - 1];
@@ -90,7 +90,8 @@ static enum errc read_local(const struct cloud_context *context, const char *acc
     return code;
 }
 
-/* Ignores an AWSPENDING version that the replica lacks: a version without a value is not copied. */
+/* Compares staging labels. The replica may lack the AWSPENDING version, which is not copied until
+ * it has a value. */
 static bool labels_are_equal(const Redoubt__Secret *local, const Redoubt__Secret *there) {
     size_t n = 0;
 

@@ -19,7 +19,7 @@ enum {
     AGAIN_MS = 10 * 1000, /* the longest delay after a failed poll */
     FIRST_LOOK_MS = 3000, /* how long a batch waits for a new leader's first poll */
     PAUSE_MS = 20,
-    RETRY_GAP_MS = 100, /* limits how often retries make the shipper scan its outbox */
+    RETRY_GAP_MS = 100, /* the shortest interval between retries, each of which scans the outbox */
     STATUS_OK = 200,
     STATUS_BUSY = 429,
     STATUS_AWAY = 503,
@@ -192,8 +192,8 @@ static int64_t seen_before(const struct cloud_region *region) {
     return seen_ms;
 }
 
-/* An operator's failover decision triggers two full scans, because the first may run before the
- * decision is applied. */
+/* Returns true if the next poll must be a full scan. An operator's failover decision triggers two
+ * full scans, because the first may run before the decision is applied. */
 static bool wants_whole(struct cloud_region *region) {
     const unsigned decisions = ship_board_decisions(region->options->board);
     const bool is_wanted = decisions != region->decisions || region->is_second;
@@ -324,8 +324,8 @@ static void write_batch(struct cloud_region *region, struct peer_call *call) {
     call->code = OK;
     call->status = code == OK ? STATUS_OK : STATUS_AWAY;
     if (code != OK && is_unseen(region) && atomic_load(&region->has_listed)) {
-        /* AWS is reachable, and the first poll is merely slow. Answer "busy", so that a promotion
-         * does not treat AWS as lost. */
+        /* AWS is reachable, and the first poll is merely slow. Respond with "busy", so that a
+         * promotion does not treat AWS as lost. */
         call->status = STATUS_BUSY;
     }
     if (code != OK) {

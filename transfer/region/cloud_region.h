@@ -6,7 +6,8 @@
 
 struct cloud_region;
 
-/* `address` must be valid (cloud_address_read). Returns owned, or NULL without memory. */
+/* `address` must be valid (cloud_address_read). The caller owns the result, which is NULL if memory
+ * runs out. */
 struct cloud_region *cloud_region_new(const struct cloud_regions_options *options, const char *name,
                                       const char *address);
 const char *cloud_region_name(const struct cloud_region *region);

@@ -63,8 +63,8 @@ static struct cloud_region *find(const struct cloud_regions *regions, const char
     return NULL;
 }
 
-/* Frees the regions that are not in `wish`. Each is removed from `regions->items` first, so that it
- * gets no new calls while its threads are joined outside the lock. */
+/* Frees the regions that are no longer configured (not in `wish`). Each is first removed from
+ * `regions->items`, so that it gets no new calls while its threads are joined outside the lock. */
 static void end_others(struct cloud_regions *regions, const struct wish *wish) {
     struct cloud_region *ended[REGIONS];
     size_t n = 0;
@@ -138,8 +138,7 @@ static void answer(struct cloud_regions *regions, struct peer_call *call, int st
     peer_client_give_back(regions->options.client, call);
 }
 
-/* Opens the region if the ticker has not seen it in the peer list yet. The caller holds the
- * lock. */
+/* Finds the region, or opens it if it was only just added as a peer. The caller holds the lock. */
 static struct cloud_region *find_or_open(struct cloud_regions *regions, const char *name) {
     struct cloud_region *region = find(regions, name);
     struct wish wish = {.n = 0};
@@ -153,8 +152,8 @@ static struct cloud_region *find_or_open(struct cloud_regions *regions, const ch
     return region;
 }
 
-/* Intercepts calls to cloud regions on the peer client's thread. Only batches are sent on to
- * AWS. */
+/* Intercepts calls to cloud regions on the peer client's thread. Only replication batches are
+ * forwarded to AWS; other calls get a local response. */
 static bool take(void *arg, struct peer_call *call) {
     struct cloud_regions *regions = arg;
     struct cloud_region *region;

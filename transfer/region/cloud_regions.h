@@ -30,7 +30,7 @@ struct cloud_regions_options {
 
 struct cloud_regions;
 
-/* Call before peer_client_start. Returns owned, or NULL without memory. */
+/* Call before peer_client_start. The caller owns the result, which is NULL if memory runs out. */
 struct cloud_regions *cloud_regions_new(const struct cloud_regions_options *options);
 void cloud_regions_start(struct cloud_regions *regions);
 /* Cancels the calls to AWS without waiting. Accepts NULL. */

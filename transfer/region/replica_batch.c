@@ -47,12 +47,12 @@ static bool is_removal(const Redoubt__WireItem *item) {
     return item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE;
 }
 
-/* Prepares the secret's memo for `item`. The retry state of a different, earlier item is reset. */
+/* Prepares `memo` for writing `item`, and resets any retry state left by a different item. */
 static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
                        const struct link_state *link, uint64_t now_ms) {
     if (now_ms > memo->retry_ms + SERVICE_LAG_MAX_MS) {
         memo->is_waiting = memo->was_refused =
-            false; /* a pause or an outage does not count as lag */
+            false; /* the retry is long overdue (an outage?), so restart the timeouts */
     }
     if (memo->generation != item->generation) {
         memo->facts.n = 0;
@@ -72,9 +72,9 @@ static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
     }
 }
 
-/* Returns the verdict to give without calling AWS while the item's retry is not due yet, or 0 if
- * the item should be written now. A refused item is written at once if its link has left the Failed
- * state, because that means that a client has requested the replication again. */
+/* Returns 0 if the item should be written now. If its retry is not due yet, returns the verdict to
+ * report without calling AWS. A refused item is retried at once if its link has left the Failed
+ * state, which means that a client has requested the replication again. */
 static Redoubt__Verdict early_verdict(const struct replica_memo *memo,
                                       const struct link_state *link, uint64_t now_ms) {
     if (!memo->is_scheduled || now_ms >= memo->retry_ms) {
@@ -97,7 +97,8 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     if (verdict == REDOUBT__VERDICT__VERDICT_LATER) {
         memo->retry_ms = now_ms + service_lag_pause_ms(now_ms - memo->waiting_ms);
     } else if (memo->refusal != 0) {
-        /* Round up to the poll interval to group retries: each one resends all failed links. */
+        /* Round up to a multiple of the poll interval, so that retries coincide. This saves work,
+         * because every retry resends the items of all failed links. */
         const uint64_t tick_ms = (uint64_t)context->address->interval_s * 1000;
         const uint64_t at_ms =
             now_ms + cloud_budget_retry_ms(context->address, ++memo->n_refusals,
@@ -109,7 +110,7 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     }
 }
 
-/* Maps a refusal to a verdict that this region's feature level allows it to record. */
+/* Returns the verdict to record. Below LEVEL_OF_CLOUD_REFUSALS, every refusal is DENIED_THERE. */
 static Redoubt__Verdict recordable(const struct cloud_context *context, struct replica_memo *memo,
                                    const struct link_state *link, Redoubt__Verdict verdict) {
     if (!outgoing_is_refusal(verdict)) {

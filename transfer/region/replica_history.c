@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An idle memo is kept well past the longest read lag, since its retry may be delayed by an
- * outage. */
+/* How long an unused replica_memo is kept. This is much longer than reads can be stale, because an
+ * outage may delay the retry that needs the memo. */
 enum { KEPT_MS = 10 * SERVICE_LAG_MAX_MS };
 
 /* A "fact" is the hash of one attribute of a secret: a version, a tag, or the description. */
@@ -111,7 +111,8 @@ struct replica_memo *replica_history_get(struct replica_history *history, const 
     (void)snprintf(memo->name, sizeof(memo->name), "%s", name);
     memo->written_ms = history->unknown_ms;
     if (history->n == REPLICA_HISTORY_MAX) {
-        /* The evicted memo's retry still happens: any other retry resends all failed links. */
+        /* Evicting a memo loses no retry: the next retry for any secret resends all failed
+         * links. */
         forget(history, oldest);
     }
     history->memos[history->n++] = memo;

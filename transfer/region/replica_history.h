@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 enum {
-    /* AWS's rate limits allow fewer secrets than this to be written in SERVICE_LAG_MAX_MS. */
+    /* Large enough: AWS's rate limits let us write fewer secrets within SERVICE_LAG_MAX_MS. */
     REPLICA_HISTORY_MAX = 4096,
     /* Room for two secrets with AWS's maximum of tags and labelled versions, and a description. */
     REPLICA_FACTS_MAX = 2 * (LIMIT_TAGS + LIMIT_STAGES_PER_SECRET + 1),
@@ -25,7 +25,7 @@ enum {
 struct replica_facts {
     uint32_t hashes[REPLICA_FACTS_MAX];
     size_t n;
-    bool is_partial; /* some of our own writes may be missing, so the set proves nothing */
+    bool is_partial; /* our own writes may be missing, so an unknown hash proves nothing */
 };
 
 void replica_facts_add(struct replica_facts *facts, const Redoubt__Secret *secret);
@@ -78,8 +78,8 @@ struct replica_history {
 
 /* Frees all memos, and assumes that any replica may have been written until `now_ms`. */
 void replica_history_reset(struct replica_history *history, uint64_t now_ms);
-/* Returns the secret's memo, borrowed until the next call with the history; NULL without memory. A
- * new memo replaces the oldest one if the history is full. */
+/* Returns the secret's memo, borrowed until the next call with the history; NULL if memory runs
+ * out. A new memo replaces the oldest one if the history is full. */
 struct replica_memo *replica_history_get(struct replica_history *history, const char *account,
                                          const char *name);
 size_t replica_history_count_refused(const struct replica_history *history);

@@ -56,8 +56,9 @@ enum errc writing_refuse(struct writing *writing, const char *operation, enum er
     return OK;
 }
 
-/* AWS may refuse a change because it is already applied, after a lost response or a stale read.
- * Such a refusal is only noted in `doubted`, and fails the link if later attempts get it too. */
+/* AWS may refuse a change that is already applied, which we repeat after a lost response or a stale
+ * read. Such an error is only saved in `writing->doubted`. Replication of the secret fails only if
+ * later attempts are refused too. */
 static enum errc judge_change(struct writing *writing, const char *operation, enum errc code) {
     const bool may_be_done = code == ERR_INVALID_PARAMETER || code == ERR_INVALID_REQUEST ||
                              code == ERR_RESOURCE_EXISTS || code == ERR_RESOURCE_NOT_FOUND;
@@ -95,8 +96,9 @@ bool writing_may_lag(const struct writing *writing) {
     return writing->read_ms < writing->memo->written_ms + writing->write->lag_ms;
 }
 
-/* Returns true if the last read is stale, as shown by a mark tag older than the one we last wrote.
- * A missing tag is weaker evidence: once a read has shown our tag, somebody may have removed it. */
+/* Returns true if the last read is stale, because its REPLICA_TAG is older than the one that we
+ * last wrote. A missing tag may instead have been removed by somebody else, so it indicates a stale
+ * read only if no read has shown the tag yet, or shortly after our last write. */
 static bool is_behind(const struct writing *writing) {
     const struct replica_memo *memo = writing->memo;
     const struct replica_progress found = {.generation = writing->mark.generation,
@@ -242,7 +244,8 @@ enum errc writing_mark(struct writing *writing, const char *fingerprint) {
                    : OK;
     }
     write_mark(writing, fingerprint, text);
-    writing->memo->is_reopened = false; /* the call may take effect even if it fails */
+    /* cleared first: the call may take effect even if it fails */
+    writing->memo->is_reopened = false;
     code = writing_require(writing, "TagResource",
                            json_pack("{s:s,s:[{s:s,s:s}]}", "SecretId", writing->item->name, "Tags",
                                      "Key", REPLICA_TAG, "Value", text));
@@ -332,8 +335,8 @@ enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     code = request(writing, "CreateSecret", in);
     *ret_is_made = code == OK;
     if (code == OK) {
-        /* The revision is unknown: the call also succeeds if an earlier attempt has created the
-         * secret. */
+        /* Record revision 0 (unknown): CreateSecret also succeeds if an earlier attempt created the
+         * secret, possibly with another revision in its tag. */
         remember_mark(writing, 0, false);
         return OK;
     }
@@ -341,8 +344,8 @@ enum errc writing_create(struct writing *writing, bool *ret_is_made) {
     return code == ERR_RESOURCE_EXISTS ? OK : judge_required(writing, "CreateSecret", code);
 }
 
-/* Skips the version if the item lacks its value. AWS may already have that version, unlabelled. If
- * it does not, move_label fails and asks for the values. */
+/* Writes one version, or skips it if the item lacks its value, since AWS may already have the
+ * version. If AWS does not have it, move_label later fails and requests the values. */
 static enum errc put_version(struct writing *writing, const Redoubt__Version *version) {
     const char *member = NULL;
     json_t *value = value_of(writing, version->id, &member);

@@ -11,14 +11,15 @@
 
 enum {
     RECOVERY_DAYS = 7, /* AWS's shortest recovery window, for removed replicas */
-    /* Allows three read lags: for the previous item's write, this item's, and one correction. */
+    /* Allows for stale reads after three writes: the previous item's, this item's, and one
+     * correction. */
     WAITING_MAX_MS = 3 * SERVICE_LAG_MAX_MS,
 };
 
 /* --- deciding whether the replica may be written --- */
 
-/* Returns true if the replica has a labelled version that we did not write. The memo is checked
- * too, because the primary may have pruned a version since we wrote it. */
+/* Returns true if the replica has a labelled version that we did not write. Our recent writes
+ * (`memo->facts`) are checked too, because the primary may since have pruned a version. */
 static bool has_strange_version(const struct writing *writing) {
     const Redoubt__Secret *there = writing->there->record, *ours = writing->item->secret;
 
@@ -32,8 +33,9 @@ static bool has_strange_version(const struct writing *writing) {
     return false;
 }
 
-/* Returns true if somebody else has changed the replica, unless it now equals the target. While our
- * own change is unfinished there is no fingerprint to compare, so only versions are checked. */
+/* Returns true if somebody else has changed the replica, and the result differs from what we want
+ * to write. While our own change is unfinished, REPLICA_TAG holds no fingerprint to compare with,
+ * so only the versions are checked. */
 static bool is_changed(const struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
 
@@ -60,7 +62,7 @@ static void judge_copy(struct writing *writing) {
 }
 
 /* Returns true if the replica already has the item's revision, or all or part of a later revision.
- * A later revision is possible if this region has lost changes in a restore. */
+ * The replica can be ahead if this region was restored from an older backup. */
 static bool is_up_to_date(const struct writing *writing) {
     const struct replica_mark *mark = &writing->mark;
     const Redoubt__WireItem *item = writing->item;
@@ -100,8 +102,9 @@ static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY; /* even with force */
     } else if (writing_is_ours(writing) &&
                gaps_have(item->gaps, item->n_gaps, writing->mark.revision)) {
-        /* The replica has a revision that the primary lost. A client overrides this by forcing the
-         * replication again, after which the item no longer lists that gap. */
+        /* The replica has a revision that the primary no longer has, for example after a restore.
+         * To overwrite it, a client must force the replication again, which removes the revision
+         * from `item->gaps`. */
         writing->verdict = REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
     } else if (is_up_to_date(writing)) {
         say_up_to_date(writing, ret);
@@ -116,7 +119,7 @@ static void judge(struct writing *writing, Redoubt__ItemVerdict *ret) {
     } else if (is_changed(writing)) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
     } else if (writing->mark.generation < item->generation) {
-        return; /* a new link restores the replica that an earlier link removed */
+        return; /* replication was removed and added again: restore the replica */
     } else if (is_deleted) {
         writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
     }
@@ -126,9 +129,9 @@ static bool is_under_way(const struct writing *writing) {
     return writing_is_ours(writing) && writing->mark.fingerprint[0] == '\0';
 }
 
-/* Leaves somebody else's change in place and reports the conflict. The target's fingerprint is
- * written into our unfinished mark tag, so that later attempts detect the conflict too. That step
- * is skipped for a deleted secret, which cannot be tagged. */
+/* Leaves somebody else's change in place and reports the conflict. If our own change is unfinished,
+ * we put the intended content's fingerprint into REPLICA_TAG. It does not match the replica, so
+ * later attempts detect the conflict too. A deleted secret cannot be tagged. */
 static enum errc give_way(struct writing *writing) {
     enum errc code = OK;
 
@@ -177,7 +180,7 @@ static void note_facts(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
 
     if (memo->facts.n == 0 || !is_under_way(writing)) {
-        /* An interrupted change may have parts that are not visible yet. */
+        /* Reads may not show all of our interrupted change yet, so the set may be incomplete. */
         memo->facts =
             (struct replica_facts){.is_partial = is_under_way(writing) && writing_may_lag(writing)};
         if (writing->there != NULL) {
@@ -215,7 +218,7 @@ static enum errc look_again(struct writing *writing) {
     return code == OK ? meet_others(writing) : code;
 }
 
-/* The target has only the labelled versions, because AWS prunes unlabelled ones by itself. */
+/* Builds the state to write. Unlabelled versions are left out, since AWS prunes them by itself. */
 static bool make_target(struct writing *writing) {
     const Redoubt__Secret *secret = writing->item->secret;
 
@@ -371,8 +374,8 @@ static enum errc upsert(struct writing *writing, Redoubt__ItemVerdict *ret) {
     return code;
 }
 
-/* An interrupted change leaves the mark tag without a fingerprint, so one is written before the
- * deletion. A later link that restores the replica needs it to detect changes by others. */
+/* If our last change was interrupted, REPLICA_TAG has no fingerprint, so write one before deleting
+ * the replica. If the replica is later restored, the fingerprint reveals changes by others. */
 static enum errc delete_replica(struct writing *writing) {
     char found[REPLICA_FINGERPRINT + 1];
     enum errc code = OK;
@@ -431,8 +434,8 @@ static uint64_t doubt_ms(const struct writing *writing) {
                                                            : writing->write->lag_ms;
 }
 
-/* Bounds how long an item is postponed. The item fails if AWS keeps refusing it for longer than
- * doubt_ms, or if reads still lack an accepted change after WAITING_MAX_MS. */
+/* Limits how long an item is postponed. The item fails if AWS keeps refusing it for longer than
+ * doubt_ms(), or if reads still do not show an accepted change after WAITING_MAX_MS. */
 static enum errc limit_waiting(struct writing *writing) {
     struct replica_memo *memo = writing->memo;
     const uint64_t now_ms = writing_now_ms(writing);
@@ -480,7 +483,8 @@ static enum errc attempt(const struct replica_write *write, Redoubt__ItemVerdict
     return code;
 }
 
-/* Copies are written by a CLI command, so this function can block until AWS's reads catch up. */
+/* Only a CLI command writes standalone copies, so it is safe to block until AWS's reads catch
+ * up. */
 static enum errc write_copy(const struct replica_write *write, Redoubt__ItemVerdict *ret,
                             struct err *err) {
     struct replica_memo memo = {.has_written = false};

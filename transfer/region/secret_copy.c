@@ -4,7 +4,8 @@
 #include "transfer/moved_item.h"
 #include "transfer/region/replica_writer.h"
 
-/* If `may_lag` is set, ERR_RESOURCE_NOT_FOUND does not fail the secret: the caller retries. */
+/* If `may_lag` is set, the secret may be too new for AWS to find. ERR_RESOURCE_NOT_FOUND then does
+ * not set the secret's `problem`, and the caller retries. */
 static enum errc copy_policy(const struct secret_copy *copy, bool may_write, bool may_lag,
                              bool *ret_was_same, struct err *err) {
     const struct policy_copy policy = {.client = copy->client,
