@@ -142,7 +142,7 @@ bool moved_secret_set_value(struct moved_secret *secret, bool is_binary, const v
 
     CHECK(secret->record->n_versions == 0);
     if (len == 0) {
-        moved_secret_refuse(secret, "Its value is empty, which a secret does not allow.");
+        moved_secret_refuse(secret, "Its value is empty, and empty values cannot be stored.");
         return true;
     }
     return moved_secret_add(secret, &version);

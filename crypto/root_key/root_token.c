@@ -90,7 +90,7 @@ static enum errc read_place(const char *text, struct place *ret, struct err *err
 static enum errc failed(const char *what, CK_RV code, struct err *err) {
     return code == CKR_PIN_INCORRECT || code == CKR_PIN_LEN_RANGE
                ? err_set(err, ERR_INVALID_PARAMETER, "the token's PIN is wrong")
-               : err_set(err, ERR_IO, "the token refuses to %s (PKCS#11 error 0x%lx)", what, code);
+               : err_set(err, ERR_IO, "the token failed to %s (PKCS#11 error 0x%lx)", what, code);
 }
 
 static enum errc load(const char *path, CK_FUNCTION_LIST **ret, struct err *err) {
@@ -109,8 +109,9 @@ static enum errc load(const char *path, CK_FUNCTION_LIST **ret, struct err *err)
     if (code == CKR_OK) {
         code = (*ret)->C_Initialize(&arguments);
     }
-    return code == CKR_OK || code == CKR_CRYPTOKI_ALREADY_INITIALIZED ? OK
-                                                                      : failed("begin", code, err);
+    return code == CKR_OK || code == CKR_CRYPTOKI_ALREADY_INITIALIZED
+               ? OK
+               : failed("initialize", code, err);
 }
 
 /* Labels are padded with blanks. */

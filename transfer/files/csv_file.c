@@ -85,8 +85,7 @@ static const char *fault_of_fields(const struct csv_header *header, const struct
     return NULL;
 }
 
-/* Reads the next row, skipping empty rows, folders and repeated headers. Returns false if memory
- * runs out. */
+/* Reads the next row that is not empty, a folder or a header. Returns false if memory runs out. */
 static bool read_row(const struct csv_header *header, struct csv_rows *rows, struct row *ret) {
     size_t len;
     const char *title;
@@ -101,8 +100,8 @@ static bool read_row(const struct csv_header *header, struct csv_rows *rows, str
     ret->line = ret->last_line = rows->row_line;
     ret->fault = rows->fault;
     if (ret->fault != NULL) {
-        /* Skip to the next complete row. It may lack one field, since Chrome omits an empty last
-         * field. */
+        /* Skip to the next complete row. Allow one missing field: Chrome omits an empty last
+         * one. */
         ret->last_line =
             csv_rows_recover(rows, header->n_columns - (header->n_columns > 3 ? 1 : 0));
         return !rows->text.failed;

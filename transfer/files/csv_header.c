@@ -60,8 +60,7 @@ static bool find_columns(struct csv_header *header, enum csv_vocabulary vocabula
     const size_t n_roles = find_roles(header, vocabulary);
     size_t *value = &header->columns[CSV_VALUE];
 
-    /* CSV_ALL_TITLES has so many words that a data row could match one by chance, so require
-     * two. */
+    /* A data row could match one of CSV_ALL_TITLES by chance, so require two matches. */
     if (vocabulary == CSV_ALL_TITLES && n_roles < 2) {
         return false;
     }

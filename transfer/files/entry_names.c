@@ -145,8 +145,7 @@ static void derive_title(const char *title, struct parts *parts) {
     }
 }
 
-/* Appends "/PART" unless `part` is empty or equals `title`. Returns the length of `text` after
- * `from`. */
+/* Appends "/PART" unless `part` is empty or equals `title`. Returns the length since `from`. */
 static uint16_t append_part(struct buf *text, size_t from, const char *part, const char *title) {
     if (part[0] != '\0' && strcmp(part, title) != 0) {
         buf_printf(text, "/%s", part);

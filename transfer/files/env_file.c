@@ -45,8 +45,7 @@ static enum errc read_variable(struct env_file *file, bool *ret, struct err *err
     return *ret && file->variable.fault != NULL ? tell_faults(file, err) : OK;
 }
 
-/* Warns the user, in the secret's `note`, wherever the value may not have been parsed as
- * intended. */
+/* Adds a warning to the secret if its value may not have been parsed as the user intended. */
 static void note(struct moved_secret *secret, const struct env_file *file) {
     static const char pem[] = "-----BEGIN ";
     const struct env_variable *variable = &file->variable;

@@ -210,8 +210,7 @@ static int padding_of(const char *line, size_t *ret_len) {
                : -1;
 }
 
-/* Returns true if the value ends with as many base64 characters as common encoders put on a
- * line. */
+/* Returns true if the value ends with a full line of base64, as common encoders wrap it. */
 static bool fills_line(const struct buf *value) {
     size_t n = 0;
 

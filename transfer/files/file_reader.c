@@ -52,7 +52,7 @@ static void judge_name(struct moved_secret *secret) {
         text_plain(&plain);
         if (*name == ' ' || plain.len < n) {
             moved_secret_refuse(secret, "Its name has a blank%s: %s",
-                                *name == ' ' ? "" : " of another kind, perhaps an invisible one",
+                                *name == ' ' ? "" : " (a Unicode space that may be invisible)",
                                 rule);
         } else {
             moved_secret_refuse(secret, "Its name has the character %s: %s", character, rule);
@@ -192,7 +192,7 @@ bool file_secret_tag(struct moved_secret *secret, const char *key, const char *v
     } else if (tag_key_is_reserved(key) || !tag_text_is_valid(key) || !tag_text_is_valid(value)) {
         why = "has invalid characters or a reserved name";
     } else if (secret->record->n_tags == LIMIT_TAGS) {
-        why = "exceeds the limit of tags";
+        why = "exceeds the maximum number of tags";
     } else if (has_tag(secret, key)) {
         why = "occurs twice";
     }

@@ -33,8 +33,7 @@ struct file_reader {
     size_t line; /* the first line of the secret that was returned last */
 };
 
-/* These constructors borrow `text`. The caller owns the result, which is NULL if memory runs
- * out. */
+/* Each constructor borrows `text`, and returns a new reader or NULL if memory runs out. */
 struct file_reader *env_reader_new(const struct file_text *text);
 struct file_reader *json_reader_new(const struct file_text *text);
 struct file_reader *csv_reader_new(const struct file_text *text);

@@ -255,8 +255,8 @@ static bool read_keys(struct kubernetes_file *file, struct moved_secret *secret,
     return is_good;
 }
 
-/* Reports content that would be lost, since only the `data` and `stringData` mappings are
- * imported. */
+/* Reports unknown members of the manifest, which are not imported. Refuses the secret if `data` or
+ * `stringData` is not a mapping. */
 static void judge_members(const struct raw_json *manifest, struct moved_secret *secret) {
     static const char *const others[] = {"apiVersion", "kind",      "metadata",
                                          "type",       "immutable", NULL};

@@ -17,7 +17,7 @@
 #define LABEL      "redoubt secrets file"
 
 enum {
-    /* the size at which buffered secrets are encrypted and written */
+    /* Buffered secrets are encrypted and written as one piece once they reach this size. */
     PIECE = 1024 * 1024,
     PIECE_MOST = 32 * 1024 * 1024, /* enough for the largest possible secret */
     LINE_MOST = 2 * RECOVERY_SEALED_MAX + 64,

@@ -151,8 +151,8 @@ static enum errc check_directives(const char *text, struct err *err) {
     size_t line = 1, n = 0;
 
     for (const char *at = text; *at != '\0'; at++) {
-        /* YAML also ends lines at U+0085, U+2028 and U+2029, so assume that any non-ASCII byte
-         * may. */
+        /* YAML also ends lines at U+0085, U+2028 and U+2029. To be safe, treat every non-ASCII byte
+         * as a line end. */
         const bool begins_line = at == text || at[-1] == '\n' || (uint8_t)at[-1] >= 0x80;
         if (*at == '\n') {
             line++;

@@ -128,8 +128,7 @@ static void list_mapping(struct yaml_writer *writer, const struct level *level,
         writer->fault = "the value of a merge key (<<) in the mapping that ends here must be a "
                         "mapping or a list of mappings";
     }
-    /* Count the struct's size toward COPIED_MAX too: it can exceed the size of the member's
-     * text. */
+    /* Count each `struct member` toward COPIED_MAX too, since it can be larger than its text. */
     while (may_copy(writer, sizeof(struct member)) && raw_json_next(&items, &key, &value)) {
         const struct member member = {.at = (uint32_t)(key.text - (char *)level->merged.data),
                                       .key_len = (uint32_t)key.len,
@@ -345,8 +344,7 @@ void yaml_writer_alias(struct yaml_writer *writer, size_t line, const char *anch
 
 void yaml_writer_end_document(struct yaml_writer *writer) {
     if (writer->anchored.len > 0) {
-        /* Allocate a new table: a large one that is merely cleared would slow every later
-         * document. */
+        /* Use a new table, because reusing a large one would slow every later document. */
         json_decref(writer->anchors);
         writer->anchors = json_object();
         writer->has_failed = writer->anchors == NULL;

@@ -205,8 +205,7 @@ enum errc cloud_follow_missing(struct cloud_following *following, const char *ac
     return OK;
 }
 
-/* Asks AWS whether the replica's primary is deleted. A new secret of the same name means that it
- * is. */
+/* Asks AWS whether the replica's primary was deleted, or replaced by a secret of the same name. */
 static enum errc ask_if_gone(struct cloud_following *following, const Redoubt__Secret *replica,
                              bool *ret_is_gone) {
     json_t *answer = NULL;

@@ -14,8 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Secrets beyond this limit get no entry and are only counted. The hourly full scan retries
- * them. */
+/* If the table is full, further secrets are only counted. The hourly full scan retries them. */
 enum { FOLLOWUPS_MAX = 4096 };
 
 enum followup_kind {

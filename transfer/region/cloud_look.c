@@ -144,7 +144,7 @@ static enum errc look_at_entry(struct looking *looking, const json_t *entry, boo
              changed_ms < looking->look->since_ms - lag_ms(looking->context) - OVERLAP_MS;
     *ret_is_over = is_old && !looking->is_to_end;
     if (secret->record->has_deletion_ms) {
-        /* make the next poll list all secrets, to find the deletion */
+        /* Make the next poll list all secrets, so that it finds the deletion. */
         looking->look->end_at_ms = 0;
     } else if (!note_name(looking, secret->record->name)) {
         code = err_default(looking->err, ERR_NO_MEMORY);

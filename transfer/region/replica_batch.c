@@ -52,7 +52,7 @@ static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
                        const struct link_state *link, uint64_t now_ms) {
     if (now_ms > memo->retry_ms + SERVICE_LAG_MAX_MS) {
         memo->is_waiting = memo->was_refused =
-            false; /* the retry is long overdue (an outage?), so restart the timeouts */
+            false; /* after a long pause or an outage, restart the timeouts */
     }
     if (memo->generation != item->generation) {
         memo->facts.n = 0;
@@ -110,7 +110,8 @@ static void schedule(const struct replica_batch *batch, struct replica_memo *mem
     }
 }
 
-/* Returns the verdict to record. Below LEVEL_OF_CLOUD_REFUSALS, every refusal is DENIED_THERE. */
+/* Returns the verdict to record. Feature levels below LEVEL_OF_CLOUD_REFUSALS lack the specific
+ * refusal verdicts, so a refused write is then recorded as DENIED_THERE. */
 static Redoubt__Verdict recordable(const struct cloud_context *context, struct replica_memo *memo,
                                    const struct link_state *link, Redoubt__Verdict verdict) {
     if (!outgoing_is_refusal(verdict)) {

@@ -111,8 +111,7 @@ struct replica_memo *replica_history_get(struct replica_history *history, const 
     (void)snprintf(memo->name, sizeof(memo->name), "%s", name);
     memo->written_ms = history->unknown_ms;
     if (history->n == REPLICA_HISTORY_MAX) {
-        /* Evicting a memo loses no retry: the next retry for any secret resends all failed
-         * links. */
+        /* No retry is lost by this eviction: a retry for any secret resends all failed links. */
         forget(history, oldest);
     }
     history->memos[history->n++] = memo;

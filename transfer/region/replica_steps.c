@@ -56,9 +56,9 @@ enum errc writing_refuse(struct writing *writing, const char *operation, enum er
     return OK;
 }
 
-/* AWS may refuse a change that is already applied, which we repeat after a lost response or a stale
- * read. Such an error is only saved in `writing->doubted`. Replication of the secret fails only if
- * later attempts are refused too. */
+/* After a lost response or a stale read we may repeat a change that is already applied, and AWS may
+ * refuse it. Such an error is therefore only saved in `writing->doubted`. Replication of the secret
+ * fails only if later attempts are refused too. */
 static enum errc judge_change(struct writing *writing, const char *operation, enum errc code) {
     const bool may_be_done = code == ERR_INVALID_PARAMETER || code == ERR_INVALID_REQUEST ||
                              code == ERR_RESOURCE_EXISTS || code == ERR_RESOURCE_NOT_FOUND;
@@ -244,7 +244,7 @@ enum errc writing_mark(struct writing *writing, const char *fingerprint) {
                    : OK;
     }
     write_mark(writing, fingerprint, text);
-    /* cleared first: the call may take effect even if it fails */
+    /* Clear the flag before the call, which may take effect even if it reports a failure. */
     writing->memo->is_reopened = false;
     code = writing_require(writing, "TagResource",
                            json_pack("{s:s,s:[{s:s,s:s}]}", "SecretId", writing->item->name, "Tags",

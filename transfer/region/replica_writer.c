@@ -483,8 +483,7 @@ static enum errc attempt(const struct replica_write *write, Redoubt__ItemVerdict
     return code;
 }
 
-/* Only a CLI command writes standalone copies, so it is safe to block until AWS's reads catch
- * up. */
+/* Blocks until AWS's reads catch up, which is safe because only a CLI command writes copies. */
 static enum errc write_copy(const struct replica_write *write, Redoubt__ItemVerdict *ret,
                             struct err *err) {
     struct replica_memo memo = {.has_written = false};
