@@ -186,7 +186,7 @@ static void test_not_for_ever(void **state) {
 static void test_without_a_leader(void **state) {
     ask("POST", "/v1/members/transfer", "{}");
     leader_is(ERR_UNAVAILABLE, 0);
-    expect(503, "no leader");
+    expect(503, "cannot reach the leader");
     assert_int_equal(setup(NULL), 0);
     ask("POST", "/v1/members/transfer", "{}");
     leader_is(ERR_NO_QUORUM, 0);

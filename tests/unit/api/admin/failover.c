@@ -251,7 +251,7 @@ static void expect_refused_by_the_leader(const char *body) {
 static void test_what_is_refused(void **state) {
     expect_refused("/v1/lost/list", "{}", "\\\"region\\\"");
     expect_refused("/v1/lost/promote", "{\"region\":\"us-east-1\"}", "another region");
-    expect_refused("/v1/return/send", LOST, "secrets");
+    expect_refused_by_the_leader(LOST);
     expect_refused_by_the_leader("{\"region\":\"eu-west-1\",\"secrets\":\"a\"}");
     expect_refused_by_the_leader("{\"region\":\"eu-west-1\",\"secrets\":\"123456789012:-AbCdEf\"}");
 }
