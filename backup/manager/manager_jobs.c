@@ -70,8 +70,9 @@ static enum errc take_into(struct backup_manager *manager, struct repository *re
     return code == OK ? backup_take(&options, ret, err) : code;
 }
 
-/* Overwrites the sealed root keys that already existed in a target named with --to, in case they
- * are damaged. Waits first, because an object must not be written twice in quick succession. */
+/* A target named with --to may hold damaged copies of the sealed root keys, so this function writes
+ * the keys again. It waits until `renew_ms` first, because some buckets refuse two writes of one
+ * object in quick succession. */
 static enum errc renew_keys(struct backup_manager *manager, struct recovery *recovery,
                             struct err *err) {
     const uint64_t now_ms = world_mono_ms(manager->options.world);

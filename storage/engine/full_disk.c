@@ -22,7 +22,8 @@ static struct {
     bool is_scratch;
 } store = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* The functions below ignore locking errors, because a failed CHECK would raise SIGABRT again. */
+/* The handler for SIGABRT takes this lock too. Locking errors are therefore ignored, because a
+ * failed CHECK would raise that signal from within its handler. */
 void full_disk_watch(const char *path, bool is_scratch) {
     (void)pthread_mutex_lock(&store.lock);
     (void)snprintf(store.path, sizeof(store.path), "%s", path);
