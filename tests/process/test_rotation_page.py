@@ -94,10 +94,11 @@ def test_two_users_of_a_lost_region(place):
     # It comes back as docs/disasters.md has it, and leaves the survivor's users alone though it is asked to rotate.
     with open(dev.folder / EAST / "redoubt.conf", "a", encoding="ascii") as conf:
         conf.write("\n[rotation]\nparallel = 0\n")
+    now = json.loads(west.get_secret_value(SecretId="app/db")["SecretString"])
+    dev.fault("kill", WEST)  # a region that has heard of the promotion would refuse RotateSecret
     dev.fault("start", EAST)
     eventually(lambda: shell.run(f"curl -s {dev.endpoint(EAST)}/readyz -o /dev/null -w '%{{http_code}}'") == "200", what=EAST)
     east.rotate_secret(SecretId="app/db")
     time.sleep(2)  # two looks for what is due; one rotation takes a tenth of that
-    now = json.loads(west.get_secret_value(SecretId="app/db")["SecretString"])
     assert server.can_log_in(now["username"], now["password"])
     assert "under way" in shell.run(f"redoubt rotation history app/db --config redoubt-data/{EAST}/redoubt.conf")
