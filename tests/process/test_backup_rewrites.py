@@ -99,7 +99,7 @@ def test_a_new_leader_waits_before_it_replaces_keys_and_the_proof(region):
     name, = (name for name in bucket.objects.copy() if "/keys/" in name)
     region.kill(REGION)
     bucket.objects[name] = b"damaged"
-    bucket.writes[name].append(time.monotonic())  # as if the former leader had written it last thing
+    bucket.writes[name] = [time.monotonic()]  # as if the former leader had written it last thing
     region.start(REGION)
     eventually(lambda: bucket.objects[name] != b"damaged" and len(bucket.times("/proven")[0]) > 1, what="both replaced")
     bucket.assert_spaced("/keys/")
