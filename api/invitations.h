@@ -1,6 +1,7 @@
 /* Stores pending invitations, one file each, in `<data>/invitations`. `redoubt invite` encrypts an
  * invitation under a key that no server has (server/setup/invitation.h). The server lists and
- * revokes invitations, and hands each out once (api/admin/invite.c). Any thread. */
+ * revokes invitations, and hands each out once (api/admin/invite.c). Any thread may call these
+ * functions. */
 #ifndef API_INVITATIONS_H
 #define API_INVITATIONS_H
 

@@ -1,4 +1,5 @@
-/* Reports the run-time versions of the libraries that api/ uses. Any thread. */
+/* Reports the run-time versions of the libraries that api/ uses. Any thread may call these
+ * functions. */
 #ifndef API_LIBRARIES_H
 #define API_LIBRARIES_H
 

@@ -1,6 +1,6 @@
 /* Rejects requests for AWS services that this server lacks, such as `aws ssm` in a shell whose
  * AWS_ENDPOINT_URL points to this server. The error is in the protocol that the client expects.
- * Pure. */
+ * The functions have no side effects. */
 #ifndef API_UNSERVED_H
 #define API_UNSERVED_H
 

@@ -1,5 +1,5 @@
 /* The pages of LookupEvents. Each node of the region contributes a "part" from its own audit trail,
- * and the parts are merged into a page. Does no I/O. Any thread. */
+ * and the parts are merged into a page. Does no I/O. Any thread may call these functions. */
 #ifndef AUDIT_EVENTS_PAGE_H
 #define AUDIT_EVENTS_PAGE_H
 

@@ -1,5 +1,5 @@
 /* Reports the free space on the file system that holds a path. If the path does not exist yet, its
- * nearest existing ancestor is used. Any thread. */
+ * nearest existing ancestor is used. Any thread may call these functions. */
 #ifndef BASE_DISK_SPACE_H
 #define BASE_DISK_SPACE_H
 

@@ -1,4 +1,5 @@
-/* Helpers for creating, syncing and removing folders and files. Any thread. */
+/* Helpers for creating, syncing and removing folders and files. Any thread may call these
+ * functions. */
 #ifndef BASE_FOLDER_H
 #define BASE_FOLDER_H
 

@@ -1,7 +1,8 @@
 /* A replacement for snprintf on the request path, at about a fifth of the cost.
  *
  * The C library sets up a stream for each call. These functions format strings, characters and
- * integers themselves, and pass every other format to the library. Any thread. */
+ * integers themselves, and pass every other format to the library. Any thread may call these
+ * functions. */
 #ifndef BASE_FORMAT_H
 #define BASE_FORMAT_H
 

@@ -1,5 +1,5 @@
 /* Divides the process's limit on open files. The store and the rest of the node each get a fixed
- * share, and client connections get the remainder. Any thread. */
+ * share, and client connections get the remainder. Any thread may call these functions. */
 #ifndef BASE_OPEN_FILES_H
 #define BASE_OPEN_FILES_H
 

@@ -1,4 +1,4 @@
-/* A cancellable sleep. Any thread. */
+/* A cancellable sleep. Any thread may call these functions. */
 #ifndef BASE_PAUSE_H
 #define BASE_PAUSE_H
 

@@ -3,7 +3,7 @@
  * Names and descriptions come from users. A newline could forge a table row, an escape sequence
  * could control the operator's terminal, and a bidirectional override could disguise a name. Such
  * characters are printed as JSON escapes ("\u001b"), so a JSON document keeps its meaning when it
- * is printed this way. Any thread. */
+ * is printed this way. Any thread may call these functions. */
 #ifndef BASE_PRINT_H
 #define BASE_PRINT_H
 

@@ -1,7 +1,8 @@
 /* Reads text files that were saved by any editor, spreadsheet or operating system.
  *
  * The text is normalized to UTF-8 without a byte order mark, with "\n" between lines. The memory is
- * wiped when it is freed, because any of these files may hold a secret. Any thread. */
+ * wiped when it is freed, because any of these files may hold a secret. Any thread may call these
+ * functions. */
 #ifndef BASE_TEXT_FILE_H
 #define BASE_TEXT_FILE_H
 

@@ -1,4 +1,5 @@
-/* Reports the versions of the loaded libraries that cluster/ uses. Any thread. */
+/* Reports the versions of the loaded libraries that cluster/ uses. Any thread may call these
+ * functions. */
 #ifndef CLUSTER_LIBRARIES_H
 #define CLUSTER_LIBRARIES_H
 

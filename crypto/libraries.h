@@ -1,4 +1,5 @@
-/* Reports the versions of the loaded cryptographic libraries. Any thread. */
+/* Reports the versions of the loaded cryptographic libraries. Any thread may call these functions.
+ */
 #ifndef CRYPTO_LIBRARIES_H
 #define CRYPTO_LIBRARIES_H
 

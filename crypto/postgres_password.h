@@ -1,5 +1,5 @@
 /* Computes the SCRAM-SHA-256 verifier that PostgreSQL stores for a password (RFC 5802, RFC 7677).
- * Any thread. */
+ * Any thread may call these functions. */
 #ifndef CRYPTO_POSTGRES_PASSWORD_H
 #define CRYPTO_POSTGRES_PASSWORD_H
 

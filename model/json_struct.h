@@ -3,7 +3,8 @@
  * api/protocol/shape.h instead.
  *
  * The reader skips unknown members. A missing member gets the default of its kind. A member that
- * has the wrong type or is too large fails the read with ERR_MALFORMED. Any thread. */
+ * has the wrong type or is too large fails the read with ERR_MALFORMED. Any thread may call these
+ * functions. */
 #ifndef MODEL_JSON_STRUCT_H
 #define MODEL_JSON_STRUCT_H
 

@@ -3,8 +3,8 @@
  *
  * In an ARN with a region, the region determines the partition. Users, roles and managed policies
  * have no region and are shared by all regions of a deployment, so the partition in their ARNs is
- * ignored. Earlier releases used "arn:aws:" in every region, and such ARNs remain valid. Pure, any
- * thread. */
+ * ignored. Earlier releases used "arn:aws:" in every region, and such ARNs remain valid. The
+ * functions have no side effects, and any thread may call them. */
 #ifndef MODEL_PARTITION_H
 #define MODEL_PARTITION_H
 

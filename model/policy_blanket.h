@@ -2,7 +2,8 @@
  * caller: one action, or all actions of a service, on every resource and with any parameters.
  *
  * An Allow applies only if it certainly allows all of them. A Deny applies if it could refuse any
- * of them. So doubt always leads to a refusal. Pure, any thread. */
+ * of them. So doubt always leads to a refusal. The functions have no side effects, and any thread
+ * may call them. */
 #ifndef MODEL_POLICY_BLANKET_H
 #define MODEL_POLICY_BLANKET_H
 

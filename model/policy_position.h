@@ -1,4 +1,5 @@
-/* Locates a statement in a policy document, as AWS's policy simulator reports it. Pure. */
+/* Locates a statement in a policy document, as AWS's policy simulator reports it. The functions
+ * have no side effects. */
 #ifndef MODEL_POLICY_POSITION_H
 #define MODEL_POLICY_POSITION_H
 

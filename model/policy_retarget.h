@@ -1,5 +1,6 @@
 /* Adapts a secret's resource policy to a copy of the secret that has another ARN. Without that, a
- * Deny that selects the original by its ARN would have no effect on the copy. Pure, any thread. */
+ * Deny that selects the original by its ARN would have no effect on the copy. The functions have no
+ * side effects, and any thread may call them. */
 #ifndef MODEL_POLICY_RETARGET_H
 #define MODEL_POLICY_RETARGET_H
 

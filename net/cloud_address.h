@@ -3,7 +3,7 @@
  * is "host:port,...".
  *
  * Values are not percent-decoded. An address holds no credentials, only the name of a profile or a
- * file. Pure. */
+ * file. The functions have no side effects. */
 #ifndef NET_CLOUD_ADDRESS_H
 #define NET_CLOUD_ADDRESS_H
 

@@ -3,7 +3,8 @@
  *   {"links": [{"region": "eu-west-1", "to": {"cut": true}, "from": {"delay_ms": 200, "loss": 50}},
  *              {"node": "16 hexadecimal digits", ...}]}
  *
- * A link that is left out is healthy, and `loss` is per mille. Any thread. */
+ * A link that is left out is healthy, and `loss` is per mille. Any thread may call these functions.
+ */
 #ifndef NET_LINK_FAULTS_JSON_H
 #define NET_LINK_FAULTS_JSON_H
 

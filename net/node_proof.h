@@ -5,7 +5,7 @@
  * The proof is the id of a root key and an HMAC under a key derived from it, in hexadecimal digits.
  * The HMAC covers the caller's node id, the request target and the body. The receiver takes the
  * node id from the caller's certificate, so a node cannot replay a proof that another node sent to
- * it. Earlier releases ignore the header. Any thread. */
+ * it. Earlier releases ignore the header. Any thread may call these functions. */
 #ifndef NET_NODE_PROOF_H
 #define NET_NODE_PROOF_H
 

@@ -4,8 +4,8 @@
  * getaddrinfo cannot be cancelled, and takes half a minute when no name server responds. So each
  * lookup runs on its own detached thread. Fresh addresses are returned from the cache. Older
  * addresses are returned while a new lookup runs, and the last known addresses are returned while
- * no name server responds. LIMIT_RESOLVER_* bound the cache, the threads and the waits. Any
- * thread. */
+ * no name server responds. LIMIT_RESOLVER_* bound the cache, the threads and the waits. Any thread
+ * may call these functions. */
 #ifndef NET_RESOLVER_H
 #define NET_RESOLVER_H
 

@@ -1,4 +1,5 @@
-/* Sends a SigV4-signed request in AWS's JSON or Query protocol. The call blocks. Any thread. */
+/* Sends a SigV4-signed request in AWS's JSON or Query protocol. The call blocks. Any thread may
+ * call these functions. */
 #ifndef NET_SIGNED_CALL_H
 #define NET_SIGNED_CALL_H
 

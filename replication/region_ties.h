@@ -1,5 +1,6 @@
 /* Counts what still connects this region to another region, a page at a time: secrets replicated in
- * either direction, and undelivered notices of removals and promotions. Any thread. */
+ * either direction, and undelivered notices of removals and promotions. Any thread may call these
+ * functions. */
 #ifndef REPLICATION_REGION_TIES_H
 #define REPLICATION_REGION_TIES_H
 

@@ -1,5 +1,5 @@
 /* The incarnation header ("standing") that regions exchange in every batch and response. See
- * PROTOCOL.md, "When a region goes back in time". Any thread. */
+ * PROTOCOL.md, "When a region goes back in time". Any thread may call these functions. */
 #ifndef REPLICATION_STANDING_H
 #define REPLICATION_STANDING_H
 

@@ -35,7 +35,8 @@ void disk_reserve_start(struct disk_reserve *reserve);
 /* Leaves the reserve files on disk for the next run. Accepts a zeroed struct. */
 void disk_reserve_close(struct disk_reserve *reserve);
 
-/* The callbacks of struct node_options, with a struct disk_reserve as `arg`. Any thread. */
+/* The callbacks of struct node_options, with a struct disk_reserve as `arg`. Any thread may call
+ * these functions. */
 bool disk_reserve_has_spare(void *arg);
 void disk_reserve_spend(void *arg, uint64_t bytes);
 

@@ -1,6 +1,6 @@
 /* Derives the replication status of a secret's copy in another account. The status is computed only
  * from the AccountLink in the primary secret's record, so both accounts see the same status. Any
- * thread. */
+ * thread may call these functions. */
 #ifndef STORAGE_ACCOUNT_LINK_H
 #define STORAGE_ACCOUNT_LINK_H
 

@@ -1,4 +1,5 @@
-/* Encrypts and decrypts the secrets of directory entries under the region's root key. Any thread.
+/* Encrypts and decrypts the secrets of directory entries under the region's root key. Any thread
+ * may call these functions.
  *
  * From region level LEVEL_OF_OWNED_KEYS on, the associated data of an access key includes its
  * account and user, so decryption fails if the owner was changed in the store. Below that level it

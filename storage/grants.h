@@ -19,18 +19,21 @@ enum {
 struct grant_who {
     char text[GRANT_WHO];
 };
-/* Returns false if a grant cannot name this kind of principal. Pure. */
+/* Returns false if a grant cannot name this kind of principal. This function has no side effects.
+ */
 MUSTCHECK bool grant_who(const struct policy_principal *principal, struct grant_who *ret);
 /* Lists the grantees whose grants apply to a caller: the caller, then the role or user that issued
- * the caller's session, then the account. Returns their number. Pure. */
+ * the caller's session, then the account. Returns their number. This function has no side effects.
+ */
 enum { GRANT_WHO_OF_CALLER = 3 };
 size_t grant_who_of_caller(const struct policy_principal *caller,
                            struct grant_who ret[GRANT_WHO_OF_CALLER]);
-/* Writes the prefix that the ids of this grantee's grants share. Pure. */
+/* Writes the prefix that the ids of this grantee's grants share. This function has no side effects.
+ */
 void grant_id_begin(const struct grant_who *who, char out[GRANT_ID_BEGIN + 1]);
-/* A valid id consists of 64 lower-case hex digits. Pure. */
+/* A valid id consists of 64 lower-case hex digits. This function has no side effects. */
 MUSTCHECK bool grant_id_is_valid(const char *id);
-/* `name` is a KMS operation, such as "Decrypt". Pure. */
+/* `name` is a KMS operation, such as "Decrypt". This function has no side effects. */
 bool grant_has_operation(const Redoubt__Grant *grant, const char *name);
 
 /* *ret is NULL if the grant does not exist. */

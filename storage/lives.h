@@ -1,7 +1,7 @@
 /* Reads the records of a region's incarnations, which the code calls lives. A new incarnation
  * begins whenever the region's state may have gone back in time, as after a restore. See "When a
  * region goes back in time" in replication/PROTOCOL.md. Only state/commands/contact.c writes these
- * records. Any thread. */
+ * records. Any thread may call these functions. */
 #ifndef STORAGE_LIVES_H
 #define STORAGE_LIVES_H
 
@@ -36,11 +36,13 @@ MUSTCHECK enum errc view_gaps(const struct view *view, const char *account, cons
 
 bool gaps_have(Redoubt__Gap *const *gaps, size_t n, uint64_t revision);
 
-/* Returns the id of the current incarnation, or 0 if `lives` is NULL. Pure. */
+/* Returns the id of the current incarnation, or 0 if `lives` is NULL. This function has no side
+ * effects. */
 uint64_t lives_present(const Redoubt__Lives *lives);
 /* Returns whether the log position `moment` is part of the history that `lives` describes, rather
  * than having been discarded by a rollback such as a restore. Returns true for every position in
- * the current incarnation, even one that has not been reached yet. Pure. */
+ * the current incarnation, even one that has not been reached yet. This function has no side
+ * effects. */
 bool lives_have(Redoubt__Life *const *lives, size_t n, const Redoubt__Moment *moment);
 
 /* Sets *ret to whether this region's replication links to `region` are known to match the replicas

@@ -1,5 +1,5 @@
 /* An entry of the Raft log, as the consensus core produces it and the state machine applies it.
- * Pure. */
+ * The functions have no side effects. */
 #ifndef STORAGE_LOG_ENTRY_H
 #define STORAGE_LOG_ENTRY_H
 

@@ -1,6 +1,6 @@
 /* Unpacks a secret's record without its unlabelled versions. A rotated secret soon has a hundred
  * such versions, and most requests need none of them. Cutting them out of the packed record is much
- * cheaper than unpacking them. Pure. */
+ * cheaper than unpacking them. The functions have no side effects. */
 #ifndef STORAGE_SECRET_LABELLED_H
 #define STORAGE_SECRET_LABELLED_H
 

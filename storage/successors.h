@@ -1,7 +1,7 @@
 /* A successor is a region that has promoted its replica of a primary. The primary lists its
  * successors until an administrator resolves the conflict ("Successors" in
  * replication/PROTOCOL.md). Secret.successor is the first successor, and its `others` are the rest.
- * Pure; any thread. */
+ * The functions have no side effects, and any thread may call them. */
 #ifndef STORAGE_SUCCESSORS_H
 #define STORAGE_SUCCESSORS_H
 

@@ -1,4 +1,5 @@
-/* Reports the run-time versions of the libraries that this folder uses. Any thread. */
+/* Reports the run-time versions of the libraries that this folder uses. Any thread may call these
+ * functions. */
 #ifndef TRANSFER_LIBRARIES_H
 #define TRANSFER_LIBRARIES_H
 

@@ -3,7 +3,7 @@
  *
  * The whole text is validated first, including UTF-8, depth and duplicate members, so traversal
  * cannot fail. Only raw_json_string copies a value, into wiped memory. No error quotes the text.
- * Any thread. */
+ * Any thread may call these functions. */
 #ifndef TRANSFER_RAW_JSON_H
 #define TRANSFER_RAW_JSON_H
 

@@ -1,4 +1,5 @@
-/* Reads the directory entries of OpenID Connect providers created through IAM. Any thread. */
+/* Reads the directory entries of OpenID Connect providers created through IAM. Any thread may call
+ * these functions. */
 #ifndef API_ACCESS_OPEN_ID_PROVIDER_H
 #define API_ACCESS_OPEN_ID_PROVIDER_H
 

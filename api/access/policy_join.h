@@ -1,4 +1,4 @@
-/* Merges two policies that apply to the same resource. Any thread. */
+/* Merges two policies that apply to the same resource. Any thread may call these functions. */
 #ifndef API_ACCESS_POLICY_JOIN_H
 #define API_ACCESS_POLICY_JOIN_H
 

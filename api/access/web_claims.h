@@ -7,7 +7,7 @@
  *     "https://aws.amazon.com/roles": ["arn:aws:iam::123456789012:role/deploy"]
  *
  * Providers that cannot nest claims write .../tags/principal_tags/team and
- * .../tags/transitive_tag_keys instead. Any thread. */
+ * .../tags/transitive_tag_keys instead. Any thread may call these functions. */
 #ifndef API_ACCESS_WEB_CLAIMS_H
 #define API_ACCESS_WEB_CLAIMS_H
 

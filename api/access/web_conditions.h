@@ -3,8 +3,8 @@
  *
  * The standard keys follow the IAM User Guide, "Available keys for AWS OIDC federation". Unlike in
  * AWS, a trust policy can also test any other scalar or list claim. A claim is left out if its key
- * could be mistaken for a standard key, a service's key or another provider's key. Pure, any
- * thread. */
+ * could be mistaken for a standard key, a service's key or another provider's key. The functions
+ * have no side effects, and any thread may call them. */
 #ifndef API_ACCESS_WEB_CONDITIONS_H
 #define API_ACCESS_WEB_CONDITIONS_H
 

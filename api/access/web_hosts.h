@@ -1,5 +1,6 @@
 /* Matches URLs against the operator's list of hosts that this node may contact for identity
- * providers created through IAM. Pure functions; any thread. An example list:
+ * providers created through IAM. The functions have no side effects, and any thread may call them.
+ * An example list:
  *
  *     token.actions.githubusercontent.com, *.example.com, k8s.internal:6443
  *

@@ -7,7 +7,7 @@
  * LIMIT_WEB_STALE_S, or if the provider was recreated or its thumbprints changed.
  *
  * Keys are cached per account, so one account's thumbprints cannot affect another account. A full
- * cache evicts the least recently used provider. Any thread. */
+ * cache evicts the least recently used provider. Any thread may call these functions. */
 #ifndef API_ACCESS_WEB_ISSUERS_H
 #define API_ACCESS_WEB_ISSUERS_H
 

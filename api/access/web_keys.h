@@ -1,4 +1,5 @@
-/* The keys that an identity provider publishes (a JWK set, RFC 7517). Immutable; any thread. */
+/* The keys that an identity provider publishes (a JWK set, RFC 7517). A set is immutable, so
+ * threads may share it. */
 #ifndef API_ACCESS_WEB_KEYS_H
 #define API_ACCESS_WEB_KEYS_H
 

@@ -1,7 +1,8 @@
 /* Normalizes the target of a request line to origin form, "/path?query".
  *
  * Proxies send absolute targets, and clients that join a base URL and a path send "//". All later
- * code, on this node or another, sees only the normalized form. Pure. */
+ * code, on this node or another, sees only the normalized form. The functions have no side effects.
+ */
 #ifndef API_HTTP_HTTP_TARGET_H
 #define API_HTTP_HTTP_TARGET_H
 

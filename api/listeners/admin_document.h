@@ -1,4 +1,5 @@
-/* Prints the signed administrative operations for docs/administration.md. Any thread. */
+/* Prints the signed administrative operations for docs/administration.md. Any thread may call these
+ * functions. */
 #ifndef API_LISTENERS_ADMIN_DOCUMENT_H
 #define API_LISTENERS_ADMIN_DOCUMENT_H
 

@@ -27,9 +27,11 @@ enum {
 
 /* Returns whether clients can write: the secret is not a replica and not scheduled for deletion. */
 bool primary_is_writable(const Redoubt__Secret *secret);
-/* Returns the fingerprint of a writable secret, which is the same in every region. Pure. */
+/* Returns the fingerprint of a writable secret, which is the same in every region. This function
+ * has no side effects. */
 uint64_t primary_fingerprint(const struct name_place *place, const Redoubt__Secret *secret);
-/* Compares two little-endian fingerprints, for qsort and bsearch. Pure. */
+/* Compares two little-endian fingerprints, for qsort and bsearch. This function has no side
+ * effects. */
 int primary_fingerprint_order(const void *a, const void *b);
 
 /* The handler for the peer listener. Runs on a worker thread. */

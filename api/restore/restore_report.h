@@ -1,4 +1,5 @@
-/* The leader's response to a restore or an import: one row for each secret. Pure; any thread. */
+/* The leader's response to a restore or an import: one row for each secret. The functions have no
+ * side effects, and any thread may call them. */
 #ifndef API_RESTORE_RESTORE_REPORT_H
 #define API_RESTORE_RESTORE_REPORT_H
 

@@ -1,4 +1,4 @@
-/* Selects secrets by name, pattern, ARN, account and tag. Any thread. */
+/* Selects secrets by name, pattern, ARN, account and tag. Any thread may call these functions. */
 #ifndef API_RESTORE_SECRET_CHOICE_H
 #define API_RESTORE_SECRET_CHOICE_H
 

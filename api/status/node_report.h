@@ -1,4 +1,5 @@
-/* The JSON that describes a node and its Raft group, as that node sees them. Pure. */
+/* The JSON that describes a node and its Raft group, as that node sees them. The functions have no
+ * side effects. */
 #ifndef API_STATUS_NODE_REPORT_H
 #define API_STATUS_NODE_REPORT_H
 

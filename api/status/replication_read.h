@@ -1,4 +1,5 @@
-/* Reads the state of replication on the leader (api/status/replication_report.h). Any thread. */
+/* Reads the state of replication on the leader (api/status/replication_report.h). Any thread may
+ * call these functions. */
 #ifndef API_STATUS_REPLICATION_READ_H
 #define API_STATUS_REPLICATION_READ_H
 

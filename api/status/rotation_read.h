@@ -1,4 +1,5 @@
-/* Reads the state of rotations from a view (api/status/rotation_report.h). Any thread. */
+/* Reads the state of rotations from a view (api/status/rotation_report.h). Any thread may call
+ * these functions. */
 #ifndef API_STATUS_ROTATION_READ_H
 #define API_STATUS_ROTATION_READ_H
 

@@ -117,7 +117,8 @@ void manager_check(struct backup_manager *manager);
 void manager_share_keys(struct backup_manager *manager);
 /* Verifies the newest backup if a verification is due. */
 void manager_prove(struct backup_manager *manager);
-/* Cancels the running verification if the disk is nearly full or the node is sealed. Any thread. */
+/* Cancels the running verification if the disk is nearly full or the node is sealed. Any thread may
+ * call this function. */
 void manager_watch_proof(struct backup_manager *manager);
 /* Removes the scratch store that a killed verification left, which may be as large as the state. */
 MUSTCHECK enum errc manager_remove_proof(const struct backup_manager *manager, struct err *err);

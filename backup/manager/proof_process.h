@@ -15,7 +15,7 @@
 /* Calls backup_verify(verify) in a child process, which opens the target named in `options`.
  * Returns the result of that call, or ERR_UNAVAILABLE if the child was cancelled or did not finish.
  * ERR_UNAVAILABLE does not mean that the backup is damaged, and the caller must then remove the
- * scratch folder. Borrows all arguments. Any thread. */
+ * scratch folder. Borrows all arguments. Any thread may call this function. */
 MUSTCHECK enum errc proof_process_run(const struct backup_manager_options *options,
                                       const struct verify_options *verify, struct proof *ret,
                                       struct err *err);

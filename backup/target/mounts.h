@@ -1,4 +1,4 @@
-/* Detects a file system that should be mounted and is not. Any thread. */
+/* Detects a file system that should be mounted and is not. Any thread may call these functions. */
 #ifndef BACKUP_TARGET_MOUNTS_H
 #define BACKUP_TARGET_MOUNTS_H
 

@@ -3,7 +3,8 @@
  * `path` names a private file in the format of AWS's credentials file. Only its [default] profile
  * is used. If `path` is NULL or "", the key is looked up as AWS's tools do. A key in a file is read
  * again for each request, so it can be replaced without a restart. Temporary keys are cached and
- * shared by all clients of a bucket. Error messages never contain key material. Any thread. */
+ * shared by all clients of a bucket. Error messages never contain key material. Any thread may call
+ * these functions. */
 #ifndef BACKUP_TARGET_S3_KEY_H
 #define BACKUP_TARGET_S3_KEY_H
 

@@ -1,5 +1,5 @@
 /* Parses a bucket's URL, s3://BUCKET[/PREFIX][?PARAMETERS]. docs/backup-targets.md lists the
- * parameters. Pure. */
+ * parameters. The functions have no side effects. */
 #ifndef BACKUP_TARGET_S3_PLACE_H
 #define BACKUP_TARGET_S3_PLACE_H
 

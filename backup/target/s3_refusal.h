@@ -1,4 +1,5 @@
-/* Interprets an S3 error response: whether it is transient, and what the operator can do. Pure. */
+/* Interprets an S3 error response: whether it is transient, and what the operator can do. The
+ * functions have no side effects. */
 #ifndef BACKUP_TARGET_S3_REFUSAL_H
 #define BACKUP_TARGET_S3_REFUSAL_H
 

@@ -1,4 +1,4 @@
-/* Signs a request to S3 with crypto/sigv4. Pure.
+/* Signs a request to S3 with crypto/sigv4. The functions have no side effects.
  *
  * The signer of libcurl 7.88 (Debian 12) is not usable: it neither sorts nor encodes the query as
  * AWS does, so listings can be refused, and it does not sign the hash of an uploaded body. */

@@ -1,4 +1,5 @@
-/* A minimal reader for S3's XML responses, which extracts the text of leaf elements. Pure. */
+/* A minimal reader for S3's XML responses, which extracts the text of leaf elements. The functions
+ * have no side effects. */
 #ifndef BACKUP_TARGET_S3_XML_H
 #define BACKUP_TARGET_S3_XML_H
 

@@ -1,6 +1,6 @@
 /* Derives a key from a passphrase with scrypt. The scrypt parameters, the salt and a check value
  * form one line of text, which can be stored with the encrypted data. Each call takes some tenths
- * of a second. Any thread. */
+ * of a second. Any thread may call these functions. */
 #ifndef CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 #define CRYPTO_ROOT_KEY_PASSPHRASE_KEY_H
 

@@ -1,6 +1,6 @@
 /* The recovery key is an RSA key pair whose private key is kept offline. Root keys are sealed to
  * the public key with RSA-OAEP and SHA-256, so they can safely be stored beside the backups that
- * they decrypt. Any thread. */
+ * they decrypt. Any thread may call these functions. */
 #ifndef CRYPTO_ROOT_KEY_RECOVERY_KEY_H
 #define CRYPTO_ROOT_KEY_RECOVERY_KEY_H
 

@@ -1,6 +1,6 @@
 /* Builds the error for a signature mismatch. The message shows the request as it arrived, so that
  * the client can detect a proxy that changed the host, the path or a signed header. Internal to
- * crypto/. Pure. */
+ * crypto/. The functions have no side effects. */
 #ifndef CRYPTO_SIGV4_SIGV4_EXPLAIN_H
 #define CRYPTO_SIGV4_SIGV4_EXPLAIN_H
 

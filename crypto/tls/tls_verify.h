@@ -1,4 +1,4 @@
-/* Validates a certificate file as a TLS peer would. Any thread. */
+/* Validates a certificate file as a TLS peer would. Any thread may call these functions. */
 #ifndef CRYPTO_TLS_TLS_VERIFY_H
 #define CRYPTO_TLS_TLS_VERIFY_H
 

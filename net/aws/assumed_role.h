@@ -1,4 +1,4 @@
-/* Gets a role's credentials from STS. The calls block. Any thread. */
+/* Gets a role's credentials from STS. The calls block. Any thread may call these functions. */
 #ifndef NET_AWS_ASSUMED_ROLE_H
 #define NET_AWS_ASSUMED_ROLE_H
 

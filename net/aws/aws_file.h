@@ -6,7 +6,8 @@
  *
  * Earlier releases accepted some files in which botocore finds no usable key, and these still work:
  * a repeated section or key (the last value counts), settings before the first section (ignored),
- * a value in quotes, and a setting that is indented below another one. Any thread. */
+ * a value in quotes, and a setting that is indented below another one. Any thread may call these
+ * functions. */
 #ifndef NET_AWS_AWS_FILE_H
 #define NET_AWS_AWS_FILE_H
 

@@ -7,7 +7,8 @@
  *   5. credential_process;
  *   6. keys in the config file.
  *
- * It only reads the environment and the two files. No metadata service is ever asked. Any thread.
+ * It only reads the environment and the two files. No metadata service is ever asked. Any thread
+ * may call these functions.
  */
 #ifndef NET_AWS_CREDENTIAL_CHAIN_H
 #define NET_AWS_CREDENTIAL_CHAIN_H

@@ -1,5 +1,6 @@
 /* Gets a key from the sources that credential_chain.h finds: runs the helper program, prompts for
- * MFA codes and calls STS. aws_credentials.h caches the result. The calls block. Any thread. */
+ * MFA codes and calls STS. aws_credentials.h caches the result. The calls block. Any thread may
+ * call these functions. */
 #ifndef NET_AWS_CREDENTIAL_FETCH_H
 #define NET_AWS_CREDENTIAL_FETCH_H
 

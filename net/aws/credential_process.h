@@ -1,4 +1,4 @@
-/* Runs a profile's credential_process and waits for it. Any thread. */
+/* Runs a profile's credential_process and waits for it. Any thread may call these functions. */
 #ifndef NET_AWS_CREDENTIAL_PROCESS_H
 #define NET_AWS_CREDENTIAL_PROCESS_H
 

@@ -1,4 +1,4 @@
-/* Generates the passwords of database users. Any thread. */
+/* Generates the passwords of database users. Any thread may call these functions. */
 #ifndef ROTATION_DATABASE_DATABASE_PASSWORD_H
 #define ROTATION_DATABASE_DATABASE_PASSWORD_H
 

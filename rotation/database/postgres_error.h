@@ -1,4 +1,5 @@
-/* Translates the errors of PostgreSQL and PgBouncer into outcomes. Pure, any thread. */
+/* Translates the errors of PostgreSQL and PgBouncer into outcomes. The functions have no side
+ * effects, and any thread may call them. */
 #ifndef ROTATION_DATABASE_POSTGRES_ERROR_H
 #define ROTATION_DATABASE_POSTGRES_ERROR_H
 

@@ -1,6 +1,7 @@
 /* The table of all settings: conf.def, the rates of throttle.def and the quotas of quotas.def.
  *
- * The parser, the example file, the reference and reloads all use this table. Any thread. */
+ * The parser, the example file, the reference and reloads all use this table. Any thread may call
+ * these functions. */
 #ifndef SERVER_CONFIG_SETTINGS_H
 #define SERVER_CONFIG_SETTINGS_H
 

@@ -1,5 +1,6 @@
 /* Identifies the commands that free disk space. A node with a full disk still accepts them, using
- * its disk reserve, so that users can free space through the API. Pure. */
+ * its disk reserve, so that users can free space through the API. The functions have no side
+ * effects. */
 #ifndef STATE_COMMANDS_DELETION_H
 #define STATE_COMMANDS_DELETION_H
 

@@ -1,6 +1,7 @@
 /* Computes the region level that is required for a command that changes IAM identities (the
  * "directory"). Each kind of entry was introduced at some level, and the highest of these levels
- * applies, because a node of an older release could not apply the command. Pure. */
+ * applies, because a node of an older release could not apply the command. The functions have no
+ * side effects. */
 #ifndef STATE_COMMANDS_DIRECTORY_LEVEL_H
 #define STATE_COMMANDS_DIRECTORY_LEVEL_H
 

@@ -1,5 +1,5 @@
 /* Dates a log entry by the timestamps that leaders put into commands. Point-in-time restores use
- * this date. Pure. */
+ * this date. The functions have no side effects. */
 #ifndef STATE_COMMANDS_ENTRY_DATE_H
 #define STATE_COMMANDS_ENTRY_DATE_H
 

@@ -34,7 +34,8 @@ void directory_raise_revision(Redoubt__Directory *directory, uint64_t revisions)
 void secret_discard_lost(struct txn *txn, const char *account, const Redoubt__Secret *secret,
                          const char *region);
 
-/* Returns the revision that follows `revision`. Pass 0 for a new secret. Pure. */
+/* Returns the revision that follows `revision`. Pass 0 for a new secret. This function has no side
+ * effects. */
 uint64_t revision_after(const struct apply_context *context, uint64_t revision);
 
 #endif

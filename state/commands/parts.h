@@ -1,5 +1,6 @@
 /* A secret whose values do not fit into one batch is replicated in parts. The link records the
- * progress, so that any leader can continue with the next part. Pure. */
+ * progress, so that any leader can continue with the next part. The functions have no side effects.
+ */
 #ifndef STATE_COMMANDS_PARTS_H
 #define STATE_COMMANDS_PARTS_H
 

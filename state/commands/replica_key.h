@@ -3,7 +3,8 @@
  * The report is used only to show the key in the secret's ReplicationStatus.
  *
  * Reports travel both in READ items and in the responses to replication batches, so they can arrive
- * out of order. They are ordered by their `revision` field, then by `choice`. Pure, any thread. */
+ * out of order. They are ordered by their `revision` field, then by `choice`. The functions have no
+ * side effects, and any thread may call them. */
 #ifndef STATE_COMMANDS_REPLICA_KEY_H
 #define STATE_COMMANDS_REPLICA_KEY_H
 

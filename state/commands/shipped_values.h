@@ -1,5 +1,6 @@
 /* Helpers for values that arrive together with their secret's record, by replication or import.
- * `base` is the secret that is already stored, and may be NULL. Pure. */
+ * `base` is the secret that is already stored, and may be NULL. The functions have no side effects.
+ */
 #ifndef STATE_COMMANDS_SHIPPED_VALUES_H
 #define STATE_COMMANDS_SHIPPED_VALUES_H
 

@@ -1,4 +1,4 @@
-/* Handles a disk that fills up while a store is open. Any thread.
+/* Handles a disk that fills up while a store is open. Any thread may call these functions.
  *
  * Most writes simply return ERR_DISK_FULL, but two failures are fatal. First, the state machine and
  * the log writer cannot return an error, and RocksDB's C interface cannot resume after a failed

@@ -1,4 +1,5 @@
-/* Recognizes the column titles that spreadsheets and password managers use. Pure. */
+/* Recognizes the column titles that spreadsheets and password managers use. The functions have no
+ * side effects. */
 #ifndef TRANSFER_FILES_CSV_TITLES_H
 #define TRANSFER_FILES_CSV_TITLES_H
 

@@ -1,4 +1,4 @@
-/* Environment variables that a secret must not set. Pure. */
+/* Environment variables that a secret must not set. The functions have no side effects. */
 #ifndef TRANSFER_FILES_ENV_NAMES_H
 #define TRANSFER_FILES_ENV_NAMES_H
 

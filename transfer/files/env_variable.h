@@ -2,7 +2,8 @@
  * share.
  *
  * A line that these programs read differently is refused, with advice on how to write it. Quotes
- * are never part of a value, although `docker run --env-file` keeps them. Pure. */
+ * are never part of a value, although `docker run --env-file` keeps them. The functions have no
+ * side effects. */
 #ifndef TRANSFER_FILES_ENV_VARIABLE_H
 #define TRANSFER_FILES_ENV_VARIABLE_H
 

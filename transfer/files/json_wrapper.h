@@ -4,7 +4,7 @@
  *   doppler secrets --json   {"computed": …, "raw": …, "note": …}
  *
  * An object is a wrapper only if the program defines all of its members, so that a secret which
- * happens to have a member "value" stays whole. Pure. */
+ * happens to have a member "value" stays whole. The functions have no side effects. */
 #ifndef TRANSFER_FILES_JSON_WRAPPER_H
 #define TRANSFER_FILES_JSON_WRAPPER_H
 

@@ -1,5 +1,5 @@
 /* Detects values that a spreadsheet has altered while opening or saving a table. The original value
- * cannot be recovered. Pure. */
+ * cannot be recovered. The functions have no side effects. */
 #ifndef TRANSFER_FILES_SPREADSHEET_H
 #define TRANSFER_FILES_SPREADSHEET_H
 

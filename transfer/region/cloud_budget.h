@@ -1,4 +1,5 @@
-/* The daily budget of calls to a service that charges for each call. Any thread. */
+/* The daily budget of calls to a service that charges for each call. Any thread may call these
+ * functions. */
 #ifndef TRANSFER_REGION_CLOUD_BUDGET_H
 #define TRANSFER_REGION_CLOUD_BUDGET_H
 

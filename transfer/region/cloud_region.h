@@ -12,7 +12,8 @@ struct cloud_region *cloud_region_new(const struct cloud_regions_options *option
                                       const char *address);
 const char *cloud_region_name(const struct cloud_region *region);
 const char *cloud_region_address(const struct cloud_region *region);
-/* Queues a batch for the writer thread, which hands `call` back when it is done. Any thread. */
+/* Queues a batch for the writer thread, which hands `call` back when it is done. Any thread may
+ * call this function. */
 void cloud_region_take(struct cloud_region *region, struct peer_call *call);
 void cloud_region_stop(struct cloud_region *region);
 /* Stops and joins the threads, and returns all queued calls to the peer client. */

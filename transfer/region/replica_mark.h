@@ -1,7 +1,7 @@
 /* The "mark" is the tag that identifies a secret in AWS as a Redoubt replica. It holds the
  * primary's identity, the revision, and a fingerprint of the replica's content. Comparing that
  * fingerprint with the content detects changes by others, without any state in this region.
- * Pure. */
+ * The functions have no side effects. */
 #ifndef TRANSFER_REGION_REPLICA_MARK_H
 #define TRANSFER_REGION_REPLICA_MARK_H
 

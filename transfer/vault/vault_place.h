@@ -1,5 +1,5 @@
 /* Vault's address, token and TLS settings, taken from the options or found as Vault's CLI finds
- * them. The struct is immutable after vault_place_init. Any thread. */
+ * them. The struct is immutable after vault_place_init. Any thread may call these functions. */
 #ifndef TRANSFER_VAULT_VAULT_PLACE_H
 #define TRANSFER_VAULT_VAULT_PLACE_H
 

@@ -1,6 +1,6 @@
 /* Splits a document of identities (identity_plan.h) that is too large for one commit into smaller
  * documents. Everything that an entry refers to is in the same part or in an earlier part. Used by
- * the command line. Any thread. */
+ * the command line. Any thread may call these functions. */
 #ifndef API_IAM_APPLY_IDENTITY_PARTS_H
 #define API_IAM_APPLY_IDENTITY_PARTS_H
 

@@ -8,7 +8,7 @@
  * store is an older copy.
  *
  * Promises are kept only in memory. After a restart of all nodes, core_past.c protects the
- * committed entries instead. Pure. */
+ * committed entries instead. The functions have no side effects. */
 #ifndef CLUSTER_RAFT_TRANSPORT_PROMISES_H
 #define CLUSTER_RAFT_TRANSPORT_PROMISES_H
 
