@@ -1,9 +1,10 @@
 #!/usr/bin/python3
-"""The specification of the replication, replication/spec/replication.pml, against the code's names and against itself.
+"""Checks the models in replication/spec: replication.pml for links, and groups.pml for failover groups.
 
-    check.py names            every transition is a function of the code, every constant one of its enums
+    check.py names            every transition of replication.pml is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
-    check.py planted CC       each planted bug is found
+    check.py planted CC       each planted bug of replication.pml is found
+    check.py groups_planted CC  each planted bug of groups.pml is found
 
 A claim that fails is told as the shortest way to it.
 """
@@ -14,7 +15,8 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-MODEL = ROOT / "replication" / "spec" / "replication.pml"
+LINKS = ROOT / "replication" / "spec" / "replication.pml"
+GROUPS = ROOT / "replication" / "spec" / "groups.pml"
 
 # Each is as large as a few seconds allow, and large in another direction.
 CONFIGURATIONS = {
@@ -26,6 +28,22 @@ CONFIGURATIONS = {
     "both": dict(SECRETS=1, LINKS_EAST=2, LINKS_WEST=2, CHANGES=1, FLIGHTS=1),
     # Two regions that each made a secret of the name.
     "taken": dict(SECRETS=2, LINKS_EAST=2, LINKS_WEST=1, CHANGES=0, FLIGHTS=1),
+    # The configurations of groups.pml have names that begin with "groups_".
+    "groups_switchover": dict(SWITCHOVERS=1, WRITES=2, FAILURES=1, DELAYS=1),
+    "groups_failovers": dict(FAILOVERS=2, WRITES=2),
+    "groups_pages": dict(FAILOVERS=1, NAMES=2, WRITES=3),
+    "groups_restore": dict(SWITCHOVERS=1, RESTORES=1, WRITES=2),
+    "groups_majority": dict(MAJORITY=1, FAILOVERS=2, WRITES=2),
+    # The remaining configurations are larger, and run only in the tier `all`.
+    "groups_restart": dict(SWITCHOVERS=1, WRITES=1, RESTARTS=1, FAILURES=1, DELAYS=1),
+    "groups_three_commands": dict(SWITCHOVERS=2, FAILOVERS=1, WRITES=2),
+    "groups_rewinds": dict(FAILOVERS=2, WRITES=3),
+    "groups_failing_items": dict(FAILOVERS=1, NAMES=2, WRITES=3, FAILURES=1),
+    "groups_late_messages": dict(FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
+    "groups_restore_failover": dict(FAILOVERS=1, RESTORES=1, WRITES=2),
+    "groups_majority_pages": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=3),
+    "groups_majority_restore": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2),
+    "groups_majority_switchover": dict(MAJORITY=1, FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
 }
 PLANTED = {
     "NO_GENERATION_CHECK": "writes",
@@ -35,8 +53,30 @@ PLANTED = {
     "NO_GRAVE": "writes",
     "TOMBSTONE_REPLACED": "names_again",
 }
+GROUPS_PLANTED = {
+    "TIMEOUT_LIFTS_FENCE": "groups_switchover",
+    "RESTART_LIFTS_FENCE": "groups_restart",
+    "DECLINED_OFFER_TAKEN": "groups_switchover",
+    "NO_PULL": "groups_failovers",
+    "NO_REWIND": "groups_failovers",
+    "RESTORED_PRIMARY_WRITES": "groups_restore",
+    "OWN_EPOCH_RESUMED": "groups_restore",
+    "FORK_FROM_LAST_ROW": "groups_pages",
+    "CURSOR_KEPT": "groups_pages",
+    "NUMBER_FIRST": "groups_three_commands",
+    "ANY_ITEM_ENDS_WAIT": "groups_rewinds",
+    "MINORITY_TAKES_OVER": "groups_majority",
+    "SUSPECTS_NOT_PULLED": "groups_majority",
+    "RESTORED_MEMBER_VOTES": "groups_majority_restore",
+    "OFFER_WITHOUT_MAJORITY": "groups_majority_switchover",
+}
+PLANTED_BY_COMMAND = {"planted": PLANTED, "groups_planted": GROUPS_PLANTED}
 MEMORY_MB = 1900
 DEPTH = 100000
+
+
+def model_of(what):
+    return GROUPS if what.startswith("groups_") else LINKS
 
 
 def defines(options):
@@ -47,9 +87,9 @@ def run(command, folder, **more):
     return subprocess.run(command, cwd=folder, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **more).stdout
 
 
-def search(folder, compiler, options, *flags):
+def search(folder, model, compiler, options, *flags):
     """What the verifier of the model with these options says."""
-    made = run(["spin", "-a", *defines(options), str(MODEL)], folder)
+    made = run(["spin", "-a", *defines(options), str(model)], folder)
     if "Error" in made or not (folder / "pan.c").exists():
         sys.exit(f"spin does not take the model:\n{made}")
     # Hardly optimised: it is one function of many thousand lines, and would take longer to compile than to run.
@@ -69,33 +109,33 @@ def errors(said):
     return int(found[1]) if found else None
 
 
-def tell(options, compiler):
+def tell(model, options, compiler):
     """The shortest way to what is wrong."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
         options = dict(options, TELL=1)
-        search(folder, compiler, options, "-DBFS")
-        trail = run(["spin", "-t", f"-k{MODEL.name}.trail", *defines(options), str(MODEL)], folder)
+        search(folder, model, compiler, options, "-DBFS")
+        trail = run(["spin", "-t", "-k", f"{model.name}.trail", *defines(options), str(model)], folder)
         print("\n".join(line for line in trail.split("\n") if not line.startswith("\t")))
 
 
 def check_configuration(what, compiler):
     options = CONFIGURATIONS[what]
     with tempfile.TemporaryDirectory() as name:
-        said = search(pathlib.Path(name), compiler, options, "-O1", "-DCOLLAPSE")
+        said = search(pathlib.Path(name), model_of(what), compiler, options, "-O1", "-DCOLLAPSE")
     print(said)
     if errors(said) == 0 and is_complete(said):
         return 0
     if errors(said):
-        tell(options, compiler)
+        tell(model_of(what), options, compiler)
     return 1
 
 
-def check_planted(compiler):
+def check_planted(planted, compiler):
     missed = 0
-    for bug, what in PLANTED.items():
+    for bug, what in planted.items():
         with tempfile.TemporaryDirectory() as name:
-            said = search(pathlib.Path(name), compiler, {**CONFIGURATIONS[what], f"PLANT_{bug}": 1}, "-DCOLLAPSE")
+            said = search(pathlib.Path(name), model_of(what), compiler, {**CONFIGURATIONS[what], f"PLANT_{bug}": 1}, "-DCOLLAPSE")
         violated = re.search(r"assertion violated .*", said)
         print(f"{bug}: {violated[0][:150] if violated else 'NOT FOUND'}")
         missed += 0 if violated else 1
@@ -104,7 +144,7 @@ def check_planted(compiler):
 
 def check_names():
     """`inline name(` and `#define name(` in lower case are functions; KINDS_ and VERDICTS_ have their enums' numbers."""
-    model = MODEL.read_text()
+    model = LINKS.read_text()
     sources = "\n".join(p.read_text() for folder in ("state/commands", "replication", "storage") for p in sorted((ROOT / folder).rglob("*.c")))
     schema = (ROOT / "storage" / "record.proto").read_text() + (ROOT / "state" / "commands" / "command.proto").read_text()
     findings = []
@@ -123,6 +163,8 @@ def check_names():
 if __name__ == "__main__":
     if sys.argv[1:] == ["names"]:
         sys.exit(1 if check_names() else 0)
-    if len(sys.argv) != 3 or sys.argv[1] not in {"planted", *CONFIGURATIONS}:
+    if len(sys.argv) != 3 or sys.argv[1] not in {*PLANTED_BY_COMMAND, *CONFIGURATIONS}:
         sys.exit(__doc__)
-    sys.exit(1 if (check_planted(sys.argv[2]) if sys.argv[1] == "planted" else check_configuration(*sys.argv[1:])) else 0)
+    if sys.argv[1] in PLANTED_BY_COMMAND:
+        sys.exit(1 if check_planted(PLANTED_BY_COMMAND[sys.argv[1]], sys.argv[2]) else 0)
+    sys.exit(check_configuration(*sys.argv[1:]))

@@ -1,0 +1,738 @@
+/* A SPIN model of failover groups (../GROUPS.md): three members, one or two names, and a network
+ * that loses, repeats and reorders messages. tests/spec/check.py searches every state of each
+ * configuration, and requires that each planted bug (PLANT_*) is found.
+ *
+ * A deletion is a write like any other, because a deleted secret keeps its row in the log. The model
+ * records the ancestors of each write. A state "covers" a write if it is that write or descends from
+ * it. A deleted secret has returned if a state does not cover the deletion.
+ *
+ * The model claims:
+ *   ONE_WRITER   An epoch is taken once, and only the incarnation that took it writes in it. A region
+ *                writes in a superseded epoch only if a takeover did not reach every member.
+ *   NO_LOSS      A takeover keeps every acknowledged write that an answering member serves. It loses
+ *                nothing at all unless a member was given up, an item failed or a region was restored.
+ *                A member that was restored after it answered is exempt.
+ *                With MAJORITY, a takeover never loses a write that two members have.
+ *   CONFLICT     A state is replaced only by a descendant, or else it is kept as a conflict.
+ *   IN_SYNC      A member whose cursor has passed a row, and that does not have the name pending,
+ *                has the primary's state.
+ *   CONVERGENCE  After the network heals, one member writes and all have its states. These states cover
+ *                every write that counts, so no deleted secret returns with an older primary.
+ *
+ * The state of a region survives a crash, so a change of leader is only a lost message. A page
+ * starts at the receiver's true position, and a delayed page stands for a sender with old knowledge.
+ * Any member may report to any other at any time, and a candidate may give up a member at any time.
+ * The model leaves out changes of members, versions of secrets, rotation and clock skew.
+ */
+
+/* ---- Bounds. Each one counts events in all regions together. ---- */
+
+#ifndef NAMES
+#define NAMES 1
+#endif
+#ifndef WRITES
+#define WRITES 2 /* at most 7 */
+#endif
+#ifndef SWITCHOVERS
+#define SWITCHOVERS 0
+#endif
+#ifndef FAILOVERS
+#define FAILOVERS 0
+#endif
+#ifndef RESTARTS
+#define RESTARTS 0
+#endif
+#ifndef RESTORES
+#define RESTORES 0 /* at most 1 */
+#endif
+#ifndef DELAYS
+#define DELAYS 0 /* at most 1: a message that may arrive at any later time, and repeatedly */
+#endif
+#ifndef FAILURES
+#define FAILURES 0 /* items that cannot be applied */
+#endif
+#ifndef MAJORITY
+#define MAJORITY 0
+#endif
+#define EPOCHS 8
+#define HEALING_ROUNDS 8
+
+/* ---- State ---- */
+
+/* An epoch is one number, so that `<` compares epochs. `began` counts the commands. */
+#define EPOCH(began, primary) ((began) << 7 | (primary) << 5)
+#define PRIMARY(e) ((e) >> 5 & 3)
+#define COMMAND(e) ((e) >> 7 & 7)
+#define NEXT_ROUND(e, life) (((e) & ~3) + 4 | (life))
+#define AGE(e) ((e) & 1023)
+#ifdef PLANT_NUMBER_FIRST
+#define NEW_EPOCH(r, primary) (((R(r).promised >> 10) + 1) << 10 | EPOCH(commands, primary))
+#else
+#define NEW_EPOCH(r, primary) EPOCH(commands, primary)
+#endif
+
+/* The epochs that were taken form a tree. A history is the path from the root to one of them. */
+short taken[EPOCHS];
+byte parent[EPOCHS];
+byte fork[EPOCHS];
+byte branches = 1;
+byte newest; /* the branch of the latest command */
+
+typedef Member {
+    short promised;
+    short offer; /* nonzero while the group is fenced */
+    short declined;
+    byte branch;
+    byte cursor;
+    byte complete;
+    byte floor;
+    byte pending; /* a bit for each name */
+    byte suspect;
+    byte pulled; /* a bit for each member */
+    byte voters; /* MAJORITY: the pulled members that were not recovering */
+    byte is_recovering; /* MAJORITY: this region may have forgotten promises and acknowledged writes */
+    byte unanswered;
+    byte needs_majority;
+    byte received[3];
+    byte value[NAMES];
+    byte stamp[NAMES];
+    byte wanted[NAMES] /* GroupPending.stamp */
+};
+
+typedef Message {
+    short promised;
+    short offer;
+    short declined;
+    byte from;
+    byte to;
+    byte branch;
+    byte is_response;
+    byte is_recovering;
+    byte has_page;
+    byte is_last;
+    byte after;
+    byte through;
+    byte whole;
+    byte pending;
+    byte suspect;
+    byte items; /* a bit for each name */
+    byte value[NAMES];
+    byte stamp[NAMES]
+};
+
+#define BACKUP 3
+Member member[4];
+Message delayed;
+byte life[3];
+byte backup_of = 3;
+byte writes, commands, switchovers, restarts, restores, delays, failures;
+
+/* These variables exist only for the claims. */
+byte ancestors[WRITES + 1]; /* a bit for each write */
+byte writes_of[NAMES];
+byte counted; /* the writes that must survive */
+byte apart;   /* the members on either side of a takeover that did not reach everybody */
+#if MAJORITY
+byte written_in[WRITES + 1];
+byte written_at[WRITES + 1];
+#endif
+
+/* The next step. These variables are zero between steps. */
+byte actor, peer, step;
+bool is_over;
+
+/* Temporary values are not part of the state. A breadth-first search cannot leave them out. */
+#ifdef TELL
+#define SCRATCH
+#else
+#define SCRATCH hidden
+#endif
+SCRATCH Message m;
+SCRATCH byte n, i, j, x, me, point, lost, turn, is_healing;
+SCRATCH short before;
+
+#define R(r) member[r]
+#define BIT(b) (1 << (b))
+#define HAS(set, b) ((set) >> (b) & 1)
+#define MIN(a, b) ((a) < (b) -> (a) : (b))
+#define EACH_NAME for (n : 0 .. NAMES - 1)
+#define FOLLOWS(r) taken[R(r).branch]
+#define WHOLE(r) (R(r).pending && R(r).floor < R(r).complete -> R(r).floor : R(r).complete)
+#define IS_PRIMARY(r) (PRIMARY(R(r).promised) == r && R(r).promised == FOLLOWS(r))
+#define IS_CANDIDATE(r) (PRIMARY(R(r).promised) == r && R(r).promised != FOLLOWS(r))
+#define OTHERS(r) (7 & ~BIT(r))
+#define IS_UNDISTURBED (!apart && !failures && !restores)
+
+/* ---- Transitions of one member ---- */
+
+inline restart_pull(r) {
+    R(r).pulled = 0;
+    R(r).voters = 0;
+    for (i : 0 .. 2) { R(r).received[i] = 0 }
+}
+
+/* Positions above `whole` have a meaning only while the same primary fills the gaps below them. */
+inline fall_back(r, limit) {
+#ifdef PLANT_CURSOR_KEPT
+    R(r).cursor = MIN(R(r).cursor, limit);
+#endif
+    x = WHOLE(r);
+    R(r).complete = MIN(x, limit);
+#ifndef PLANT_CURSOR_KEPT
+    R(r).cursor = R(r).complete;
+#endif
+    R(r).floor = (R(r).pending -> R(r).complete : 0);
+    EACH_NAME { R(r).wanted[n] = 0 }
+}
+
+inline promise(r, epoch) {
+    if
+    :: COMMAND(epoch) != COMMAND(R(r).promised) -> R(r).offer = 0
+    :: else
+    fi;
+    R(r).promised = epoch;
+    R(r).needs_majority = 0;
+    restart_pull(r)
+}
+
+inline run_for_next_round(r) {
+    R(r).promised = NEXT_ROUND(R(r).promised, life[r]);
+    R(r).needs_majority = 1;
+    restart_pull(r);
+    fall_back(r, 255)
+}
+
+inline begin_life(r) {
+    life[r]++;
+#ifndef PLANT_RESTORED_MEMBER_VOTES
+    R(r).is_recovering = MAJORITY;
+#endif
+    R(r).unanswered = OTHERS(r);
+#ifdef PLANT_RESTART_LIFTS_FENCE
+    R(r).offer = 0;
+#endif
+#ifndef PLANT_RESTORED_PRIMARY_WRITES
+    if
+    :: PRIMARY(R(r).promised) == r -> run_for_next_round(r)
+    :: else
+    fi;
+#endif
+    /* A response cannot outlive the connection of its request. */
+    if
+    :: delayed.is_response && delayed.to == r -> delayed.to = 3
+    :: else
+    fi
+}
+
+inline adopt_history(r, other) {
+    point = 255;
+    i = R(r).branch;
+    j = other;
+    do
+    :: i > j -> point = MIN(point, fork[i]); i = parent[i]
+    :: j > i -> point = MIN(point, fork[j]); j = parent[j]
+    :: else -> break
+    od;
+    R(r).branch = other;
+#ifndef PLANT_NO_REWIND
+    EACH_NAME {
+        if
+        :: R(r).stamp[n] > point ->
+            R(r).floor = WHOLE(r);
+            R(r).stamp[n] = 0;
+            R(r).pending = R(r).pending | BIT(n);
+            R(r).suspect = R(r).suspect | BIT(n)
+        :: else
+        fi
+    }
+#endif
+    fall_back(r, point);
+    restart_pull(r)
+}
+
+inline take_over(r) {
+    for (i : 0 .. branches - 1) { assert(taken[i] != R(r).promised) } /* ONE_WRITER */
+    taken[branches] = R(r).promised;
+    parent[branches] = R(r).branch;
+#ifdef PLANT_FORK_FROM_LAST_ROW
+    fork[branches] = R(r).complete;
+    EACH_NAME { fork[branches] = (R(r).stamp[n] > fork[branches] -> R(r).stamp[n] : fork[branches]) }
+#else
+    fork[branches] = WHOLE(r);
+#endif
+
+    /* NO_LOSS */
+    if
+    :: AGE(R(r).promised) > AGE(taken[newest]) ->
+        newest = branches;
+        EACH_NAME {
+            lost = counted & writes_of[n] & ~ancestors[R(r).value[n]];
+            assert(!lost || !MAJORITY && !IS_UNDISTURBED);
+            for (i : 0 .. 2) {
+                assert(!(lost & ancestors[R(i).value[n]]) || !HAS(R(r).pulled, i) || failures || restores && i == backup_of ||
+                       HAS(R(i).suspect, n) || R(i).promised != R(r).promised || R(i).branch != R(r).branch)
+            }
+            counted = counted & ~lost
+        }
+    :: else
+    fi;
+
+    /* The new primary settles: each remaining suspect state gets a new stamp. */
+    EACH_NAME { R(r).complete = (R(r).stamp[n] > R(r).complete -> R(r).stamp[n] : R(r).complete) }
+    EACH_NAME {
+        R(r).wanted[n] = 0;
+        if
+        :: HAS(R(r).suspect, n) -> R(r).complete++; R(r).stamp[n] = R(r).complete
+        :: else
+        fi
+    }
+    R(r).cursor = R(r).complete;
+    R(r).pending = 0;
+    R(r).suspect = 0;
+    R(r).floor = 0;
+    R(r).needs_majority = 0;
+    R(r).is_recovering = 0;
+    R(r).branch = branches;
+    branches++;
+    restart_pull(r)
+}
+
+inline write_secret(r, name) {
+    assert((FOLLOWS(r) & 3) == life[r]); /* ONE_WRITER */
+    writes++;
+    ancestors[writes] = ancestors[R(r).value[name]] | BIT(writes);
+    writes_of[name] = writes_of[name] | BIT(writes);
+    R(r).value[name] = writes;
+    R(r).complete++;
+    R(r).cursor = R(r).complete;
+    R(r).stamp[name] = R(r).complete;
+#if MAJORITY
+    written_in[writes] = R(r).branch;
+    written_at[writes] = R(r).complete
+#else
+    if
+    :: R(r).branch == newest -> counted = counted | BIT(writes)
+    :: else -> assert(HAS(apart, r) || restores && apart) /* ONE_WRITER */
+    fi
+#endif
+}
+
+/* ---- Messages ---- */
+
+#define WHOLE_PAGE 1
+#define RESPONSE_LOST 2
+#define PARTIAL_PAGE 3
+#define REQUEST_DELAYED 4
+#define RESPONSE_DELAYED 5
+#define LATE_ARRIVAL 6
+#define ITEM_FAILS 7 /* plus the name */
+
+#define FEEDS(a, b) (IS_PRIMARY(a) && R(b).branch == R(a).branch)
+#define IS_PULLED_BY(a, b) (IS_CANDIDATE(b) && R(a).promised == R(b).promised && R(a).branch == R(b).branch)
+#define HAS_ROWS(a, b) \
+    (FEEDS(a, b) && R(b).promised == R(a).promised && \
+         (R(b).complete < R(a).complete || R(b).pending || R(b).is_recovering || R(a).offer && PRIMARY(R(a).offer) == b) || \
+     IS_PULLED_BY(a, b) && !HAS(R(b).pulled, a))
+#define HAS_NEWS(a, b) \
+    (R(a).promised != R(b).promised || R(a).branch != R(b).branch || HAS(R(a).unanswered, b) || HAS_ROWS(a, b))
+
+inline build_message(a, b, response) {
+    m.from = a;
+    m.to = b;
+    m.is_response = response;
+    m.is_recovering = R(a).is_recovering;
+    m.promised = R(a).promised;
+    m.branch = R(a).branch;
+    m.declined = R(a).declined;
+    m.has_page = !m.is_response && HAS_ROWS(a, b);
+    m.offer = 0; m.is_last = 0; m.after = 0; m.through = 0; m.whole = 0; m.pending = 0; m.suspect = 0; m.items = 0;
+    EACH_NAME { m.value[n] = 0; m.stamp[n] = 0 }
+    if
+    :: m.has_page ->
+        x = WHOLE(b);
+        m.after = (IS_PRIMARY(a) -> R(b).cursor : (R(b).received[a] > x -> R(b).received[a] : x));
+        m.is_last = 1;
+        m.through = R(a).complete;
+        EACH_NAME { m.through = (R(a).stamp[n] > m.through -> R(a).stamp[n] : m.through) }
+        EACH_NAME {
+            if
+            :: step == PARTIAL_PAGE && R(a).stamp[n] > m.after && R(a).stamp[n] < m.through ->
+                m.through = R(a).stamp[n];
+                m.is_last = 0
+            :: else
+            fi
+        }
+        m.whole = WHOLE(a);
+        m.pending = R(a).pending;
+        m.suspect = R(a).suspect;
+        m.offer = (m.is_last && IS_PRIMARY(a) && PRIMARY(R(a).offer) == b -> R(a).offer : 0);
+        EACH_NAME {
+            if
+            :: R(a).stamp[n] > m.after && R(a).stamp[n] <= m.through || HAS(R(b).pending, n) || HAS(m.suspect, n) ->
+                m.items = m.items | BIT(n);
+                m.value[n] = R(a).value[n];
+                m.stamp[n] = R(a).stamp[n]
+            :: else
+            fi
+        }
+    :: else
+    fi
+}
+
+inline copy_message(target, source) {
+    target.promised = source.promised; target.offer = source.offer; target.declined = source.declined;
+    target.from = source.from; target.to = source.to; target.branch = source.branch;
+    target.is_response = source.is_response; target.has_page = source.has_page; target.is_last = source.is_last;
+    target.is_recovering = source.is_recovering;
+    target.after = source.after; target.through = source.through; target.whole = source.whole;
+    target.pending = source.pending; target.suspect = source.suspect; target.items = source.items;
+    EACH_NAME { target.value[n] = source.value[n]; target.stamp[n] = source.stamp[n] }
+}
+
+inline merge_report() {
+    before = R(me).promised;
+    if
+    :: taken[m.branch] > FOLLOWS(me) -> adopt_history(me, m.branch)
+    :: else
+    fi;
+    if
+    :: m.promised > before ->
+        promise(me, m.promised);
+#ifndef PLANT_OWN_EPOCH_RESUMED
+        /* An earlier incarnation of this region has made that promise. */
+        if
+        :: PRIMARY(m.promised) == me -> run_for_next_round(me)
+        :: else
+        fi
+#endif
+    :: else
+    fi;
+    if
+    :: R(me).offer && m.from == PRIMARY(R(me).offer) && m.declined >= R(me).offer -> R(me).offer = 0
+    :: else
+    fi;
+#if RESTORES
+    R(me).declined = (m.declined > R(me).declined -> m.declined : R(me).declined);
+#endif
+    if
+    :: m.is_response -> R(me).unanswered = R(me).unanswered & ~BIT(m.from)
+    :: else
+    fi
+}
+
+inline replace_state() {
+    /* CONFLICT: only a suspect state is kept, and it is never needed if nothing went wrong. */
+    assert(!(ancestors[R(me).value[n]] & ~ancestors[m.value[n]]) || HAS(R(me).suspect, n) && !IS_UNDISTURBED);
+    R(me).value[n] = m.value[n];
+    R(me).stamp[n] = m.stamp[n];
+    R(me).wanted[n] = 0;
+    R(me).pending = R(me).pending & ~BIT(n);
+    R(me).suspect = R(me).suspect & ~BIT(n)
+}
+
+#ifdef PLANT_ANY_ITEM_ENDS_WAIT
+#define MAY_END_WAIT 1
+#else
+#define MAY_END_WAIT (!IS_CANDIDATE(me) || m.stamp[n] > point || m.whole >= point)
+#endif
+
+inline apply_items() {
+    point = WHOLE(me);
+    EACH_NAME {
+        if
+        :: HAS(m.items & ~m.suspect, n) &&
+           (HAS(R(me).pending, n) -> m.stamp[n] >= R(me).wanted[n] && m.stamp[n] >= R(me).stamp[n] && MAY_END_WAIT
+                                   : m.stamp[n] > R(me).stamp[n]) ->
+            if
+            :: step == ITEM_FAILS + n ->
+                failures++;
+                R(me).floor = point;
+                R(me).pending = R(me).pending | BIT(n);
+                R(me).wanted[n] = m.stamp[n]
+            :: else -> replace_state()
+            fi
+#if MAJORITY && !defined(PLANT_SUSPECTS_NOT_PULLED)
+        /* A suspect state descends from every acknowledged write of its name up to the sender's `whole`. */
+        :: HAS(m.suspect, n) && m.is_last && m.whole > point && R(me).stamp[n] <= m.whole ->
+            replace_state();
+            R(me).pending = R(me).pending | BIT(n);
+            R(me).suspect = R(me).suspect | BIT(n)
+#endif
+        :: else
+        fi
+    }
+}
+
+inline apply_page() {
+#ifdef PLANT_NO_PULL
+    m.items = (IS_CANDIDATE(me) -> 0 : m.items);
+    m.whole = (IS_CANDIDATE(me) -> 0 : m.whole);
+#endif
+    apply_items();
+    if
+    :: IS_CANDIDATE(me) ->
+        R(me).received[m.from] = (m.is_last -> 0 : m.through);
+        if
+        :: m.is_last ->
+            R(me).pulled = R(me).pulled | BIT(m.from);
+            R(me).voters = R(me).voters | (MAJORITY && !m.is_recovering -> BIT(m.from) : 0);
+#if MAJORITY && !defined(PLANT_SUSPECTS_NOT_PULLED)
+            R(me).floor = (m.whole > point -> m.whole : point);
+            R(me).complete = R(me).floor
+#else
+            R(me).complete = (!m.pending && m.whole > R(me).complete -> m.whole : R(me).complete)
+#endif
+        :: else
+        fi
+    :: else ->
+        R(me).cursor = (m.through > R(me).cursor -> m.through : R(me).cursor);
+        R(me).complete = (m.is_last && m.whole > R(me).complete -> m.whole : R(me).complete);
+        R(me).is_recovering = R(me).is_recovering && (!m.is_last || R(me).pending || R(me).unanswered)
+    fi;
+    R(me).floor = (R(me).pending -> R(me).floor : 0)
+}
+
+#ifdef PLANT_DECLINED_OFFER_TAKEN
+#define IS_OFFER_OPEN (m.offer != 0)
+#else
+#define IS_OFFER_OPEN (m.offer > R(me).declined)
+#endif
+
+inline answer_offer() {
+    if
+    :: IS_OFFER_OPEN && !HAS(R(me).unanswered, m.from) ->
+        if
+        :: R(me).pending -> R(me).declined = m.offer
+        :: else ->
+            promise(me, m.offer | life[me]);
+#if !MAJORITY || defined(PLANT_OFFER_WITHOUT_MAJORITY)
+            take_over(me)
+#endif
+        fi
+    :: else
+    fi
+}
+
+inline receive_message() {
+    me = m.to;
+    merge_report();
+    x = WHOLE(me);
+    if
+    :: m.has_page && m.branch == R(me).branch && m.promised == R(me).promised && !IS_PRIMARY(me) &&
+       (IS_CANDIDATE(me) -> m.after <= x || m.after <= R(me).received[m.from] : m.after <= R(me).cursor) ->
+        apply_page();
+        answer_offer()
+    :: else
+    fi;
+#if MAJORITY
+    /* The primary may answer a write as soon as this member reports it. */
+    for (i : 1 .. writes) {
+        if
+        :: written_in[i] == R(me).branch && R(me).promised == FOLLOWS(me) && !IS_PRIMARY(me) && !R(me).is_recovering &&
+           WHOLE(me) >= written_at[i] ->
+            counted = counted | BIT(i)
+        :: else
+        fi
+    }
+#endif
+}
+
+/* The actor sends a request to the peer, and the peer responds. `step` says what goes wrong. */
+inline exchange() {
+    if
+    :: step == LATE_ARRIVAL -> copy_message(m, delayed)
+    :: else -> build_message(actor, peer, 0)
+    fi;
+    do
+    :: step == (m.is_response -> RESPONSE_DELAYED : REQUEST_DELAYED) -> copy_message(delayed, m); delays++; break
+    :: else ->
+        receive_message();
+        if
+        :: m.is_response || step == RESPONSE_LOST || step == LATE_ARRIVAL -> break
+        :: else -> build_message(peer, actor, 1)
+        fi
+    od
+}
+
+/* ---- Claims ---- */
+
+inline check_in_sync() {
+    for (i : 0 .. 2) {
+        j = PRIMARY(FOLLOWS(i));
+        EACH_NAME {
+            assert(!FEEDS(j, i) || IS_CANDIDATE(i) || R(j).stamp[n] > R(i).cursor || HAS(R(i).pending, n) ||
+                   R(i).value[n] == R(j).value[n])
+        }
+    }
+}
+
+inline check_convergence() {
+    j = PRIMARY(R(0).promised);
+    assert(IS_PRIMARY(j) && !R(j).offer);
+    for (i : 0 .. 2) {
+        assert(R(i).branch == R(j).branch && R(i).promised == R(j).promised && !R(i).pending);
+        EACH_NAME { assert(R(i).value[n] == R(j).value[n] && !(counted & writes_of[n] & ~ancestors[R(i).value[n]])) }
+    }
+}
+
+/* ---- Steps ---- */
+
+#define WRITE 10 /* plus the name */
+#define SWITCHOVER 12
+#define FAILOVER 13
+#define TAKE_OVER 14
+#define RESTART 15
+#define BACK_UP 16
+#define RESTORE 17
+#define LIFT_FENCE 18
+#define HEAL 19
+
+inline copy_member(target, source) {
+    R(target).promised = R(source).promised; R(target).offer = R(source).offer;
+    R(target).declined = R(source).declined; R(target).branch = R(source).branch;
+    R(target).cursor = R(source).cursor; R(target).complete = R(source).complete; R(target).floor = R(source).floor;
+    R(target).pending = R(source).pending; R(target).suspect = R(source).suspect;
+    EACH_NAME {
+        R(target).value[n] = R(source).value[n];
+        R(target).stamp[n] = R(source).stamp[n];
+        R(target).wanted[n] = R(source).wanted[n]
+    }
+}
+
+inline take_step() {
+    if
+    :: step < WRITE -> exchange()
+    :: step == WRITE || step == WRITE + 1 -> write_secret(actor, step - WRITE)
+    :: step == SWITCHOVER -> commands++; switchovers++; R(actor).offer = NEW_EPOCH(actor, peer)
+    :: step == FAILOVER -> commands++; before = NEW_EPOCH(actor, actor) | life[actor]; promise(actor, before); fall_back(actor, 255)
+    :: step == TAKE_OVER ->
+        if
+        :: R(actor).pulled != OTHERS(actor) && (restores || COMMAND(R(actor).promised) != COMMAND(FOLLOWS(actor))) ->
+            apart = apart | 7 & ~R(actor).pulled
+        :: else
+        fi;
+        take_over(actor)
+    :: step == BACK_UP -> backup_of = actor; copy_member(BACKUP, actor)
+    :: step == RESTART || step == RESTORE ->
+        if
+        :: step == RESTORE ->
+            restores++;
+            copy_member(actor, BACKUP);
+            restart_pull(actor);
+            R(actor).needs_majority = 0;
+#if !MAJORITY
+            /* No protocol can keep a write whose only copy the restore has destroyed. */
+            lost = counted;
+            EACH_NAME { lost = lost & ~(ancestors[R(0).value[n]] | ancestors[R(1).value[n]] | ancestors[R(2).value[n]]) }
+            counted = counted & ~lost
+#endif
+        :: else -> restarts++
+        fi;
+        begin_life(actor)
+    :: step == LIFT_FENCE -> R(actor).offer = 0
+    fi
+}
+
+#ifdef TELL
+inline tell() {
+    printf("step %d of member %d with member %d\n", step, actor, peer);
+    for (i : 0 .. 2) {
+        printf("    %d: epoch %d promised %d offer %d fork %d cursor %d complete %d floor %d pending %d suspect %d pulled %d:", i, FOLLOWS(i),
+               R(i).promised, R(i).offer, fork[R(i).branch], R(i).cursor, R(i).complete, R(i).floor, R(i).pending, R(i).suspect, R(i).pulled);
+        EACH_NAME { printf(" %d@%d", R(i).value[n], R(i).stamp[n]) }
+        printf("\n")
+    }
+}
+#else
+#define tell() skip
+#endif
+
+#if defined(PLANT_MINORITY_TAKES_OVER) || !MAJORITY
+#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && (R(actor).pulled || !R(actor).needs_majority))
+#else
+#define MAY_TAKE_OVER (IS_CANDIDATE(actor) && (R(actor).pulled == OTHERS(actor) || R(actor).voters && !R(actor).is_recovering))
+#endif
+#define MAY_WRITE (IS_PRIMARY(actor) && !R(actor).offer)
+
+active proctype Group() {
+end:
+    do
+    :: atomic {
+        !is_over;
+        if
+        :: actor = 0
+        :: actor = 1
+        :: actor = 2
+        fi;
+        if
+        :: if
+           :: peer = (actor + 1) % 3
+           :: peer = (actor + 2) % 3
+           fi;
+           if
+           :: HAS_NEWS(actor, peer) ->
+               if
+               :: step = WHOLE_PAGE
+               :: step = RESPONSE_LOST
+               :: delays < DELAYS -> step = REQUEST_DELAYED
+               :: delays < DELAYS -> step = RESPONSE_DELAYED
+               fi
+           :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
+           :: failures < FAILURES && HAS_ROWS(actor, peer) && !(MAJORITY && IS_CANDIDATE(peer)) ->
+               if
+               :: step = ITEM_FAILS
+               :: NAMES > 1 -> step = ITEM_FAILS + 1
+               fi
+           :: MAY_WRITE && switchovers < SWITCHOVERS -> step = SWITCHOVER
+           :: else
+           fi
+        :: MAY_WRITE && writes < WRITES -> step = WRITE
+        :: MAY_WRITE && writes < WRITES && NAMES > 1 && writes > 0 -> step = WRITE + 1
+        :: !IS_PRIMARY(actor) && commands - switchovers < FAILOVERS -> step = FAILOVER
+        :: MAY_TAKE_OVER -> step = TAKE_OVER
+        :: restarts < RESTARTS -> step = RESTART
+        :: RESTORES && backup_of == 3 -> step = BACK_UP
+        :: restores < RESTORES && backup_of == actor -> step = RESTORE
+        :: delays && delayed.to == actor -> step = LATE_ARRIVAL
+#ifdef PLANT_TIMEOUT_LIFTS_FENCE
+        :: R(actor).offer -> step = LIFT_FENCE
+#endif
+        :: actor == 0 -> step = HEAL
+        fi;
+        d_step {
+            /* Healing is a fixed schedule of faultless steps. It shares this loop with the single steps
+             * because the verifier compiles much faster with one copy of take_step. */
+            is_healing = (step == HEAL);
+            turn = 0;
+            do
+            :: is_healing && turn == 6 * HEALING_ROUNDS -> check_convergence(); is_over = 1; break
+            :: else ->
+                if
+                :: is_healing ->
+                    actor = turn / 2 % 3;
+                    peer = (actor + 1 + turn % 2) % 3;
+                    step = (IS_CANDIDATE(actor) && R(actor).pulled == OTHERS(actor) -> TAKE_OVER
+                                                                                    : (HAS_NEWS(actor, peer) -> WHOLE_PAGE : 0));
+                    turn++
+                :: else
+                fi;
+                if
+                :: step -> take_step(); tell(); check_in_sync()
+                :: else
+                fi;
+                if
+                :: is_healing
+                :: else -> break
+                fi
+            od;
+#ifdef TELL
+            copy_message(m, delayed);
+            n = 0; i = 0; j = 0; x = 0; me = 0; point = 0; lost = 0; turn = 0; is_healing = 0; before = 0;
+#endif
+            actor = 0;
+            peer = 0;
+            step = 0
+        }
+    }
+    od
+}
