@@ -498,11 +498,18 @@ inline apply_page() {
 #define IS_OFFER_OPEN (m.offer > R(me).declined)
 #endif
 
+/* An earlier incarnation may have taken the offer, and any member may be the only one that knows. */
+#ifdef PLANT_RESTORED_TARGET_DECLINES
+#define MAY_DECLINE 1
+#else
+#define MAY_DECLINE (!R(me).unanswered)
+#endif
+
 inline answer_offer() {
     if
     :: IS_OFFER_OPEN && !HAS(R(me).unanswered, m.from) ->
         if
-        :: R(me).pending -> R(me).declined = m.offer
+        :: R(me).pending -> R(me).declined = (MAY_DECLINE -> m.offer : R(me).declined)
         :: else ->
             promise(me, m.offer | life[me]);
 #if !MAJORITY || defined(PLANT_OFFER_WITHOUT_MAJORITY)
@@ -624,7 +631,10 @@ inline take_step() {
             /* No protocol can keep a write whose only copy the restore has destroyed. */
             lost = counted;
             EACH_NAME { lost = lost & ~(ancestors[R(0).value[n]] | ancestors[R(1).value[n]] | ancestors[R(2).value[n]]) }
-            counted = counted & ~lost
+            counted = counted & ~lost;
+            /* An epoch that only the restored region knew is gone. */
+            newest = R(0).branch;
+            for (i : 1 .. 2) { newest = (AGE(FOLLOWS(i)) > AGE(taken[newest]) -> R(i).branch : newest) }
 #endif
         :: else -> restarts++
         fi;

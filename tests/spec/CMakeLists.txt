@@ -8,6 +8,7 @@ suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all
 foreach(what switchover failovers pages restore majority)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 5 PACKAGES spin)
 endforeach()
-foreach(what restart three_commands rewinds failing_items late_messages restore_failover majority_pages majority_restore majority_switchover planted)
+foreach(what restart three_commands rewinds failing_items late_messages restore_decline restore_failover
+        majority_pages majority_restore majority_switchover planted)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
 endforeach()
