@@ -405,6 +405,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .policies = service->policies,
         .account = request->caller->account,
         .region = service->region,
+        .signed_region = service->region,
         .regions = service->regions,
         .view = view,
         .keyring = service->keyring,

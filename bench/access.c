@@ -91,6 +91,7 @@ static void ask(struct engine *engine, struct policy_cache *cache, const struct 
                                  .policies = cache,
                                  .account = caller->account,
                                  .region = REGION,
+                                 .signed_region = REGION,
                                  .view = view,
                                  .quotas = &quotas_default,
                                  .now_ms = INT64_C(1790000000000),

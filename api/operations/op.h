@@ -82,6 +82,9 @@ struct op_context {
     struct policy_cache *policies;  /* may be NULL */
     const char *account;            /* owns the resource; usually the caller's account */
     const char *region;             /* the name of this region */
+    /* The member of a failover group that the client signed the request for, on whose behalf this
+     * region answers. It equals `region` for every other request. */
+    const char *signed_region;
     struct peer_regions *regions;
     const struct view *view;         /* NULL while a WRITE builds its reply */
     struct pending_changes *pending; /* IAM changes batched but not yet proposed, or NULL */

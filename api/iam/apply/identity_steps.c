@@ -164,6 +164,7 @@ struct op_context identity_context(const struct identity_ground *ground, const s
         .caller = root,
         .account = root->account,
         .region = ground->region,
+        .signed_region = ground->region,
         .regions = ground->regions,
         .view = ground->view,
         .keyring = ground->keyring,
