@@ -576,6 +576,25 @@ enum {
     LIMIT_OVERWRITTEN = 500000,
     LIMIT_OVERWRITTEN_BATCH_BYTES = 16 * 1024 * 1024,
 
+    /* Failover groups (replication/GROUPS.md). Every write reads one record with all groups of the
+       region, so the groups and their configurations are small. */
+    LIMIT_GROUPS = 32,
+    LIMIT_GROUP_NAME = 64,
+    LIMIT_GROUP_MEMBERS = 8,
+    LIMIT_GROUP_MAPPINGS = 32, /* of keys, and as many of functions */
+    LIMIT_GROUP_MAPPED_NAME = 256,
+    LIMIT_GROUP_HISTORY = 32, /* a member that misses more epochs has to compare every secret */
+    /* A page is one command at its receiver. A single larger secret is a page of its own. */
+    LIMIT_GROUP_PAGE_CHANGES = 384,
+    LIMIT_GROUP_PAGE_PENDING = 128, /* pending names in a report, and in the page that answers it */
+    LIMIT_GROUP_PAGE_BYTES = 1024 * 1024,
+    LIMIT_GROUP_KEY_HINTS = 8, /* names of the sender's KMS key that accompany a secret */
+    LIMIT_GROUP_STEP = 256,    /* secrets that one command of a scan changes */
+    LIMIT_GROUP_HEARTBEAT_MS = 3000,
+    LIMIT_GROUP_SILENCE_MS = 7000, /* two missed heartbeats and a margin */
+    LIMIT_GROUP_ANSWER_MS = 1500,  /* the wait for the other members after a restart or failover */
+    LIMIT_GROUP_HANDOVER_MS = 60000, /* the wait of a switchover for a backlog or a rotation */
+
     /* Logging. */
     LIMIT_LOG_LINE = 2048,
     LIMIT_LOG_FIELD = 256,

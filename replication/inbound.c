@@ -8,12 +8,15 @@
 #include "base/log.h"
 #include "base/wipe.h"
 #include "net/peer_regions.h"
+#include "replication/group_inbound.h"
 #include "replication/inbound_check.h"
 #include "replication/wire.h"
 #include "state/commands/envelope.h"
+#include "state/commands/group_valid.h"
 #include "state/commands/inbound.h"
 #include "state/commands/parts.h"
 #include "state/commands/replica_key.h"
+#include "storage/groups.h"
 #include "storage/lives.h"
 #include "storage/origin.h"
 #include "storage/overwritten.h"
@@ -28,6 +31,7 @@ struct sealed_values {
     Redoubt__NewValue **ptrs;
     uint8_t (*digests)[32];
     size_t n;
+    char *key_name; /* owned; the key for the record of a group's secret, or NULL */
 };
 
 struct work {
@@ -37,7 +41,8 @@ struct work {
     struct view *view;        /* owned */
     bool takes_parts;         /* the region knows them */
     bool keeps_overwritten;   /* the region is at LEVEL_OF_OVERWRITTEN */
-    bool takes_replica_keys;  /* the region is at LEVEL_OF_REPLICA_KEYS */
+    bool is_group;           /* the batch is a failover group's message, and `items` are its page */
+    bool takes_replica_keys; /* the region is at LEVEL_OF_REPLICA_KEYS */
     Redoubt__InboundItem *items;
     Redoubt__InboundItem **item_ptrs;
     struct sealed_values *sealed;  /* one an item */
@@ -51,11 +56,15 @@ static void sealed_values_fini(struct sealed_values *sealed) {
     free(sealed->values);
     free(sealed->ptrs);
     free(sealed->digests);
+    free(sealed->key_name);
 }
 
 static void work_fini(struct work *work) {
     if (work->wire != NULL && work->sealed != NULL) {
         for (size_t i = 0; i < work->wire->n_items; i++) {
+            if (work->sealed[i].key_name != NULL && work->items[i].secret != NULL) {
+                work->items[i].secret->kms_key_id = NULL; /* it was borrowed */
+            }
             sealed_values_fini(&work->sealed[i]);
         }
     }
@@ -155,15 +164,19 @@ static void clean_secret(struct work *work, Redoubt__Secret *secret) {
     redoubt__origin__free_unpacked(secret->replica_of, &work->memory.allocator);
     redoubt__origin__free_unpacked(secret->promoted_from, &work->memory.allocator);
     redoubt__successor__free_unpacked(secret->successor, &work->memory.allocator);
-    redoubt__rotation_work__free_unpacked(secret->rotation_work, &work->memory.allocator);
+    if (!work->is_group) {
+        redoubt__rotation_work__free_unpacked(secret->rotation_work, &work->memory.allocator);
+        redoubt__grouped__free_unpacked(secret->group, &work->memory.allocator);
+        secret->rotation_work = NULL;
+        secret->group = NULL;
+        secret->has_imported_ms = false;
+    }
     secret->replica_of = NULL;
     secret->promoted_from = NULL;
     secret->successor = NULL;
-    secret->rotation_work = NULL;
     secret->has_last_accessed_day = false;
     secret->has_created_seq = false;
     secret->has_own_kms_key = false;
-    secret->has_imported_ms = false;
     for (size_t i = 0; i < secret->n_tags; i++) {
         drop_unknown(work, &secret->tags[i]->base);
     }
@@ -177,6 +190,7 @@ static void clean_secret(struct work *work, Redoubt__Secret *secret) {
         }
         version->n_other_key_ids = 0;
         version->has_digest = false;
+        version->has_group_stamp = version->has_group_stamp && work->is_group;
         version->has_last_accessed_day = false;
     }
 }
@@ -278,13 +292,14 @@ static enum errc seal_values(struct work *work, const Redoubt__WireItem *wire,
     char *key_id = NULL;
     enum errc code = OK;
 
-    if (wire->n_values == 0) {
-        return OK;
-    }
-    if (!sealed_values_alloc(sealed, wire->n_values)) {
+    if (wire->n_values > 0 && !sealed_values_alloc(sealed, wire->n_values)) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    code = resolve_key(work, wire, &key_id, err);
+    if (work->is_group) {
+        code = group_inbound_key(work->view, work->wire, wire, &sealed->key_name, &key_id, err);
+    } else if (wire->n_values > 0) {
+        code = resolve_key(work, wire, &key_id, err);
+    }
     for (size_t i = 0; code == OK && i < wire->n_values; i++) {
         code = seal_value(work, wire, wire->values[i], key_id, sealed, err);
     }
@@ -343,8 +358,12 @@ static enum errc take_upsert(struct work *work, size_t at, struct err *err) {
         return code;
     }
     clean_secret(work, wire->secret);
-    wire->secret->kms_key_id = wire->kms_key_id; /* handed over */
-    wire->kms_key_id = NULL;
+    if (work->is_group) {
+        wire->secret->kms_key_id = sealed->key_name;
+    } else {
+        wire->secret->kms_key_id = wire->kms_key_id; /* handed over */
+        wire->kms_key_id = NULL;
+    }
     item->secret = wire->secret;
     item->values = sealed->ptrs;
     item->n_values = sealed->n;
@@ -353,6 +372,27 @@ static enum errc take_upsert(struct work *work, size_t at, struct err *err) {
 
 static bool is_part(const Redoubt__WireItem *wire) {
     return wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
+}
+
+static enum errc take_group_item(struct work *work, size_t at, struct err *err) {
+    const Redoubt__WireItem *wire = work->wire->items[at];
+    Redoubt__InboundItem *item = &work->items[at];
+
+    if (!inbound_place_is_valid(wire->account, wire->name) || wire->generation > INT64_MAX) {
+        return err_set(err, ERR_MALFORMED, "an item of the page has an invalid name or stamp");
+    }
+    item->account = wire->account;
+    item->name = wire->name;
+    item->force = wire->force;
+    if (wire->has_failure) {
+        item_decide(item, REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
+    } else if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT && inbound_item_is_valid(wire) &&
+               grouped_is_valid(wire->secret->group)) {
+        return take_upsert(work, at, err);
+    } else if (wire->kind != REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
+        item_decide(item, REDOUBT__VERDICT__VERDICT_REFUSED);
+    }
+    return OK;
 }
 
 /* Ends early, with work->prerequisite set, when a key must be made first. */
@@ -374,7 +414,9 @@ static enum errc take_items(struct work *work, struct err *err) {
         item_identify(&work->items[i], wire, work->context->keeps_names);
         work->items[i].has_is_only_copy = work->items[i].is_only_copy =
             wire->force && work->keeps_overwritten;
-        if (!inbound_item_is_valid(wire) || (is_part(wire) && !work->takes_parts)) {
+        if (work->is_group) {
+            code = take_group_item(work, i, err);
+        } else if (!inbound_item_is_valid(wire) || (is_part(wire) && !work->takes_parts)) {
             item_decide(&work->items[i], REDOUBT__VERDICT__VERDICT_REFUSED);
         } else if (is_part(wire) || wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT) {
             code = take_upsert(work, i, err);
@@ -392,6 +434,8 @@ static enum errc take_items(struct work *work, struct err *err) {
 
 static enum errc make_proposal(struct work *work, struct proposal **ret, struct err *err) {
     Redoubt__InboundBatch command = REDOUBT__INBOUND_BATCH__INIT;
+    Redoubt__GroupReceive receive = REDOUBT__GROUP_RECEIVE__INIT;
+    const ProtobufCMessage *message = work->is_group ? &receive.base : &command.base;
     struct proposal *proposal;
 
     command.from_region = work->wire->from_region;
@@ -404,12 +448,19 @@ static enum errc make_proposal(struct work *work, struct proposal **ret, struct 
     command.has_waiting = work->wire->has_waiting;
     command.waiting = work->wire->waiting;
     command.standing = work->wire->standing;
+    receive.from_region = command.from_region;
+    receive.report = work->wire->group;
+    receive.page = work->wire->page;
+    receive.items = command.items;
+    receive.n_items = command.n_items;
+    FIELD_SET(&receive, now_ms, command.now_ms);
     /* Sealing adds about 200 bytes a value. A sender that keeps LIMIT_BATCH_BYTES cannot come near.
      */
-    if (redoubt__inbound_batch__get_packed_size(&command) > LIMIT_COMMAND - ENVELOPE_SIZE) {
+    if (protobuf_c_message_get_packed_size(message) > LIMIT_COMMAND - ENVELOPE_SIZE) {
         return err_set(err, ERR_MALFORMED, "the batch is too large for one command");
     }
-    proposal = proposal_new(COMMAND_INBOUND_BATCH, &command.base);
+    proposal =
+        proposal_new(work->is_group ? COMMAND_GROUP_RECEIVE : COMMAND_INBOUND_BATCH, message);
     if (proposal == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -425,6 +476,26 @@ static enum errc level_of_answers(const struct view *view, uint32_t *ret) {
 
     *ret = level >= LEVEL_OF_PARTS ? WIRE_LEVEL : WIRE_LEVEL_OF_PARTS - 1;
     return code;
+}
+
+/* Puts the page of a failover group's message in the place of the batch's items. */
+static enum errc take_group(struct work *work, struct err *err) {
+    Redoubt__WireBatch *wire = work->wire;
+
+    if (!work->context->is_trusted) {
+        return err_set(err, ERR_ACCESS_DENIED,
+                       "only regions that share their identities can be in a failover group");
+    }
+    if (wire->n_items > 0 || !group_report_is_valid(wire->group) ||
+        wire->n_group_items > LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING) {
+        return err_set(err, ERR_MALFORMED, "the message of the failover group is malformed");
+    }
+    wire->items = wire->group_items;
+    wire->n_items = wire->n_group_items;
+    wire->group_items = NULL;
+    wire->n_group_items = 0;
+    work->is_group = true;
+    return OK;
 }
 
 static enum errc prepare(struct work *work, const char *peer_region, const uint8_t *data,
@@ -455,8 +526,10 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
     work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
     work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
-    if (level >= WIRE_LEVEL && work->wire->addresses != NULL &&
-        peer_addresses_check(peer_region, work->wire->addresses, &unused) == OK) {
+    if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {
+        code = take_group(work, err);
+    } else if (level >= WIRE_LEVEL && work->wire->addresses != NULL &&
+               peer_addresses_check(peer_region, work->wire->addresses, &unused) == OK) {
         code = take_addresses(work, err);
     }
     if (code == OK && work->prerequisite == NULL) {
@@ -513,6 +586,7 @@ enum errc inbound_answer(const struct inbound_context *context, const Redoubt__R
     answer.region = region;
     answer.verdicts = result->verdicts;
     answer.n_verdicts = result->n_verdicts;
+    answer.group = result->group_report;
     view = view_new(context->engine);
     if (view == NULL) {
         return ERR_NO_MEMORY;

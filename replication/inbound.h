@@ -24,6 +24,7 @@ struct inbound_context {
     const struct world *world;
     const char *peer_region; /* whom the answer goes to; NULL: nothing is said of the lives */
     bool keeps_names;        /* whatever the sender forces, a standalone secret here stays */
+    bool is_trusted;         /* the sender shares the identities, and may be in failover groups */
 };
 
 /* Make a proposal of a batch. *ret_prerequisite: the proposal only creates a key that is missing,

@@ -8,6 +8,7 @@ static void version_strip(Redoubt__Version *version) {
     version->other_key_ids = NULL;
     version->n_other_key_ids = 0;
     version->has_last_accessed_day = false;
+    version->has_group_stamp = false;
 }
 
 bool replicated_fields_init(struct replicated_fields *replicated_fields,
@@ -32,6 +33,7 @@ bool replicated_fields_init(struct replicated_fields *replicated_fields,
     replicated_fields->secret.has_imported_ms = false;
     replicated_fields->secret.link_kms_key_id = NULL;
     replicated_fields->secret.account_link = NULL;
+    replicated_fields->secret.group = NULL;
     replicated_fields->secret.account_origin = NULL;
     replicated_fields->secret.versions = replicated_fields->version_ptrs;
     for (size_t i = 0; i < secret->n_versions; i++) {

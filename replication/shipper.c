@@ -13,6 +13,7 @@
 
 #include "base/limits.h"
 #include "base/log.h"
+#include "storage/groups.h"
 #include "storage/view.h"
 
 #include <poll.h>
@@ -377,6 +378,15 @@ static void count_clients(struct shipper *shipper, uint64_t now_ms) {
     shipper->calls_ms = now_ms;
 }
 
+static bool take_groups_dirty(struct shipper *shipper) {
+    CHECK(pthread_mutex_lock(&shipper->lock) == 0);
+    const bool is_dirty = shipper->groups_dirty;
+
+    shipper->groups_dirty = false;
+    CHECK(pthread_mutex_unlock(&shipper->lock) == 0);
+    return is_dirty;
+}
+
 /* The client is going: its calls are all back, proposals come back until shipper_free. */
 static void last_tick(struct shipper *shipper) {
     CHECK(pthread_mutex_lock(&shipper->lock) == 0);
@@ -413,6 +423,8 @@ static void tick(void *arg, unsigned *ret_wait_ms) {
     ship_wait_at_most(shipper, watermarks_tick(shipper->watermarks, node, is_leader));
     ship_wait_at_most(shipper, anti_entropy_tick(shipper->anti_entropy, is_leader ? node : NULL));
     ship_wait_at_most(shipper, directory_follower_tick(shipper->follower, is_leader ? node : NULL));
+    ship_wait_at_most(shipper, group_driver_tick(shipper->groups, is_leader ? node : NULL,
+                                                 take_groups_dirty(shipper)));
     *ret_wait_ms = shipper->wait_ms;
 }
 
@@ -479,7 +491,10 @@ struct shipper *shipper_new(const struct shipper_options *options) {
     shipper->recorded = mailbox_new(1); /* replies only: no bound of its own */
     shipper->anti_entropy = make_anti_entropy(shipper);
     shipper->follower = make_follower(shipper);
-    if (shipper->recorded == NULL || shipper->anti_entropy == NULL || shipper->follower == NULL) {
+    shipper->groups = group_driver_new(&shipper->options, ship_wake, shipper);
+    if (shipper->recorded == NULL || shipper->anti_entropy == NULL || shipper->follower == NULL ||
+        shipper->groups == NULL) {
+        group_driver_free(shipper->groups);
         directory_follower_free(shipper->follower);
         anti_entropy_free(shipper->anti_entropy);
         mailbox_free(shipper->recorded);
@@ -524,6 +539,7 @@ void shipper_free(struct shipper *shipper) {
         }
         row_free(shipper->rows[i]);
     }
+    group_driver_free(shipper->groups);
     watermarks_free(shipper->watermarks);
     directory_follower_free(shipper->follower);
     anti_entropy_free(shipper->anti_entropy);
@@ -552,7 +568,9 @@ void shipper_dirty(void *arg, const char *region) {
 
     CHECK(pthread_mutex_lock(&shipper->lock) == 0);
     if (region == NULL) {
-        shipper->all_dirty = true;
+        shipper->all_dirty = shipper->groups_dirty = true;
+    } else if (strcmp(region, GROUPS_CHANGED) == 0) {
+        shipper->groups_dirty = true;
     } else {
         dirty_add(shipper, region);
     }

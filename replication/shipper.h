@@ -31,6 +31,10 @@ struct shipper_options {
     uint64_t compare_interval_ms;
     const char *identity_home; /* borrowed; directory_follower_options.home
                                   (replication/directory_follower.h) */
+    /* Returns true while this node runs a rotation attempt for a secret under the prefix, which
+     * delays a switchover. It is called on the peer client's thread, and may be NULL. */
+    bool (*is_rotating)(void *arg, const char *account, const char *prefix);
+    void *is_rotating_arg;
 };
 
 /* Returns owned; registers itself as the client's ticker. */

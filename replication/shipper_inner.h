@@ -9,6 +9,7 @@
 #include "cluster/raft/pace.h"
 #include "replication/anti_entropy.h"
 #include "replication/directory_follower.h"
+#include "replication/group_driver.h"
 #include "replication/outgoing.h"
 #include "replication/ship_board.h"
 #include "replication/shipper.h"
@@ -90,11 +91,13 @@ struct shipper {
     char dirty[SHIP_DIRTY_NAMES][LIMIT_REGION_NAME + 1];
     size_t n_dirty;
     bool all_dirty;
+    bool groups_dirty;
     struct due_entry told[SHIP_TOLD_MAX];
     size_t n_told;
     /* The client's thread. */
     struct anti_entropy *anti_entropy;
     struct directory_follower *follower;
+    struct group_driver *groups;
     struct mailbox *recorded;              /* proposals that are back */
     struct due_entry taken[SHIP_TOLD_MAX]; /* what was told, while the rows get it */
     struct watermarks *watermarks;         /* owned */

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "state/commands/envelope.h"
+#include "state/commands/group_epochs.h"
 #include "state/commands/lives.h"
 #include "storage/txn.h"
 
@@ -236,6 +237,7 @@ static void open_term(struct fsm *fsm, uint64_t index, const struct core_entry *
         (!fsm_has_region(fsm) || region_level(fsm) >= LEVEL_OF_LIVES)) {
         life_begin(fsm->txn, index, &life);
         CHECK(learn_life(fsm) == OK);
+        groups_restart(fsm->txn, fsm->revisions);
     }
 }
 
@@ -257,6 +259,7 @@ static void learn_region(struct fsm *fsm) {
 }
 
 static void commit(struct fsm *fsm, uint64_t index, const struct fsm_callbacks *callbacks) {
+    const bool has_group_changes = txn_has_group_changes(fsm->txn);
     size_t n_due = 0;
 
     if (callbacks->due == NULL || !txn_due_entries(fsm->txn, fsm->due, &n_due)) {
@@ -281,6 +284,9 @@ static void commit(struct fsm *fsm, uint64_t index, const struct fsm_callbacks *
     }
     for (size_t i = 0; i < fsm->n_dirty; i++) {
         callbacks->dirty(callbacks->arg, fsm->dirty[i]);
+    }
+    if (has_group_changes) {
+        callbacks->dirty(callbacks->arg, GROUPS_CHANGED);
     }
     fsm->n_dirty = 0;
     fsm->dirty_overflow = false;

@@ -153,7 +153,7 @@ static bool policy_is_whole(const Redoubt__ManagedPolicy *policy) {
            tags_are_whole(policy->tags, policy->n_tags);
 }
 
-static bool group_is_whole(const Redoubt__Group *group) {
+static bool group_is_whole(const Redoubt__UserGroup *group) {
     return group->path != NULL && group->id != NULL && permissions_are_whole(group->permissions);
 }
 

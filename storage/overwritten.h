@@ -10,6 +10,9 @@
 /* The first region level that keeps overwritten secrets. */
 enum { LEVEL_OF_OVERWRITTEN = 8 };
 
+/* The conflicts of failover groups have ids above this number, after all entries that expire. */
+#define OVERWRITTEN_CONFLICTS (UINT64_C(1) << 62)
+
 MUSTCHECK enum errc view_overwritten(const struct view *view, uint64_t id,
                                      Redoubt__Overwritten **ret);
 MUSTCHECK enum errc view_overwritten_value(const struct view *view, uint64_t id,

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "storage/directory.pb-c.h"
+#include "storage/group.pb-c.h"
 #include "storage/life.pb-c.h"
 #include "storage/record.pb-c.h"
 
@@ -48,6 +49,17 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__grant__descriptor;
     case RECORD_OVERWRITTEN:
         return &redoubt__overwritten__descriptor;
+    case RECORD_GROUPS:
+        return &redoubt__groups__descriptor;
+    case RECORD_LEFT_GROUP:
+        return &redoubt__group__descriptor;
+    case RECORD_GROUP_LOG:
+        return &redoubt__group_log__descriptor;
+    case RECORD_GROUP_CHANGE:
+        return &redoubt__group_change__descriptor;
+    case RECORD_GROUP_PENDING:
+        return &redoubt__group_pending__descriptor;
+    case RECORD_GROUP_STAMP:
     case RECORD_OVERWRITTEN_COUNT:
     case RECORD_ORDER:
     case RECORD_ALIAS:

@@ -47,6 +47,12 @@ enum record_kind {
     RECORD_COPYING = 32,  /* payload: since when, i64 ms, little endian */
     RECORD_OVERWRITTEN = 40,
     RECORD_OVERWRITTEN_COUNT = 41, /* payload: u64, little endian */
+    RECORD_GROUPS = 50,
+    RECORD_LEFT_GROUP = 51,
+    RECORD_GROUP_LOG = 52,
+    RECORD_GROUP_STAMP = 53, /* payload: u64, little endian */
+    RECORD_GROUP_CHANGE = 54,
+    RECORD_GROUP_PENDING = 55,
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

@@ -8,7 +8,7 @@
 #include "storage/directory.h"
 
 struct user_groups {
-    const Redoubt__Group *items[LIMIT_USER_GROUPS]; /* in the order in which the user joined */
+    const Redoubt__UserGroup *items[LIMIT_USER_GROUPS]; /* in the order in which the user joined */
     size_t n;
     size_t n_missing; /* groups that have not replicated to this region yet */
 };

@@ -39,7 +39,7 @@ static enum errc put_id(struct op_context *context, const struct iam_resource *g
 
 static enum errc create(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
-    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__UserGroup group = REDOUBT__USER_GROUP__INIT;
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
     struct iam_resource made;
     enum errc code;
@@ -249,7 +249,8 @@ static enum errc list_of_user(struct op_context *context, const void *in, void *
     for (size_t i = 0; items != NULL && i < span.n; i++) {
         Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
         entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_GROUP;
-        entry.group = (Redoubt__Group *)(uintptr_t)groups.items[span.from + i]; /* not modified */
+        entry.group =
+            (Redoubt__UserGroup *)(uintptr_t)groups.items[span.from + i]; /* not modified */
         iam_entry_out(context, &entry, true, &items[i]);
     }
     out->list = (struct shape_list){.present = true, .items = items, .n = span.n};

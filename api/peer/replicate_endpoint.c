@@ -59,12 +59,15 @@ static void delivery_overdue(struct waiter *waiter) {
 static struct inbound_context context_of(const struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
 
-    return (struct inbound_context){.region = service->region,
-                                    .peer_region = delivery->region,
-                                    .engine = service->engine,
-                                    .keyring = service->keyring,
-                                    .keeps_names = service->keeps_names,
-                                    .world = service->world};
+    return (struct inbound_context){
+        .region = service->region,
+        .peer_region = delivery->region,
+        .engine = service->engine,
+        .keyring = service->keyring,
+        .keeps_names = service->keeps_names,
+        .is_trusted = service->identity_home != NULL &&
+                      !peer_regions_is_isolated(service->regions, delivery->region),
+        .world = service->world};
 }
 
 /* Audits the rotations that the batch has ended. The response does not wait for these records,

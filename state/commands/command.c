@@ -7,6 +7,7 @@
 #include "state/commands/apply.h"
 #include "state/commands/directory_level.h"
 #include "state/commands/envelope.h"
+#include "state/commands/group_gate.h"
 #include "state/commands/refuse.h"
 
 #include <stdlib.h>
@@ -18,7 +19,7 @@
 #define REDOUBT_RELEASES_AHEAD 0
 #endif
 
-enum { OLDEST = 6, NEWEST = 8, AHEAD = REDOUBT_RELEASES_AHEAD };
+enum { OLDEST = 6, NEWEST = 9, AHEAD = REDOUBT_RELEASES_AHEAD };
 
 /* `raised_by` goes with OLDEST: no release behind it has the commands of lower levels. */
 const struct command_levels command_levels = {
@@ -232,7 +233,7 @@ enum errc command_apply(struct txn *txn, const struct apply_context *context, co
         struct apply_context dated = *context;
         dated.now_ms = command_time(message);
         dated.copy_leave = command_copy_leave(message);
-        kind->apply(txn, &dated, message, result);
+        group_gate_apply(txn, &dated, kind, message, result);
     }
     metric_add_at(METRIC_FSM_COMMANDS, kind->type, 1);
     protobuf_c_message_free_unpacked(message, &apply_allocator);

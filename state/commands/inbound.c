@@ -1,5 +1,6 @@
 #include "state/commands/inbound.h"
 
+#include "state/commands/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/rotation_work.h"
@@ -293,6 +294,16 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
         return REDOUBT__VERDICT__VERDICT_PROMOTED;
     }
     local = state_secret(in->txn, item->account, item->name);
+    if (in->context->level >= LEVEL_OF_GROUPS && (local == NULL || local->group != NULL)) {
+        AUTO(groups_release) Redoubt__Groups *groups = state_groups(in->txn);
+        const Redoubt__Group *group = groups_find_secret(groups, item->account, item->name);
+        /* A member sends such an item while the group is being created or deleted. */
+        if (group != NULL) {
+            return group_member(group->config, in->from) != NULL
+                       ? REDOUBT__VERDICT__VERDICT_LATER
+                       : REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
+        }
+    }
     if (local == NULL) {
         return apply_upsert(in, item, NULL, place);
     }

@@ -3,6 +3,7 @@
 #include "model/replication_status.h"
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
+#include "state/commands/group_changes.h"
 #include "state/commands/link_message.h"
 #include "state/commands/lives.h"
 #include "state/commands/parts.h"
@@ -37,7 +38,8 @@ bool targets_are_refused(const struct apply_context *context,
             refuse_malformed(result);
             return true;
         }
-        if (strcmp(targets[i]->region, context->region) == 0) {
+        if (strcmp(targets[i]->region,
+                   context->group != NULL ? context->signed_region : context->region) == 0) {
             refuse(result, ERR_INVALID_PARAMETER, "Invalid replica region.");
             return true;
         }
@@ -131,6 +133,13 @@ void replica_tell_primary(struct txn *txn, const char *account, const Redoubt__S
 void link_clear_failure(Redoubt__Link *link) {
     link->has_failure = false;
     link->failure = 0;
+}
+
+void link_change_key(Redoubt__Link *link, const char *kms_key_id, uint64_t revision) {
+    text_set(&link->kms_key_id, kms_key_id);
+    link_forget_acked(link);
+    link->has_reseal_revision = true;
+    link->reseal_revision = revision;
 }
 
 void link_put_dirty(struct txn *txn, const struct apply_context *context, const char *account,
@@ -307,7 +316,7 @@ void secret_put_changed_with(struct txn *txn, const struct apply_context *contex
     secret->has_changed_ms = true;
     secret->changed_ms = changed_ms;
     account_link_follow(txn, context, account, secret);
-    txn_put_secret(txn, account, secret);
+    secret_store(txn, context, account, secret);
     for (size_t i = 0; i < links->n; i++) {
         link_put_dirty(txn, context, account, secret, links->items[i]);
     }

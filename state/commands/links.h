@@ -41,6 +41,9 @@ bool link_raise_day(Redoubt__Link *link, int64_t day);
 /* Makes a READ due, which tells a replica's primary the day of the last read and the replica's key.
  */
 void replica_tell_primary(struct txn *txn, const char *account, const Redoubt__Secret *replica);
+/* Gives the replica another key. The shipper sends every value again from `revision` on, because
+ * the items that are still under way were sealed under the former key. */
+void link_change_key(Redoubt__Link *link, const char *kms_key_id, uint64_t revision);
 /* The link's failure is forgotten, it is written, and due to be shipped. */
 void link_put_dirty(struct txn *txn, const struct apply_context *context, const char *account,
                     const Redoubt__Secret *secret, Redoubt__Link *link);

@@ -1,6 +1,7 @@
 /* LINKS_ADD: replicates a secret to regions, and tries again where that failed.
  * docs/reference/aws.md 4. */
 #include "state/commands/apply.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/parts.h"
@@ -42,12 +43,7 @@ static bool link_retry(struct txn *txn, const struct apply_context *context, con
         changed = true;
     }
     if (!texts_are_equal(link->kms_key_id, kms_key_id)) {
-        text_set(&link->kms_key_id, kms_key_id);
-        /* The shipper sends every value again, to be sealed anew, from the revision on that the
-         * secret is about to get; what is still under way was sealed under the former key. */
-        link_forget_acked(link);
-        link->has_reseal_revision = true;
-        link->reseal_revision = secret->revision + 1;
+        link_change_key(link, kms_key_id, secret->revision + 1);
         changed = true;
     }
     link_put_dirty(txn, context, account, secret, link);
@@ -75,6 +71,9 @@ static bool add_links(struct txn *txn, const struct apply_context *context,
         const Redoubt__ReplicaTarget *target = add->targets[i];
         AUTO(link_release)
         Redoubt__Link *link = state_link(txn, account, secret->name, target->region);
+        if (group_serves_region(context, secret, target->region)) {
+            continue;
+        }
         if (link != NULL && force && link_is_dead(context, link)) {
             link_bury(txn, context, account, secret, link);
             link_create(txn, context, account, secret, target, i, force);
@@ -111,11 +110,13 @@ void links_add_apply(struct txn *txn, const struct apply_context *context,
     links = secret_links(txn, account, secret);
     n_links = links.n;
     view_links_free(&links);
-    if (n_links + count_new(txn, add) > LIMIT_REPLICAS) {
+    if (n_links + count_new(txn, add) > LIMIT_REPLICAS ||
+        group_replicas_overflow(context, secret, add->targets, add->n_targets)) {
         refuse_too_many_regions(result);
         return;
     }
-    is_changed = add_links(txn, context, add, secret);
+    is_changed = group_add_replicas(context, secret, add->targets, add->n_targets);
+    is_changed = add_links(txn, context, add, secret) || is_changed;
     links = secret_links(txn, account, secret);
     if (is_changed) {
         secret_put_changed_with(txn, context, account, secret, secret->changed_ms, &links);

@@ -2,6 +2,8 @@
  * until the replica is known to be gone. docs/reference/aws.md 4.2, replication/PROTOCOL.md. */
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/secret_ops.h"
@@ -66,6 +68,9 @@ void links_remove_apply(struct txn *txn, const struct apply_context *context,
         if (link != NULL) {
             link_bury(txn, context, account, secret, link);
         }
+    }
+    if (group_remove_replicas(context, secret, remove->regions, remove->n_regions)) {
+        secret_store(txn, context, account, secret);
     }
     result_set_secret(result, secret);
     result_set_links(txn, account, secret, result);

@@ -2,6 +2,8 @@
 #include "state/commands/overwritten.h"
 
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
+#include "state/commands/group_gate.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"
@@ -41,8 +43,8 @@ bool overwritten_has_room(struct txn *txn, const char *account) {
 }
 
 /* Ids increase with time, so that the entries are stored in the order in which they expire. */
-static uint64_t unused_id(struct txn *txn, int64_t now_ms, size_t place) {
-    for (uint64_t id = (uint64_t)now_ms * IDS_PER_MS + place + 1;; id++) {
+static uint64_t unused_id(struct txn *txn, uint64_t base, int64_t now_ms, size_t place) {
+    for (uint64_t id = base + (uint64_t)now_ms * IDS_PER_MS + place + 1;; id++) {
         AUTO(overwritten_release) Redoubt__Overwritten *entry = state_overwritten(txn, id);
         if (entry == NULL) {
             return id;
@@ -50,18 +52,22 @@ static uint64_t unused_id(struct txn *txn, int64_t now_ms, size_t place) {
     }
 }
 
-size_t overwritten_keep(struct txn *txn, const struct apply_context *context, const char *account,
-                        const Redoubt__Secret *secret, const char *by_region, size_t place) {
+/* `group` is the name of the failover group for a conflict, and otherwise NULL. */
+static size_t keep(struct txn *txn, const struct apply_context *context, const char *account,
+                   const Redoubt__Secret *secret, const char *by_region, char *group,
+                   size_t place) {
     Redoubt__Overwritten entry = REDOUBT__OVERWRITTEN__INIT;
     size_t bytes = 0;
 
     entry.has_id = entry.has_overwritten_ms = entry.has_expires_ms = true;
-    entry.id = unused_id(txn, context->now_ms, place);
+    entry.id = unused_id(txn, group != NULL ? OVERWRITTEN_CONFLICTS : 0, context->now_ms, place);
     entry.account = (char *)(uintptr_t)account;
     entry.secret = (Redoubt__Secret *)(uintptr_t)secret;
     entry.by_region = (char *)(uintptr_t)by_region;
     entry.overwritten_ms = context->now_ms;
-    entry.expires_ms = context->now_ms + KEPT_MS;
+    entry.expires_ms = group != NULL ? INT64_MAX : context->now_ms + KEPT_MS;
+    entry.group = group;
+    entry.has_is_deletion = entry.is_deletion = group != NULL && !secret->has_revision;
     txn_add_overwritten(txn, &entry);
     for (size_t i = 0; i < secret->n_versions; i++) {
         const char *version_id = secret->versions[i]->id;
@@ -75,6 +81,17 @@ size_t overwritten_keep(struct txn *txn, const struct apply_context *context, co
         }
     }
     return bytes;
+}
+
+size_t overwritten_keep(struct txn *txn, const struct apply_context *context, const char *account,
+                        const Redoubt__Secret *secret, const char *by_region, size_t place) {
+    return keep(txn, context, account, secret, by_region, NULL, place);
+}
+
+size_t conflict_keep(struct txn *txn, const struct apply_context *context,
+                     const Redoubt__Group *group, const Redoubt__Secret *secret, size_t place) {
+    return keep(txn, context, group->config->account, secret, group->epoch->region,
+                group->config->name, place);
 }
 
 /* OVERWRITTEN_RESTORE swaps a saved secret with the secret that now has its name. Other regions
@@ -141,6 +158,7 @@ static void make_standalone(Redoubt__Secret *secret) {
     if (secret->rotation_work != NULL) {
         secret->rotation_work->has_due_ms = false;
     }
+    group_strip(secret);
     redoubt__successor__free_unpacked(secret->successor, NULL);
     secret->successor = NULL;
     redoubt__account_link__free_unpacked(secret->account_link, NULL);
@@ -198,6 +216,14 @@ void overwritten_restore_apply(struct txn *txn, const struct apply_context *cont
     entry = state_overwritten(txn, restore->id);
     if (entry == NULL) {
         refuse_unknown(result, restore->id);
+        return;
+    }
+    if (group_refuses_name(txn, entry->account, entry->secret->name, result)) {
+        return;
+    }
+    if (entry->is_deletion) {
+        refuse(result, ERR_INVALID_REQUEST,
+               "The conflict is a deletion, and has no value to restore.");
         return;
     }
     present = state_secret(txn, entry->account, entry->secret->name);

@@ -20,4 +20,9 @@ bool overwritten_has_room(struct txn *txn, const char *account);
 size_t overwritten_keep(struct txn *txn, const struct apply_context *context, const char *account,
                         const Redoubt__Secret *secret, const char *by_region, size_t place);
 
+/* Saves the secret as a conflict of `group`, in the same way. A record without a revision, which
+ * has only a name and a suffix, stands for a deletion. */
+size_t conflict_keep(struct txn *txn, const struct apply_context *context,
+                     const Redoubt__Group *group, const Redoubt__Secret *secret, size_t place);
+
 #endif

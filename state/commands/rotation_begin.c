@@ -1,5 +1,6 @@
 /* ROTATION_BEGIN: the service begins a rotation that is due. docs/reference/aws.md 3.14.5. */
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation.h"
@@ -17,19 +18,20 @@ static bool begin_is_valid(const Redoubt__RotationBegin *begin) {
 }
 
 /* No new revision: the service alone wants to know. */
-static void postpone(struct txn *txn, const char *account, Redoubt__Secret *secret,
-                     int64_t due_ms) {
+static void postpone(struct txn *txn, const struct apply_context *context, const char *account,
+                     Redoubt__Secret *secret, int64_t due_ms) {
     Redoubt__RotationWork *work = rotation_work_of(secret);
 
     work->has_due_ms = true;
     work->due_ms = due_ms;
-    txn_put_secret(txn, account, secret);
+    secret_store(txn, context, account, secret);
 }
 
-static void refused(struct txn *txn, const Redoubt__RotationBegin *begin) {
+static void refused(struct txn *txn, const struct apply_context *context,
+                    const Redoubt__RotationBegin *begin) {
     AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, begin->ref);
 
-    postpone(txn, begin->ref->account, secret, begin->retry_ms);
+    postpone(txn, context, begin->ref->account, secret, begin->retry_ms);
 }
 
 static void begin_new(struct txn *txn, const struct apply_context *context,
@@ -44,7 +46,7 @@ static void begin_new(struct txn *txn, const struct apply_context *context,
 
     if (version_find(secret, token) == NULL &&
         !rotation_add_version(txn, &version, secret, result)) {
-        refused(txn, begin);
+        refused(txn, context, begin);
         return;
     }
     rotation_work_begin(secret, token, false, begin->now_ms);
@@ -73,7 +75,7 @@ void rotation_begin_apply(struct txn *txn, const struct apply_context *context,
     }
     due_ms = rotation_due_really(secret, begin->now_ms);
     if (due_ms > begin->now_ms) {
-        postpone(txn, begin->ref->account, secret, due_ms);
+        postpone(txn, context, begin->ref->account, secret, due_ms);
         return;
     }
     begin_new(txn, context, begin, secret, result);

@@ -2,6 +2,7 @@
  */
 #include "base/limits.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation_work.h"
@@ -28,8 +29,8 @@ static bool is_done(const Redoubt__Secret *secret, const Redoubt__RotationRun *r
 }
 
 /* It is tried again: nothing that anybody else sees has changed. */
-static void note_failure(struct txn *txn, const Redoubt__RotationEnd *end,
-                         Redoubt__Secret *secret) {
+static void note_failure(struct txn *txn, const struct apply_context *context,
+                         const Redoubt__RotationEnd *end, Redoubt__Secret *secret) {
     Redoubt__RotationWork *work = secret->rotation_work;
 
     work->run->has_failures = true;
@@ -37,7 +38,7 @@ static void note_failure(struct txn *txn, const Redoubt__RotationEnd *end,
     text_set(&work->run->reason, end->failure);
     work->has_due_ms = true;
     work->due_ms = end->retry_ms;
-    txn_put_secret(txn, end->ref->account, secret);
+    secret_store(txn, context, end->ref->account, secret);
 }
 
 void rotation_end_apply(struct txn *txn, const struct apply_context *context,
@@ -63,7 +64,7 @@ void rotation_end_apply(struct txn *txn, const struct apply_context *context,
     is_test = run->is_test;
     if (end->failure != NULL && !is_test) {
         rotation_note_steps_left(context, secret);
-        note_failure(txn, end, secret);
+        note_failure(txn, context, end, secret);
         return;
     }
     rotation_work_end(txn, account, secret,
@@ -73,6 +74,6 @@ void rotation_end_apply(struct txn *txn, const struct apply_context *context,
     if (is_test) {
         secret_put_changed(txn, context, account, secret, end->now_ms); /* its version is gone */
     } else {
-        txn_put_secret(txn, account, secret);
+        secret_store(txn, context, account, secret);
     }
 }

@@ -1,6 +1,8 @@
 /* SECRET_CREATE: a new secret, its first version and its links; or the answer to a repetition.
  * docs/reference/aws.md 3.2. */
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"
@@ -22,6 +24,7 @@ static bool create_is_valid(const Redoubt__SecretCreate *create) {
     return ref_is_valid(create->ref) && create->ref->suffix != NULL && token_is_valid(create) &&
            text_is_at_most(create->description, 4 * LIMIT_DESCRIPTION) &&
            text_is_at_most(create->kms_key_id, LIMIT_KMS_KEY_ID) &&
+           text_is_at_most(create->signed_kms_key_id, LIMIT_KMS_KEY_ID) &&
            text_is_at_most(create->type, 4 * LIMIT_TYPE) &&
            tags_are_valid(create->tags, create->n_tags) &&
            time_is_valid(create->has_now_ms, create->now_ms);
@@ -133,10 +136,14 @@ void secret_create_apply(struct txn *txn, const struct apply_context *context,
         txn_put_value(txn, account, secret->name, version->id, create->value->sealed);
         text_set(&result->version_id, version->id);
     }
-    txn_put_secret(txn, account, secret);
+    group_note_key(context, secret, create->signed_kms_key_id);
+    (void)group_add_replicas(context, secret, create->targets, create->n_targets);
+    secret_store(txn, context, account, secret);
     for (size_t i = 0; i < create->n_targets; i++) {
-        link_create(txn, context, account, secret, create->targets[i], i,
-                    create->has_force_overwrite && create->force_overwrite);
+        if (!group_serves_region(context, secret, create->targets[i]->region)) {
+            link_create(txn, context, account, secret, create->targets[i], i,
+                        create->has_force_overwrite && create->force_overwrite);
+        }
     }
     result_set_secret(result, secret);
     result_set_links(txn, account, secret, result);

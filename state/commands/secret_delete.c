@@ -3,20 +3,21 @@
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
 #include "state/commands/links.h"
 #include "state/commands/promotion.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation_work.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
-#include "state/commands/tombstones.h"
 #include "state/commands/valid.h"
 
 #include <string.h>
 
 /* SECRET_DELETE: schedules a deletion, or deletes at once. docs/reference/aws.md 3.8.
  *
- * Neither is a replicated change: a secret with replicas cannot be deleted. */
+ * Outside a failover group neither is a replicated change, because a secret with replicas cannot be
+ * deleted. */
 
 static bool delete_is_valid(const Redoubt__SecretDelete *delete) {
     return ref_is_valid(delete->ref) &&
@@ -47,30 +48,43 @@ static void answer_missing(const Redoubt__SecretDelete *delete, bool force,
     }
 }
 
+static void list_region(struct buf *regions, const char *region) {
+    buf_append_str(regions, regions->len > 0 ? ", " : "");
+    buf_append_str(regions, region);
+}
+
 /* True when the secret has replicas, with the refusal that lists their regions. */
 static bool replicas_refuse(struct txn *txn, const struct apply_context *context,
                             const char *account, const Redoubt__Secret *secret,
                             Redoubt__Result *result) {
-    enum { REGIONS_MAX = LIMIT_REPLICAS * (LIMIT_REGION_NAME + 2) + 1 };
+    enum { REGIONS_MAX = (2 * LIMIT_REPLICAS + LIMIT_GROUP_MEMBERS) * (LIMIT_REGION_NAME + 2) + 1 };
     struct view_links links = state_links(txn, account, secret->name);
-    bool has_links = links.n > 0;
+    const size_t n_requested = secret->group != NULL ? secret->group->n_replicas : 0;
+    bool has_links;
     char arn[ARN_MAX];
     struct buf regions;
 
-    if (has_links) {
-        buf_init(&regions, REGIONS_MAX);
-        for (size_t i = 0; i < links.n; i++) {
-            buf_append_str(&regions, i > 0 ? ", " : "");
-            buf_append_str(&regions, links.items[i]->region);
+    buf_init(&regions, REGIONS_MAX);
+    for (size_t i = 0; i < links.n; i++) {
+        list_region(&regions, links.items[i]->region);
+    }
+    /* Another member of the secret's group may feed a replica outside the group. */
+    for (size_t i = 0; i < n_requested; i++) {
+        const Redoubt__GroupReplica *replica = secret->group->replicas[i];
+        if (replica->via != NULL && strcmp(replica->via, context->region) != 0) {
+            list_region(&regions, replica->region);
         }
+    }
+    has_links = regions.len > 0 || regions.failed;
+    if (has_links) {
         buf_append_u8(&regions, '\0');
         CHECK(!regions.failed);
         secret_arn(arn, sizeof(arn), context->region, account, secret->name, secret->suffix);
         refuse(result, ERR_INVALID_PARAMETER,
                "You can't delete secret %s that still has replica regions [%s].", arn,
                (const char *)regions.data);
-        buf_fini(&regions);
     }
+    buf_fini(&regions);
     view_links_free(&links);
     return has_links;
 }
@@ -110,12 +124,12 @@ void secret_delete_apply(struct txn *txn, const struct apply_context *context,
     if (force) {
         rotation_work_end(txn, account, secret, REDOUBT__ROTATION_OUTCOME__ROTATION_ABANDONED,
                           "the secret was deleted", delete->now_ms, result);
-        secret_bury(txn, account, secret, delete->now_ms);
+        secret_erase(txn, context, account, secret);
     } else {
         secret->has_deletion_ms = true;
         secret->deletion_ms = delete->deletion_ms;
         successor_give(context, secret, delete->gives);
-        txn_put_secret(txn, account, secret);
+        secret_store(txn, context, account, secret);
     }
     result_set_secret(result, secret);
     set_deletion(result, delete);
@@ -146,7 +160,7 @@ void secret_restore_apply(struct txn *txn, const struct apply_context *context,
     if (secret->has_deletion_ms) {
         secret->has_deletion_ms = false;
         secret->deletion_ms = 0;
-        txn_put_secret(txn, restore->ref->account, secret);
+        secret_store(txn, context, restore->ref->account, secret);
     }
     result_set_secret(result, secret);
 }
@@ -182,6 +196,6 @@ void secret_purge_apply(struct txn *txn, const struct apply_context *context,
         secret_has_links(txn, purge->ref->account, secret->name)) {
         return;
     }
-    secret_bury(txn, purge->ref->account, secret, purge->now_ms);
+    secret_erase(txn, context, purge->ref->account, secret);
     result_set_secret(result, secret);
 }

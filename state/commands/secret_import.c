@@ -5,6 +5,8 @@
  * replicas stay and receive the new state. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"
@@ -33,6 +35,8 @@ static void keep_own(Redoubt__Secret *secret, Redoubt__Secret *present) {
     secret->revision = present->revision;
     secret->promoted_from = present->promoted_from;
     present->promoted_from = NULL;
+    secret->group = present->group;
+    present->group = NULL;
     secret->successor = present->successor;
     present->successor = NULL;
     secret->account_link = present->account_link;
@@ -93,6 +97,7 @@ static Redoubt__Secret *secret_record(const struct apply_context *context,
 
     text_set(&secret->name, import->ref->name);
     text_set(&secret->suffix, import->ref->suffix);
+    group_strip(secret);
     secret->has_revision = true;
     if (present != NULL) {
         keep_own(secret, present);
@@ -160,16 +165,26 @@ void secret_import_apply(struct txn *txn, const struct apply_context *context,
                         : secret_quota_refuses(txn, account, import->quotas, result)) {
         return;
     }
+    if (group_replicas_overflow(context, present, import->targets, import->n_targets)) {
+        refuse_too_many_regions(result);
+        return;
+    }
     secret = secret_record(context, import, present);
     store_values(txn, import, present, secret);
+    if (present == NULL || !texts_are_equal(present->kms_key_id, secret->kms_key_id)) {
+        group_note_key(context, secret, NULL);
+    }
+    (void)group_add_replicas(context, secret, import->targets, import->n_targets);
     if (present == NULL) {
-        txn_put_secret(txn, account, secret);
+        secret_store(txn, context, account, secret);
     } else {
         secret_put_changed(txn, context, account, secret, secret->changed_ms);
     }
     for (size_t i = 0; i < import->n_targets; i++) {
-        link_create(txn, context, account, secret, import->targets[i], i,
-                    import->has_force_overwrite && import->force_overwrite);
+        if (!group_serves_region(context, secret, import->targets[i]->region)) {
+            link_create(txn, context, account, secret, import->targets[i], i,
+                        import->has_force_overwrite && import->force_overwrite);
+        }
     }
     result_set_secret(result, secret);
     result_set_links(txn, account, secret, result);

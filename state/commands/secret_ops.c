@@ -150,6 +150,7 @@ void version_set_value(Redoubt__Version *version, const Redoubt__NewValue *value
     version->has_digest = true;
     bytes_set(&version->digest, &value->digest);
     version_set_keys(version, value->sealed);
+    version->has_group_stamp = false; /* a group has to send the new value */
     version->has_revision = true;
     version->revision = revision;
 }

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/replica_key.h"
@@ -27,6 +28,7 @@ static bool update_is_valid(const Redoubt__SecretUpdate *update) {
     if (!ref_is_valid(update->ref) ||
         !text_is_at_most(update->description, UTF8_MAX * LIMIT_DESCRIPTION) ||
         !text_is_at_most(update->kms_key_id, LIMIT_KMS_KEY_ID) ||
+        !text_is_at_most(update->signed_kms_key_id, LIMIT_KMS_KEY_ID) ||
         !text_is_at_most(update->type, UTF8_MAX * LIMIT_TYPE) ||
         (update->value != NULL && !new_value_is_valid(update->value)) ||
         update->n_reseals > RESEALS_MAX || !time_is_valid(update->has_now_ms, update->now_ms)) {
@@ -156,6 +158,7 @@ static void update_primary(struct txn *txn, const struct apply_context *context,
     }
     if (update->kms_key_id != NULL) {
         set_key(txn, update, secret);
+        group_note_key(context, secret, update->signed_kms_key_id);
     }
     if (update->value != NULL || update->description != NULL || update->type != NULL ||
         update->kms_key_id != NULL) {

@@ -43,6 +43,8 @@ const Redoubt__Version *shipped_stored(const Redoubt__Secret *base,
 
 void shipped_keep_value(Redoubt__Version *version, const Redoubt__Version *mine) {
     version->has_digest = mine->has_digest;
+    version->has_group_stamp = mine->has_group_stamp;
+    version->group_stamp = mine->group_stamp;
     bytes_set(&version->digest, &mine->digest);
     version_set_keys(version, NULL);
     text_set(&version->key_id, mine->key_id);

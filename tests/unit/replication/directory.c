@@ -255,7 +255,7 @@ static void test_a_secret_of_nobody_is_refused(void **state) {
 
 static void put_group(struct region *r, const char *id) {
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
-    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__UserGroup group = REDOUBT__USER_GROUP__INIT;
     char account[] = ACCOUNT, name[] = "Devs", path[] = "/";
     char id_copy[64];
 

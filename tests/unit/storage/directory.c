@@ -285,7 +285,7 @@ static void test_golden_holders(void **state) {
 }
 
 static void test_golden_groups_and_profiles(void **state) {
-    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__UserGroup group = REDOUBT__USER_GROUP__INIT;
     Redoubt__GroupId group_id = REDOUBT__GROUP_ID__INIT;
     Redoubt__InstanceProfile profile = REDOUBT__INSTANCE_PROFILE__INIT;
     Redoubt__Permissions permissions = REDOUBT__PERMISSIONS__INIT;

@@ -198,7 +198,7 @@ static void put_group(struct machine *m, const char *id) {
     Redoubt__DirectoryExpected *expected_at = &expected;
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
     Redoubt__DirectoryEntry *entry_at = &entry;
-    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__UserGroup group = REDOUBT__USER_GROUP__INIT;
     const uint64_t revision = revision_of(m, DEVS);
 
     group.account = own(ACCOUNT);

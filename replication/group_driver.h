@@ -1,0 +1,24 @@
+/* Sends the messages of this region's failover groups, records the responses, and proposes the
+ * steps of their local work. See GROUPS.md.
+ *
+ * The driver runs in the shipper's tick, and acts only on the leader. It derives every message from
+ * the state, and keeps only timers in memory. */
+#ifndef REPLICATION_GROUP_DRIVER_H
+#define REPLICATION_GROUP_DRIVER_H
+
+#include "replication/shipper.h"
+
+struct group_driver;
+
+/* Borrows `options` for the driver's life. wake(arg) must make the tick run soon, and is called
+ * from any thread. Returns NULL if memory runs out. */
+struct group_driver *group_driver_new(const struct shipper_options *options,
+                                      void (*wake)(void *arg), void *arg);
+/* Waits for the proposals that the node still has. All calls must be back. Accepts NULL. */
+void group_driver_free(struct group_driver *driver);
+
+/* `leader` is NULL unless this node leads. `has_changed` is true if GROUPS_CHANGED was announced
+ * since the last tick. Returns the longest time until the next tick. */
+unsigned group_driver_tick(struct group_driver *driver, struct node *leader, bool has_changed);
+
+#endif

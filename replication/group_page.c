@@ -1,0 +1,289 @@
+#include "replication/group_page.h"
+
+#include "replication/replicated_fields.h"
+#include "replication/wire.h"
+#include "state/commands/group_report.h"
+#include "state/commands/state.h"
+#include "storage/vault.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct writer {
+    const struct group_message *message;
+    struct buf *out;
+    bool is_primary;
+    Redoubt__GroupPage page;
+    size_t n_items;
+    enum errc code;
+    /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
+    char *key;                          /* owned; as the secret names it */
+    char *hints[LIMIT_GROUP_KEY_HINTS]; /* owned; the key's id, and then its aliases */
+    size_t n_hints;
+};
+
+/* The decrypted values of one secret. */
+struct values {
+    struct secret plaintexts[LIMIT_VERSIONS];
+    Redoubt__WireValue wire[LIMIT_VERSIONS];
+    Redoubt__WireValue *ptrs[LIMIT_VERSIONS];
+    size_t n;
+};
+
+static void values_fini(struct values *values) {
+    for (size_t i = 0; i < values->n; i++) {
+        secret_fini(&values->plaintexts[i]);
+    }
+}
+
+static void forget_hints(struct writer *writer) {
+    free(writer->key);
+    writer->key = NULL;
+    while (writer->n_hints > 0) {
+        free(writer->hints[--writer->n_hints]);
+    }
+}
+
+static bool add_alias(void *arg, const char *alias, const char *key_id) {
+    struct writer *writer = arg;
+
+    if (strcmp(key_id, writer->hints[0]) == 0 && strcmp(alias, VAULT_DEFAULT_ALIAS) != 0) {
+        writer->hints[writer->n_hints] = strdup(alias);
+        writer->n_hints += writer->hints[writer->n_hints] != NULL ? 1 : 0;
+    }
+    return writer->n_hints < LIMIT_GROUP_KEY_HINTS;
+}
+
+/* Without hints the receiver may not find its key. The name is then pending and sent again, so an
+ * error here needs no handling. */
+static void find_hints(struct writer *writer, const char *key) {
+    const struct view *view = writer->message->view;
+    const char *account = writer->message->group->config->account;
+    struct err unused;
+
+    if (texts_are_equal(writer->key, key)) {
+        return;
+    }
+    forget_hints(writer);
+    writer->key = strdup(key);
+    if (vault_resolve_any_key(view, account, key, &writer->hints[0], &unused) == OK) {
+        writer->n_hints = 1;
+        if (view_each_alias(view, account, "", add_alias, writer) != OK) {
+            forget_hints(writer);
+        }
+    }
+}
+
+static enum errc open_value(const struct group_message *message, const Redoubt__Secret *secret,
+                            const Redoubt__Version *version, struct values *values) {
+    const struct vault_place place = {.region = message->region,
+                                      .account = message->group->config->account,
+                                      .name = secret->name,
+                                      .suffix = secret->suffix,
+                                      .version_id = version->id};
+    struct secret *plaintext = &values->plaintexts[values->n];
+    Redoubt__WireValue *wire = &values->wire[values->n];
+    AUTO(sealed_release) Redoubt__Sealed *sealed = NULL;
+    struct err unused;
+    enum errc code = view_value(message->view, place.account, place.name, version->id, &sealed);
+
+    if (code != OK || sealed == NULL) {
+        return code != OK ? code : ERR_DECRYPTION_FAILURE;
+    }
+    code = vault_open(message->keyring, message->view, &place, sealed, plaintext, &unused);
+    if (code != OK) {
+        return code;
+    }
+    redoubt__wire_value__init(wire);
+    wire->version_id = version->id;
+    FIELD_SET(wire, kind, version->kind);
+    wire->has_plaintext = true;
+    wire->plaintext = (ProtobufCBinaryData){.len = plaintext->len, .data = plaintext->data};
+    values->ptrs[values->n++] = wire;
+    return OK;
+}
+
+static enum errc append_item(struct writer *writer, Redoubt__WireItem *item) {
+    Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
+
+    batch.group_items = &item;
+    batch.n_group_items = 1;
+    writer->n_items++;
+    return wire_append(writer->out, &batch.base) ? OK : ERR_NO_MEMORY;
+}
+
+/* Completes `item` with the secret's state, and with the values whose stamps are above `known`. */
+static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
+                               const Redoubt__Secret *secret, uint64_t known) {
+    AUTO(replicated_fields_fini) struct replicated_fields fields = {.versions = NULL};
+    struct values values;
+    enum errc code = OK;
+
+    if (secret->n_versions > LIMIT_VERSIONS || !replicated_fields_init(&fields, secret)) {
+        return ERR_NO_MEMORY;
+    }
+    fields.secret.group = secret->group;
+    fields.secret.rotation_work = secret->rotation_work;
+    fields.secret.has_imported_ms = secret->has_imported_ms;
+    values.n = 0;
+    for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
+        const Redoubt__Version *version = secret->versions[i];
+        fields.versions[i].has_group_stamp = version->has_group_stamp;
+        if (version->has_kind && version->group_stamp > known) {
+            code = open_value(writer->message, secret, version, &values);
+        }
+    }
+    FIELD_SET(item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT);
+    FIELD_SET(item, revision, secret->revision);
+    item->suffix = secret->suffix;
+    if (code == ERR_DECRYPTION_FAILURE) {
+        FIELD_SET(item, failure, REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
+        code = OK;
+    } else {
+        item->secret = &fields.secret;
+        item->values = values.ptrs;
+        item->n_values = values.n;
+    }
+    if (code == OK && secret->kms_key_id != NULL) {
+        find_hints(writer, secret->kms_key_id);
+        item->key_hints = writer->hints;
+        item->n_key_hints = writer->n_hints;
+    }
+    code = code == OK ? append_item(writer, item) : code;
+    values_fini(&values);
+    item->secret = NULL;
+    item->values = NULL;
+    return code;
+}
+
+static enum errc append_change(struct writer *writer, uint64_t stamp,
+                               const Redoubt__GroupChange *change, uint64_t known) {
+    const struct group_message *message = writer->message;
+    Redoubt__WireItem item = REDOUBT__WIRE_ITEM__INIT;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    item.account = message->group->config->account;
+    item.name = change->name;
+    FIELD_SET(&item, generation, stamp);
+    if (change->is_deleted) {
+        FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+        FIELD_SET(&item, force, change->is_contested);
+        return append_item(writer, &item);
+    }
+    const enum errc code = view_secret(message->view, item.account, item.name, &secret);
+
+    if (code != OK || secret == NULL || secret->group == NULL) {
+        return code != OK ? code : ERR_CORRUPT;
+    }
+    return append_secret(writer, &item, secret, known);
+}
+
+static bool has_room(const struct writer *writer) {
+    return writer->out->len < LIMIT_GROUP_PAGE_BYTES;
+}
+
+/* Returns the stamp up to which the member is expected to have the secret's values. A candidate
+ * gets all values, because it cannot ask this region again. */
+static uint64_t known_stamp(const struct writer *writer, const Redoubt__GroupChange *change) {
+    const Redoubt__GroupPeer *to = writer->message->to;
+
+    for (size_t i = 0; writer->is_primary && i < change->n_replicated_to; i++) {
+        if (strcmp(change->replicated_to[i], to->region) == 0) {
+            return UINT64_MAX;
+        }
+    }
+    return writer->is_primary ? to->complete : 0;
+}
+
+static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *change) {
+    struct writer *writer = arg;
+
+    if (writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer)) {
+        writer->page.is_last = false;
+        return false;
+    }
+    writer->code = append_change(writer, stamp, change, known_stamp(writer, change));
+    writer->page.through = stamp;
+    return writer->code == OK;
+}
+
+static enum errc add_pending(struct writer *writer, char *name) {
+    const struct group_message *message = writer->message;
+    const uint64_t id = message->group->id;
+    Redoubt__GroupChange absent = REDOUBT__GROUP_CHANGE__INIT;
+    AUTO(group_change_release) Redoubt__GroupChange *change = NULL;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    uint64_t stamp = 0;
+    enum errc code =
+        view_secret_labelled(message->view, message->group->config->account, name, &secret);
+
+    if (secret != NULL && secret->group != NULL) {
+        stamp = secret->group->stamp;
+    } else if (code == OK) {
+        code = view_group_tombstone(message->view, id, name, &stamp);
+    }
+    if (code == OK && stamp != 0) {
+        code = view_group_change(message->view, id, stamp, &change);
+    }
+    absent.name = name;
+    absent.is_deleted = true;
+    if (code != OK || (stamp != 0 && change == NULL)) {
+        return code != OK ? code : ERR_CORRUPT;
+    }
+    return append_change(writer, stamp, change != NULL ? change : &absent, 0);
+}
+
+static enum errc write_page(struct writer *writer) {
+    const struct group_message *message = writer->message;
+    const Redoubt__GroupPeer *to = message->to;
+    const Redoubt__GroupLog *log = message->log;
+    Redoubt__GroupPage *page = &writer->page;
+    enum errc code;
+
+    FIELD_SET(page, after, to->cursor);
+    FIELD_SET(page, through, to->cursor);
+    FIELD_SET(page, is_last, true);
+    code =
+        view_each_group_change(message->view, message->group->id, to->cursor, add_change, writer);
+    code = code != OK ? code : writer->code;
+    if (!page->is_last) {
+        return code;
+    }
+    page->through = message->head;
+    /* A member with pending names lacks states that the candidate would then claim to have. */
+    FIELD_SET(page, complete,
+              writer->is_primary ? message->head : (log->pending > 0 ? 0 : log->complete));
+    FIELD_SET(page, complete_ms,
+              strcmp(message->group->epoch->region, message->region) == 0 ? message->now_ms
+                                                                          : log->complete_ms);
+    for (size_t i = 0; code == OK && message->sends_pending && i < to->n_names && has_room(writer);
+         i++) {
+        const char *prefix = message->group->config->prefix;
+        if (strncmp(to->names[i]->name, prefix, strlen(prefix)) == 0) {
+            code = add_pending(writer, to->names[i]->name);
+        }
+    }
+    return code;
+}
+
+enum errc group_message_write(const struct group_message *message, struct buf *out) {
+    const struct wire_complete unsaid = {.complete_ms = 0};
+    struct writer writer = {.message = message,
+                            .out = out,
+                            .is_primary = group_is_led_by(message->group, message->region),
+                            .page = REDOUBT__GROUP_PAGE__INIT};
+    Redoubt__WireBatch batch = REDOUBT__WIRE_BATCH__INIT;
+    struct group_report report;
+    enum errc code = OK;
+
+    wire_write_head(out, message->region, message->to->region, &unsaid);
+    if (message->has_page) {
+        code = write_page(&writer);
+        batch.page = &writer.page;
+    }
+    forget_hints(&writer);
+    group_report_init(&report, message->group, message->log, message->region, message->head,
+                      message->to->region, message->to);
+    batch.group = &report.message;
+    return code == OK && !wire_append(out, &batch.base) ? ERR_NO_MEMORY : code;
+}

@@ -1,0 +1,158 @@
+#include "state/commands/group_adoption.h"
+
+#include "state/commands/group_changes.h"
+#include "state/commands/group_replicas.h"
+#include "state/commands/links.h"
+#include "state/commands/lives.h"
+#include "state/commands/overwritten.h"
+#include "state/commands/state.h"
+#include "storage/group_keys.h"
+#include "storage/group_role.h"
+
+#include <string.h>
+
+/* Records the links of an ordinary secret as requested replicas, so that ReplicationStatus goes on
+ * listing the same regions. */
+static void note_links(const struct apply_context *context, Redoubt__Secret *secret,
+                       const struct view_links *links) {
+    for (size_t i = 0; i < links->n; i++) {
+        (void)grouped_replica_put(secret, context->region);
+        Redoubt__GroupReplica *replica = grouped_replica_put(secret, links->items[i]->region);
+        text_set(&replica->kms_key_id, links->items[i]->kms_key_id);
+        text_set(&replica->via, context->region);
+    }
+}
+
+/* A replica in a member needs no link. A replica whose link was in a removed member gets one from
+ * this region. Returns true if the secret has changed. */
+static bool review_replicas(struct txn *txn, const struct apply_context *context,
+                            const Redoubt__GroupConfig *config, Redoubt__Secret *secret,
+                            Redoubt__GroupChange *change) {
+    bool is_changed = false;
+
+    for (size_t i = 0; i < secret->group->n_replicas; i++) {
+        Redoubt__GroupReplica *replica = secret->group->replicas[i];
+        if (replica->via != NULL && group_member(config, replica->region) != NULL) {
+            text_set(&replica->via, NULL);
+            change->replicated_to[change->n_replicated_to++] = replica->region;
+            is_changed = true;
+        } else if (replica->via != NULL && group_member(config, replica->via) == NULL) {
+            text_set(&replica->via, context->region);
+            group_create_link(txn, context, config->account, secret, replica->region,
+                              replica->kms_key_id);
+            is_changed = true;
+        }
+    }
+    return is_changed;
+}
+
+void group_adopt_secret(struct txn *txn, const struct apply_context *context,
+                        const Redoubt__Group *group, Redoubt__Secret *secret) {
+    const Redoubt__GroupConfig *config = group->config;
+    const bool is_new = secret->group == NULL;
+    Redoubt__GroupChange change = group_change_of(secret->name, context->now_ms, false);
+    struct view_links links = secret_links(txn, config->account, secret);
+    char *replicated_to[LIMIT_GROUP_MEMBERS];
+
+    if (is_new) {
+        struct apply_context in_group = *context;
+        in_group.group = group;
+        group_note_key(&in_group, secret, NULL);
+        note_links(context, secret, &links);
+    }
+    for (size_t i = 0; i < links.n; i++) {
+        if (group_member(config, links.items[i]->region) != NULL) {
+            group_drop_link(txn, config->account, secret, links.items[i]);
+        }
+    }
+    view_links_free(&links);
+    change.replicated_to = replicated_to;
+    if (review_replicas(txn, context, config, secret, &change) || is_new) {
+        group_log_append(txn, group->id, &change, secret);
+        txn_put_secret(txn, config->account, secret);
+    }
+}
+
+/* Returns the key that the primary's link to a former member asks for. Both regions compute it. */
+static const char *link_key(const Redoubt__Group *group, const Redoubt__Secret *secret,
+                            const char *region) {
+    const char *key = NULL;
+
+    return group_key_in(group->config, secret->group, region, &key) ? key : NULL;
+}
+
+static void link_unless_linked(struct txn *txn, const struct apply_context *context,
+                               const char *account, const Redoubt__Secret *secret,
+                               const char *region, const char *key) {
+    AUTO(link_release) Redoubt__Link *link = state_link(txn, account, secret->name, region);
+
+    if (link == NULL && strcmp(region, context->region) != 0) {
+        group_create_link(txn, context, account, secret, region, key);
+    }
+}
+
+static void become_primary(struct txn *txn, const struct apply_context *context,
+                           const Redoubt__Group *group, Redoubt__Secret *secret) {
+    const Redoubt__GroupConfig *config = group->config;
+
+    /* An ordinary secret that is scheduled for deletion cannot have replicas. */
+    for (size_t i = 0; !secret->has_deletion_ms && i < config->n_members; i++) {
+        const char *region = config->members[i]->region;
+        link_unless_linked(txn, context, config->account, secret, region,
+                           link_key(group, secret, region));
+    }
+    for (size_t i = 0; i < secret->group->n_replicas; i++) {
+        const Redoubt__GroupReplica *replica = secret->group->replicas[i];
+        if (replica->via != NULL && strcmp(replica->via, context->region) != 0) {
+            link_unless_linked(txn, context, config->account, secret, replica->region,
+                               replica->kms_key_id);
+        }
+    }
+}
+
+/* Generation 0 is below that of every link, so the primary's first item replaces the replica. */
+static void become_replica(const struct apply_context *context, const Redoubt__Group *group,
+                           Redoubt__Secret *secret) {
+    const char *key = link_key(group, secret, context->region);
+    Redoubt__Origin *origin = message_new(&redoubt__origin__descriptor);
+
+    text_set(&origin->region, group->epoch->region);
+    FIELD_SET(origin, generation, 0);
+    FIELD_SET(origin, revision, 0);
+    secret->replica_of = origin;
+    if (secret->kms_key_id != NULL && !texts_are_equal(secret->kms_key_id, key)) {
+        FIELD_SET(secret, own_kms_key, true);
+        text_set(&secret->link_kms_key_id, key);
+    }
+    redoubt__rotation_work__free_unpacked(secret->rotation_work, NULL);
+    redoubt__account_link__free_unpacked(secret->account_link, NULL);
+    redoubt__successor__free_unpacked(secret->successor, NULL);
+    secret->rotation_work = NULL;
+    secret->account_link = NULL;
+    secret->successor = NULL;
+}
+
+void group_release_secret(struct txn *txn, const struct apply_context *context,
+                          const Redoubt__Group *group, Redoubt__Secret *secret) {
+    const char *account = group->config->account;
+
+    if (strcmp(group->epoch->region, context->region) == 0) {
+        become_primary(txn, context, group, secret);
+    } else {
+        group_end_links(txn, context, group, secret);
+        txn_delete_copying(txn, account, secret->name);
+        /* A suspect state must not be served, and a replica cannot be scheduled for deletion. */
+        if (secret->group->is_suspect) {
+            (void)conflict_keep(txn, context, group, secret, 0);
+        } else if (secret->has_deletion_ms) {
+            (void)overwritten_keep(txn, context, account, secret, group->epoch->region, 0);
+        }
+        if (secret->group->is_suspect || secret->has_deletion_ms) {
+            txn_delete_secret(txn, account, secret);
+            return;
+        }
+        become_replica(context, group, secret);
+    }
+    group_strip(secret);
+    txn_put_secret(txn, account, secret);
+}

@@ -1,0 +1,275 @@
+#include "state/commands/group_epochs.h"
+
+#include "state/commands/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A cursor is valid only in the log of one sender and one epoch, because each sender has replaced
+ * different rows by later ones. */
+static void reset_cursors(struct group_work *work) {
+    const Redoubt__GroupLog *log = work->log;
+    /* A candidate asks for the rows of its pending names too. A primary sends them on request. */
+    const uint64_t start =
+        group_is_sought_by(work->group, work->context->region) ? group_whole(log) : log->complete;
+
+    for (size_t i = 0; i < log->n_peers; i++) {
+        FIELD_SET(log->peers[i], received, start);
+        FIELD_SET(log->peers[i], is_pulled, false);
+    }
+}
+
+static void drop_handover(Redoubt__Group *group) {
+    redoubt__group_handover__free_unpacked(group->handover, NULL);
+    group->handover = NULL;
+}
+
+/* An offer stays open in another round of the same epoch, because the target may have taken it. */
+static void set_epoch(Redoubt__Group *group, const Redoubt__GroupEpoch *epoch) {
+    if (epoch->began_ms != group->epoch->began_ms ||
+        strcmp(epoch->region, group->epoch->region) != 0) {
+        drop_handover(group);
+    }
+    group_epoch_set(&group->epoch, epoch);
+}
+
+void group_end_handover(struct group_work *work, const char *reason) {
+    drop_handover(work->group);
+    text_set(&work->log->handover_failure, reason);
+}
+
+/* Must be called before the epoch or the promise changes. A primary has every change that it has
+ * made. While it is settling, it lacks the older states of its pending names. */
+static void stop_leading(struct group_work *work) {
+    Redoubt__Group *group = work->group;
+
+    if (group_is_led_by(group, work->context->region) && !group->is_settling) {
+        FIELD_SET(work->log, complete, state_group_head(work->txn, group->id));
+    }
+    FIELD_SET(group, is_settling, false);
+    if (group->handover != NULL && !group->handover->is_fenced) {
+        group_end_handover(work, "The primary region restarted or was replaced.");
+    }
+}
+
+/* The promise names an earlier life of this region, which may have written in that epoch. */
+static void seek_next_round(struct group_work *work) {
+    Redoubt__GroupEpoch *promised = work->group->promised;
+
+    FIELD_SET(promised, round, promised->round + 1);
+    FIELD_SET(promised, life, work->context->revisions);
+    FIELD_SET(work->log, needs_majority, true);
+    FIELD_SET(work->log, waiting_ms, 0);
+    for (size_t i = 0; i < work->log->n_peers; i++) {
+        FIELD_SET(work->log->peers[i], is_skipped, false);
+    }
+}
+
+static void restart(struct group_work *work) {
+    stop_leading(work);
+    FIELD_SET(work->group, is_confirmed, false);
+    FIELD_SET(work->log, waiting_ms, 0);
+    for (size_t i = 0; i < work->log->n_peers; i++) {
+        FIELD_SET(work->log->peers[i], has_answered, false);
+    }
+    if (!work->group->is_leaving &&
+        strcmp(work->group->promised->region, work->context->region) == 0) {
+        seek_next_round(work);
+        reset_cursors(work);
+    }
+}
+
+void groups_restart(struct txn *txn, uint64_t life) {
+    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        const struct apply_context context = {.region = groups->region, .revisions = life};
+        AUTO(group_work_fini)
+        struct group_work work = group_work_open(txn, &context, groups->items[i]->id);
+        restart(&work);
+        group_work_save(&work);
+    }
+}
+
+void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
+    if (group_epoch_compare(epoch, work->group->promised) <= 0) {
+        return;
+    }
+    stop_leading(work);
+    group_epoch_set(&work->group->promised, epoch);
+    if (strcmp(epoch->region, work->context->region) == 0 &&
+        epoch->life != work->context->revisions) {
+        seek_next_round(work);
+    }
+    reset_cursors(work);
+}
+
+static uint64_t lowest_fork(Redoubt__GroupBranch *const *history, size_t from, size_t n) {
+    uint64_t fork = UINT64_MAX;
+
+    for (size_t i = from; i < n; i++) {
+        fork = history[i]->fork < fork ? history[i]->fork : fork;
+    }
+    return fork;
+}
+
+/* Returns the stamp up to which two histories have the same changes. */
+static uint64_t common_stamp(const Redoubt__GroupLog *log, Redoubt__GroupBranch *const *history,
+                             size_t n) {
+    for (size_t mine = log->n_history; mine-- > 0;) {
+        for (size_t theirs = 0; theirs < n; theirs++) {
+            if (group_epoch_compare(log->history[mine]->epoch, history[theirs]->epoch) == 0) {
+                const uint64_t a = lowest_fork(log->history, mine + 1, log->n_history);
+                const uint64_t b = lowest_fork(history, theirs + 1, n);
+                return a < b ? a : b;
+            }
+        }
+    }
+    return 0;
+}
+
+/* Takes ownership of `branch`. */
+static void history_append(Redoubt__GroupLog *log, Redoubt__GroupBranch *branch) {
+    if (log->n_history == LIMIT_GROUP_HISTORY) {
+        redoubt__group_branch__free_unpacked(log->history[0], NULL);
+        log->n_history--;
+        memmove(log->history, log->history + 1, log->n_history * sizeof(Redoubt__GroupBranch *));
+    }
+    log->history = must_realloc(log->history, log->n_history + 1, sizeof(Redoubt__GroupBranch *));
+    log->history[log->n_history++] = branch;
+}
+
+void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n) {
+    Redoubt__Group *group = work->group;
+    Redoubt__GroupLog *log = work->log;
+    const uint64_t common = common_stamp(log, history, n);
+
+    group_promise(work, history[n - 1]->epoch);
+    while (log->n_history > 0) {
+        redoubt__group_branch__free_unpacked(log->history[--log->n_history], NULL);
+    }
+    for (size_t i = 0; i < n; i++) {
+        history_append(log, message_copy(&history[i]->base));
+    }
+    set_epoch(group, history[n - 1]->epoch);
+    FIELD_SET(log, branch, log->branch + 1);
+    FIELD_SET(log, complete, log->complete < common ? log->complete : common);
+    FIELD_SET(log, floor, log->floor < common ? log->floor : common);
+    texts_free(&log->missed, &log->n_missed);
+    if (state_group_head(work->txn, group->id) > common &&
+        (!group->has_rewind_to || group->rewind_to > common)) {
+        FIELD_SET(group, rewind_to, common);
+    }
+    reset_cursors(work);
+}
+
+static void note_missed(struct group_work *work) {
+    Redoubt__GroupLog *log = work->log;
+
+    texts_free(&log->missed, &log->n_missed);
+    log->missed = must_calloc(log->n_peers + 1, sizeof(char *));
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (!log->peers[i]->is_pulled) {
+            log->missed[log->n_missed++] = text_dup(log->peers[i]->region);
+        }
+    }
+}
+
+void group_take_over(struct group_work *work) {
+    Redoubt__Group *group = work->group;
+    Redoubt__GroupLog *log = work->log;
+    Redoubt__GroupBranch *branch = message_new(&redoubt__group_branch__descriptor);
+    const uint64_t whole = group_whole(log);
+
+    group_epoch_set(&branch->epoch, group->promised);
+    FIELD_SET(branch, fork, whole);
+    history_append(log, branch);
+    set_epoch(group, group->promised);
+    FIELD_SET(log, branch, log->branch + 1);
+    FIELD_SET(log, complete, whole);
+    FIELD_SET(group, is_settling, log->pending > 0);
+    FIELD_SET(group, is_confirmed, true);
+    note_missed(work);
+    /* The first page goes out before a member has reported its cursor in the new epoch. If this
+     * guess is too high, the member ignores the page and reports the true cursor. */
+    for (size_t i = 0; i < log->n_peers; i++) {
+        Redoubt__GroupPeer *peer = log->peers[i];
+        FIELD_SET(peer, complete, peer->complete < whole ? peer->complete : whole);
+        FIELD_SET(peer, cursor, peer->complete);
+    }
+}
+
+void group_leave(struct group_work *work) {
+    FIELD_SET(work->group, is_leaving, true);
+    FIELD_SET(work->group, is_settling, false);
+    FIELD_SET(work->log, waiting_ms, work->context->now_ms);
+    drop_handover(work->group);
+    group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_RELEASE);
+}
+
+static bool peer_votes(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    const Redoubt__GroupMember *member = group_member(group->config, peer->region);
+
+    return member != NULL && !member->is_joining && peer->has_copy && !peer->has_left;
+}
+
+/* Returns true if this region and `votes` others are a majority of the members that have joined. */
+static bool is_majority(const Redoubt__GroupConfig *config, size_t votes) {
+    size_t voters = 0;
+
+    for (size_t i = 0; i < config->n_members; i++) {
+        voters += config->members[i]->is_joining ? 0 : 1;
+    }
+    return votes + 1 > voters / 2;
+}
+
+static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                             const Redoubt__GroupPeer *peer, int64_t now_ms) {
+    if (peer->is_pulled || group_member(group->config, peer->region) == NULL ||
+        (peer->has_answered && (peer->has_left || peer->refusal != NULL))) {
+        return false;
+    }
+    if (group_epoch_compare(peer->promised, group->promised) == 0) {
+        return !group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS);
+    }
+    return !peer->is_skipped && !group_has_waited(log->waiting_ms, now_ms, LIMIT_GROUP_ANSWER_MS);
+}
+
+bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                         const char *region, int64_t now_ms) {
+    size_t votes = 0;
+
+    if (!group_is_sought_by(group, region) || !group->has_copy || group->has_rewind_to) {
+        return false;
+    }
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (candidate_awaits(group, log, log->peers[i], now_ms)) {
+            return false;
+        }
+        votes += log->peers[i]->is_pulled && peer_votes(group, log->peers[i]) ? 1 : 0;
+    }
+    return !log->needs_majority || is_majority(group->config, votes);
+}
+
+bool group_is_answered_by_all(const Redoubt__GroupLog *log) {
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (!log->peers[i]->has_answered) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log, int64_t now_ms) {
+    size_t votes = 0;
+
+    if (group->is_confirmed || group->is_leaving) {
+        return false;
+    }
+    for (size_t i = 0; i < log->n_peers; i++) {
+        votes += log->peers[i]->has_answered && peer_votes(group, log->peers[i]) ? 1 : 0;
+    }
+    return group_is_answered_by_all(log) ||
+           (is_majority(group->config, votes) &&
+            group_has_waited(log->waiting_ms, now_ms, LIMIT_GROUP_ANSWER_MS));
+}

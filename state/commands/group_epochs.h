@@ -1,0 +1,31 @@
+/* The transitions between the epochs of a failover group: promises, histories, takeovers and
+ * handovers. See replication/GROUPS.md. Raft thread, unless a function says otherwise. */
+#ifndef STATE_COMMANDS_GROUP_EPOCHS_H
+#define STATE_COMMANDS_GROUP_EPOCHS_H
+
+#include "state/commands/group_work.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Makes this region unconfirmed in all groups, because the life `life` has begun. */
+void groups_restart(struct txn *txn, uint64_t life);
+
+/* Raises the promise to `epoch`, if that is higher. */
+void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
+/* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
+void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);
+/* Makes this region the primary in the epoch that it has promised. */
+void group_take_over(struct group_work *work);
+/* Ends a handover without a new primary. `reason` is a sentence for the administrator. */
+void group_end_handover(struct group_work *work, const char *reason);
+/* Begins to turn the group's secrets into ordinary ones. */
+void group_leave(struct group_work *work);
+
+/* The remaining functions only read, and any thread may call them. */
+bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                         const char *region, int64_t now_ms);
+bool group_is_answered_by_all(const Redoubt__GroupLog *log);
+bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log, int64_t now_ms);
+
+#endif

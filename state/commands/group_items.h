@@ -1,0 +1,15 @@
+/* Applies the items of a failover group's page. Raft thread. */
+#ifndef STATE_COMMANDS_GROUP_ITEMS_H
+#define STATE_COMMANDS_GROUP_ITEMS_H
+
+#include "state/commands/group_work.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Applies each item, or makes its name pending. Only the primary's items end a pending name,
+ * because another member may have an older state than the one that is missing. */
+void group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
+                       bool is_from_primary);
+
+#endif

@@ -1,0 +1,54 @@
+#include "storage/group_keys.h"
+
+#include "storage/group_role.h"
+
+#include <string.h>
+
+const char *group_key_short(const char *key) {
+    static const char before_id[] = "key/";
+    const char *resource = strncmp(key, "arn:", 4) == 0 ? strrchr(key, ':') + 1 : key;
+
+    return resource != key && strncmp(resource, before_id, strlen(before_id)) == 0
+               ? resource + strlen(before_id)
+               : resource;
+}
+
+static const char *name_in(const Redoubt__GroupMapping *mapping, const char *region) {
+    for (size_t i = 0; i < mapping->n_names; i++) {
+        if (strcmp(mapping->names[i]->region, region) == 0) {
+            return mapping->names[i]->name;
+        }
+    }
+    return NULL;
+}
+
+const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key_region,
+                             const char *key, const char *region) {
+    for (size_t i = 0; i < config->n_keys; i++) {
+        const char *from = name_in(config->keys[i], key_region);
+        const char *to = name_in(config->keys[i], region);
+        if (from != NULL && to != NULL &&
+            strcmp(group_key_short(from), group_key_short(key)) == 0) {
+            return to;
+        }
+    }
+    return NULL;
+}
+
+bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
+                  const char *region, const char **ret) {
+    const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+    const Redoubt__RegionalName *key = grouped->key;
+
+    *ret = replica != NULL ? replica->kms_key_id : NULL;
+    if (*ret != NULL || key == NULL) {
+        return true;
+    }
+    *ret = strcmp(key->region, region) == 0
+               ? key->name
+               : group_key_mapped(config, key->region, key->name, region);
+    if (*ret == NULL && strncmp(group_key_short(key->name), "alias/", strlen("alias/")) == 0) {
+        *ret = group_key_short(key->name);
+    }
+    return *ret != NULL;
+}

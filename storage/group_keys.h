@@ -1,0 +1,23 @@
+/* Finds the KMS key that a group's secret has in a member region. The results are borrowed from the
+ * arguments. Any thread may call these functions. */
+#ifndef STORAGE_GROUP_KEYS_H
+#define STORAGE_GROUP_KEYS_H
+
+#include "storage/groups.h"
+
+#include <stdbool.h>
+
+/* Returns the key id or the "alias/..." at the end of a key's ARN, and any other name unchanged. */
+const char *group_key_short(const char *key);
+
+/* Returns the name in `region` of the key that the group maps to `key` in `key_region`, or NULL. */
+const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key_region,
+                             const char *key, const char *region);
+
+/* Sets *ret to the secret's key in `region`, or to NULL for the default key. The first of these
+ * counts: the key that a caller named for that region, the group's mapping, and the alias of the
+ * secret's key. Returns false if the secret has a customer key and none of them applies. */
+MUSTCHECK bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
+                            const char *region, const char **ret);
+
+#endif
