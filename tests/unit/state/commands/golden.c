@@ -10,9 +10,10 @@
 #include "state/commands/envelope.h"
 #include "storage/directory.h"
 #include "storage/grants.h"
+#include "storage/group_role.h"
 #include "storage/overwritten.h"
 
-enum { GOLDEN_MAX = 4096 };
+enum { GOLDEN_MAX = 4096, GOLDEN_GROUP = 7 };
 
 static uint8_t golden[GOLDEN_MAX];
 
@@ -101,6 +102,9 @@ static void test_every_command_is_read_and_written_again(void **state) {
     expect_read_and_written_again(command_kind_find(COMMAND_INBOUND_BATCH), "INBOUND_BATCH.2");
     expect_read_and_written_again(command_kind_find(COMMAND_INBOUND_BATCH), "INBOUND_BATCH.3");
     expect_read_and_written_again(command_kind_find(COMMAND_OUTCOME_BATCH), "OUTCOME_BATCH.2");
+    expect_read_and_written_again(command_kind_find(COMMAND_SECRET_CREATE), "SECRET_CREATE.3");
+    expect_read_and_written_again(command_kind_find(COMMAND_SECRET_UPDATE), "SECRET_UPDATE.3");
+    expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.2");
 }
 
 static Redoubt__Result *apply_golden(struct machine *m, const char *name) {
@@ -650,6 +654,55 @@ static void test_a_grant_means_what_it_meant(void **state) {
     machine_fini(&m);
 }
 
+/* The primary adopts a secret and hears from a member. Then a caller addresses that member. */
+static void test_a_group_means_what_it_meant_to_its_primary(void **state) {
+    static const char *const commands[] = {"KEY_CREATE", "SECRET_CREATE",  "GROUP_ORDER",
+                                           "GROUP_STEP", "GROUP_ANSWERED", "SECRET_CREATE.3"};
+    AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
+    struct machine m;
+    Redoubt__Secret *secret;
+
+    machine_init(&m, EAST);
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        expect_ok(apply_golden(&m, commands[i]));
+    }
+    secret = machine_secret(&m, "prod/db");
+    assert_int_equal(secret->group->stamp, 1);
+    redoubt__secret__free_unpacked(secret, NULL);
+    assert_int_equal(view_group_log(machine_view(&m), GOLDEN_GROUP, &log), OK);
+    assert_int_equal(group_peer(log, WEST)->cursor, 1);
+    secret = machine_secret(&m, "prod/signed");
+    assert_string_equal(secret->kms_key_id, "alias/mine");
+    assert_string_equal(secret->group->key->region, WEST);
+    assert_string_equal(secret->group->key->name, "alias/theirs");
+    redoubt__secret__free_unpacked(secret, NULL);
+    machine_fini(&m);
+}
+
+/* A region joins with its first page, refuses writes, and takes over from the lost primary. */
+static void test_a_group_means_what_it_meant_to_a_member(void **state) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct machine m;
+    Redoubt__Secret *secret;
+    uint64_t stamp = 0;
+
+    machine_init(&m, WEST);
+    expect_ok(apply_golden(&m, "KEY_CREATE"));
+    expect_ok(apply_golden(&m, "GROUP_RECEIVE"));
+    secret = machine_secret(&m, "prod/api");
+    assert_non_null(secret);
+    assert_int_equal(secret->group->stamp, 1);
+    redoubt__secret__free_unpacked(secret, NULL);
+    assert_int_equal(view_group_tombstone(machine_view(&m), GOLDEN_GROUP, "prod/gone", &stamp), OK);
+    assert_int_equal(stamp, 2);
+    expect_refusal(apply_golden(&m, "SECRET_CREATE.3"), ERR_NOT_PRIMARY, NULL);
+    expect_ok(apply_golden(&m, "GROUP_ORDER.2"));
+    assert_int_equal(view_groups(machine_view(&m), &groups), OK);
+    assert_true(group_is_led_by(groups->items[0], WEST));
+    assert_int_equal(groups->items[0]->epoch->number, 5);
+    machine_fini(&m);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_command_is_read_and_written_again),
@@ -670,6 +723,8 @@ int main(void) {
         cmocka_unit_test(test_an_overwritten_secret_means_what_it_meant),
         cmocka_unit_test(test_a_change_of_root_keys_means_what_it_meant),
         cmocka_unit_test(test_a_grant_means_what_it_meant),
+        cmocka_unit_test(test_a_group_means_what_it_meant_to_its_primary),
+        cmocka_unit_test(test_a_group_means_what_it_meant_to_a_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
