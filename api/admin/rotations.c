@@ -37,7 +37,7 @@ static enum errc list_rotations(struct task *task) {
     }
     code = code == OK ? admin_find_secret(task, in->secret, &in->account, &secret) : code;
     if (code == OK) {
-        rotation_read_secret(in->account, secret, query.now_ms, page);
+        code = rotation_read_secret(task->view, in->account, secret, query.now_ms, page);
     }
     return code;
 }

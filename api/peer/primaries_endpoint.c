@@ -4,14 +4,21 @@
 #include "api/waiter.h"
 #include "base/bytes.h"
 #include "crypto/digest.h"
+#include "storage/group_role.h"
 #include "storage/origin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-bool primary_is_writable(const Redoubt__Secret *secret) {
-    return secret->suffix != NULL && secret->replica_of == NULL && !secret->has_deletion_ms;
+bool primary_is_writable(const Redoubt__Groups *groups, const struct name_place *place,
+                         const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(groups, place->account, place->name);
+    const enum group_role role =
+        group != NULL ? group_role(group, groups->region, secret) : GROUP_OUTSIDE;
+
+    return secret->suffix != NULL && secret->replica_of == NULL && !secret->has_deletion_ms &&
+           (role == GROUP_OUTSIDE || role == GROUP_PRIMARY);
 }
 
 uint64_t primary_fingerprint(const struct name_place *place, const Redoubt__Secret *secret) {
@@ -31,8 +38,9 @@ int primary_fingerprint_order(const void *a, const void *b) {
 }
 
 struct lookup {
-    struct waiter waiter;    /* must be the first member */
-    const struct view *view; /* valid only while one batch is scanned */
+    struct waiter waiter;          /* must be the first member */
+    const struct view *view;       /* valid only while one batch is scanned */
+    const Redoubt__Groups *groups; /* read from `view`; may be NULL */
     struct name_place last;
     size_t n_in_turn;
     uint64_t duplicates, kept;
@@ -70,7 +78,8 @@ static bool is_asked_for(const struct lookup *lookup, const struct name_place *p
 
 static bool match_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct lookup *lookup = arg;
-    const bool is_match = primary_is_writable(secret) && is_asked_for(lookup, place, secret);
+    const bool is_match =
+        primary_is_writable(lookup->groups, place, secret) && is_asked_for(lookup, place, secret);
 
     lookup->last = *place;
     if (is_match && is_kept(lookup, place->account, secret)) {
@@ -87,6 +96,7 @@ static bool match_secret(void *arg, const struct name_place *place, const Redoub
 static enum errc read_turn(struct lookup *lookup) {
     const struct name_place after = lookup->last;
     struct view *view = view_new(lookup->waiter.service->engine);
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
     enum errc code;
 
     if (view == NULL) {
@@ -95,7 +105,11 @@ static enum errc read_turn(struct lookup *lookup) {
     view_spare_cache(view);
     lookup->view = view;
     lookup->n_in_turn = 0;
-    code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, match_secret, lookup);
+    code = view_groups(view, &groups);
+    lookup->groups = groups;
+    if (code == OK) {
+        code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, match_secret, lookup);
+    }
     view_free(view);
     return code == OK ? lookup->code : code;
 }

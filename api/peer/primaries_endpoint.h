@@ -14,6 +14,7 @@
 #define API_PEER_PRIMARIES_ENDPOINT_H
 
 #include "api/request.h"
+#include "storage/groups.h"
 #include "storage/view_names.h"
 
 #define PRIMARIES_PATH "/v1/primaries"
@@ -25,8 +26,10 @@ enum {
     PRIMARIES_TURN = 1024,      /* secrets that are read from one view */
 };
 
-/* Returns whether clients can write: the secret is not a replica and not scheduled for deletion. */
-bool primary_is_writable(const Redoubt__Secret *secret);
+/* Returns whether clients can write: the secret is not a replica, not scheduled for deletion, and
+ * not in a failover group that this region cannot change. `groups` may be NULL. */
+bool primary_is_writable(const Redoubt__Groups *groups, const struct name_place *place,
+                         const Redoubt__Secret *secret);
 /* Returns the fingerprint of a writable secret, which is the same in every region. This function
  * has no side effects. */
 uint64_t primary_fingerprint(const struct name_place *place, const Redoubt__Secret *secret);

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/ticker.h"
+#include "storage/group_role.h"
 #include "storage/rotation.h"
 
 #include <poll.h>
@@ -58,6 +59,7 @@ struct round {
     bool has_too_many;
     uint64_t cost_ms; /* time spent scanning and waiting for peers that responded */
     const struct view *view;
+    const Redoubt__Groups *groups; /* read from `view`; may be NULL */
     struct lockout_checker lockouts;
     struct name_place last;
     size_t n_in_turn;
@@ -179,18 +181,36 @@ static void count_lockout(struct round *round, const struct name_place *place,
     }
 }
 
+/* A copy in another account is not counted, because its source stands for it. */
+static void count_unreplicated(struct round *round, const struct name_place *place,
+                               const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(round->groups, place->account, place->name);
+    struct view_links links;
+
+    if (secret->account_origin != NULL ||
+        (secret->group != NULL && group != NULL && group->config->n_members > 1)) {
+        return;
+    }
+    round->code = view_links(round->view, place->account, place->name, &links);
+    if (round->code == OK) {
+        round->result.unreplicated += links.n == 0;
+        view_links_free(&links);
+    }
+}
+
 static bool count_secret(void *arg, const struct name_place *place, const Redoubt__Secret *secret) {
     struct round *round = arg;
     struct census_result *result = &round->result;
 
     round->last = *place;
-    if (primary_is_writable(secret)) {
+    if (primary_is_writable(round->groups, place, secret)) {
         const Redoubt__RotationRun *run = rotation_run(secret);
         const Redoubt__AccountLink *copy = secret->account_link;
         result->promoted_elsewhere += secret->successor != NULL;
         result->rotations_failing += run != NULL && run->failures > 0;
         result->copies_failed += copy != NULL && copy->failure != NULL && !copy->detached;
-        if (secret->promoted_from != NULL) {
+        count_unreplicated(round, place, secret);
+        if (secret->promoted_from != NULL && round->code == OK) {
             count_promoted(round, place, secret);
         }
     }
@@ -207,6 +227,7 @@ static enum errc scan(struct round *round) {
 
     do {
         const struct name_place after = round->last;
+        AUTO(groups_release) Redoubt__Groups *groups = NULL;
         struct view *view = view_new(round->census->service->engine);
         if (view == NULL) {
             return ERR_NO_MEMORY;
@@ -214,7 +235,12 @@ static enum errc scan(struct round *round) {
         view_spare_cache(view);
         round->view = view;
         round->n_in_turn = 0;
-        code = view_each_name(view, after.account[0] != '\0' ? &after : NULL, count_secret, round);
+        code = view_groups(view, &groups);
+        round->groups = groups;
+        if (code == OK) {
+            code =
+                view_each_name(view, after.account[0] != '\0' ? &after : NULL, count_secret, round);
+        }
         view_free(view);
         code = code == OK ? round->code : code;
         code = is_stopping(round->census) ? ERR_UNAVAILABLE : code;
@@ -232,6 +258,7 @@ static void publish(struct census *census, const struct census_result *result) {
     metric_set(METRIC_ROTATIONS_FAILING, (int64_t)result->rotations_failing);
     metric_set(METRIC_COPIES_FAILED, (int64_t)result->copies_failed);
     metric_set(METRIC_SECRETS_LOCKED, (int64_t)result->locked);
+    metric_set(METRIC_SECRETS_UNREPLICATED, (int64_t)result->unreplicated);
     metric_unset(METRIC_DUPLICATE_PRIMARIES);
     for (size_t i = 0; i < result->n_peers; i++) {
         metric_set_at(METRIC_DUPLICATE_PRIMARIES,
@@ -241,14 +268,15 @@ static void publish(struct census *census, const struct census_result *result) {
 }
 
 static void forget(struct census *census) {
-    static const enum metric gauges[] = {METRIC_PROMOTED_ELSEWHERE, METRIC_ROTATIONS_FAILING,
-                                         METRIC_COPIES_FAILED,      METRIC_DUPLICATE_PRIMARIES,
-                                         METRIC_SHIP_PAUSED,        METRIC_SHIP_UNCONFIRMED,
-                                         METRIC_SHIP_WITHOUT_PEER,  METRIC_SECRETS_LOCKED};
+    static const enum metric gauges[] = {
+        METRIC_PROMOTED_ELSEWHERE,  METRIC_ROTATIONS_FAILING, METRIC_COPIES_FAILED,
+        METRIC_DUPLICATE_PRIMARIES, METRIC_SHIP_PAUSED,       METRIC_SHIP_UNCONFIRMED,
+        METRIC_SHIP_WITHOUT_PEER,   METRIC_SECRETS_LOCKED,    METRIC_SECRETS_UNREPLICATED};
 
     lock(census);
     census->result.counted_ms = 0;
     census->result.n_peers = 0;
+    census->result.conflicts.n = 0;
     unlock(census);
     for (size_t i = 0; i < ARRAY_LEN(gauges); i++) {
         metric_unset(gauges[i]);
@@ -407,6 +435,7 @@ static enum errc run_round(struct round *round) {
         peer_regions_each(service->regions, add_peer, &round->result);
     }
     code = code == OK ? scan(round) : code;
+    code = code == OK ? group_conflicts_count(service->engine, &round->result.conflicts) : code;
     round->cost_ms = now_ms(census) - began_ms;
     if (code != OK) {
         return code;

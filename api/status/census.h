@@ -9,6 +9,7 @@
 #define API_STATUS_CENSUS_H
 
 #include "api/request.h"
+#include "api/status/group_read.h"
 #include "base/limits.h"
 
 enum { CENSUS_WHY = 160, CENSUS_NAMES = 256 };
@@ -31,6 +32,8 @@ struct census_result {
     uint64_t promoted_elsewhere; /* primaries whose replica another region has promoted */
     uint64_t rotations_failing;
     uint64_t copies_failed; /* failed copies of secrets to other accounts */
+    uint64_t unreplicated;  /* writable secrets that no other region has a copy of */
+    struct group_conflicts conflicts;
     /* The numbers of secrets whose resource policy denies reads to everybody (`locked`), or denies
      * only other actions to everybody (`partly_locked`). See lockout.h. */
     uint64_t locked, partly_locked;

@@ -71,6 +71,7 @@ static const struct json_member checks_members[] = {
     {"promoted_elsewhere", MEMBER_COUNT, AT(promoted_elsewhere)},
     {"rotations_failing", MEMBER_COUNT, AT(rotations_failing)},
     {"copies_failed", MEMBER_COUNT, AT(copies_failed)},
+    {"secrets_without_replica", MEMBER_COUNT, AT(unreplicated)},
     {"secrets_locked", MEMBER_POSITIVE, AT(locked)},
     {"secrets_partly_locked", MEMBER_POSITIVE, AT(partly_locked)},
     {"locked_names", MEMBER_TEXT, AT(locked_names)},
@@ -100,6 +101,8 @@ static const struct json_member region_members[] = {
     {"nodes", MEMBER_LIST, AT(nodes), COUNT(n_nodes), .of = &overview_node_json},
     {"replication", MEMBER_ITEMS, AT(others), COUNT(n_others), .max = REPLICATION_REGIONS,
      .of = &replication_region_json},
+    {"failover_groups", MEMBER_ITEMS, AT(groups), COUNT(n_groups), .max = GROUP_SUMMARIES,
+     .of = &group_summary_json},
     {"backup", MEMBER_STRUCT, AT(backup), HAS(backup.is_there), .of = &backup_brief_json},
     {"rotations_overdue", MEMBER_COUNT, AT(overdue)},
     {"checks", MEMBER_STRUCT, AT(checks), .of = &checks_json},
@@ -152,6 +155,7 @@ const char *overview_node_name(const struct overview_node *node, char out[OVERVI
 
 void overview_region_fini(struct overview_region *region) {
     free(region->others);
+    free(region->groups);
 }
 
 void overview_fini(struct overview *overview) {

@@ -3,6 +3,7 @@
 #ifndef API_STATUS_OVERVIEW_H
 #define API_STATUS_OVERVIEW_H
 
+#include "api/status/group_summary.h"
 #include "api/status/replication_report.h"
 #include "base/limits.h"
 #include "model/json_struct.h"
@@ -68,6 +69,7 @@ struct overview_checks {
     bool is_there;      /* false if the leader did not report */
     int64_t counted_ms; /* when the secrets were last scanned; 0 if never */
     uint64_t promoted_elsewhere, rotations_failing, copies_failed;
+    uint64_t unreplicated;           /* writable secrets that no other region has a copy of */
     uint64_t locked, partly_locked;  /* numbers of secrets; see struct census_result */
     char locked_names[OVERVIEW_WHY]; /* left empty when reporting to another region */
     bool is_overdue_known;
@@ -95,6 +97,8 @@ struct overview_region {
     size_t n_nodes;
     struct replication_region *others; /* owned: its outgoing replication, if it has a leader */
     size_t n_others;
+    struct group_summary *groups; /* owned: its failover groups, if it has a leader */
+    size_t n_groups;
     struct backup_brief backup;
     uint64_t overdue; /* the number of overdue rotations */
     struct overview_checks checks;
@@ -140,6 +144,13 @@ void overview_fini(struct overview *overview);
 const char *overview_node_host(const struct overview_node *node, char out[LIMIT_ADDRESS + 1]);
 /* Returns "ID (HOST)", or only the id if the host is unknown. */
 const char *overview_node_name(const struct overview_node *node, char out[OVERVIEW_NODE_NAME]);
+
+/* Returns the report about `group` that counts: the one with the highest epoch, preferably by the
+ * primary. Returns NULL if no region reports as a member of the group. */
+const struct group_summary *overview_group_source(const struct overview *overview,
+                                                  const struct group_summary *group);
+/* `group` must be a result of overview_group_source. */
+bool overview_group_is_writable(const struct overview *overview, const struct group_summary *group);
 
 /* Evaluates `regions`, and fills in `problems` and `notices`. Can fail with ERR_NO_MEMORY. */
 MUSTCHECK enum errc overview_judge(struct overview *overview);

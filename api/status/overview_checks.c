@@ -146,6 +146,7 @@ static void add_census(const struct census_result *result, struct overview_check
     checks->promoted_elsewhere = result->promoted_elsewhere;
     checks->rotations_failing = result->rotations_failing;
     checks->copies_failed = result->copies_failed;
+    checks->unreplicated = result->unreplicated;
     checks->locked = result->locked;
     checks->partly_locked = result->partly_locked;
     (void)snprintf(checks->locked_names, sizeof(checks->locked_names), "%s", result->locked_names);
@@ -198,7 +199,10 @@ enum errc overview_region_checks_read(const struct service *service,
     }
     census_read(census, result);
     add_census(result, checks);
+    const enum errc code =
+        group_summaries_read(service->engine, &result->conflicts, world_wall_ms(service->world),
+                             &region->groups, &region->n_groups);
     free(result);
     add_backups(service, checks);
-    return OK;
+    return code;
 }

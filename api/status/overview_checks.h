@@ -22,8 +22,8 @@ void overview_refresh_begin(const struct service *service, struct overview_refre
 bool overview_refresh_is_over(const struct service *service,
                               const struct overview_refresh *refresh);
 
-/* Fills in region->checks for the leader's own region. The caller must have filled in
- * region->others. Can fail with ERR_NO_MEMORY. */
+/* Fills in region->checks and region->groups for the leader's own region. The caller must have
+ * filled in region->others. */
 MUSTCHECK enum errc overview_region_checks_read(const struct service *service,
                                                 struct overview_region *region);
 

@@ -491,6 +491,7 @@ static void judge_region(struct judge *judge) {
     judge_leader_checks(judge);
     judge_backup(judge);
     judge_peers(judge);
+    judge_failover_groups(judge);
     judge_secrets(judge);
 }
 

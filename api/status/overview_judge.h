@@ -1,4 +1,4 @@
-/* Declarations shared by overview_judge.c and overview_judge_peers.c.
+/* Declarations shared by the files overview_judge*.c.
  *
  * Each root cause is reported as one problem. A failure that goes away when its cause is fixed is
  * appended to the description of that cause. A failure that needs a separate fix is reported as a
@@ -28,10 +28,16 @@ void judge_append(char text[OVERVIEW_SENTENCE], const char *fmt, ...) PRINTF_LIK
 #define EXPLAIN(judge, ...)      judge_append((judge)->draft.what, __VA_ARGS__)
 #define ADVISE(judge, ...)       judge_append((judge)->draft.fix, __VA_ARGS__)
 
+/* Returns NULL if the overview does not have the region. */
+const struct overview_region *judge_find_region(const struct overview *overview, const char *name);
 bool judge_has_sealed_leader(const struct overview_region *region);
+/* Returns true if the region is down, has no leader, or has a sealed leader. Accepts NULL. */
+bool judge_is_out_of_service(const struct overview_region *region);
 /* Call this after reporting that the region is out of service. Appends the consequences for its
  * peers to the description of that problem. */
 void judge_explain_effects(struct judge *judge);
+void judge_explain_group_effects(struct judge *judge);
+void judge_failover_groups(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 

@@ -14,8 +14,7 @@ enum {
 
 /* --- causes that reach other regions --- */
 
-static const struct overview_region *find_region(const struct overview *overview,
-                                                 const char *name) {
+const struct overview_region *judge_find_region(const struct overview *overview, const char *name) {
     for (size_t i = 0; i < overview->n_regions; i++) {
         if (strcmp(overview->regions[i].region, name) == 0) {
             return &overview->regions[i];
@@ -47,8 +46,7 @@ bool judge_has_sealed_leader(const struct overview_region *region) {
     return false;
 }
 
-/* Returns true if the region is down, has no leader, or has a sealed leader. */
-static bool is_out_of_service(const struct overview_region *region) {
+bool judge_is_out_of_service(const struct overview_region *region) {
     if (region == NULL) {
         return false;
     }
@@ -70,14 +68,15 @@ static const struct overview_region *find_failed_home(const struct overview *ove
     size_t n_candidates = 0;
 
     for (size_t i = 0; i < region->checks.n_peers; i++) {
-        const struct overview_region *peer = find_region(overview, region->checks.peers[i].region);
+        const struct overview_region *peer =
+            judge_find_region(overview, region->checks.peers[i].region);
         if (!region->checks.peers[i].is_cloud &&
             (peer == NULL || !peer->checks.copies_identities)) {
             home = peer;
             n_candidates++;
         }
     }
-    return n_candidates == 1 && is_out_of_service(home) ? home : NULL;
+    return n_candidates == 1 && judge_is_out_of_service(home) ? home : NULL;
 }
 
 static void explain_waiting(struct judge *judge, const char *from,
@@ -102,6 +101,7 @@ void judge_explain_effects(struct judge *judge) {
                     peer->region);
         }
     }
+    judge_explain_group_effects(judge);
 }
 
 /* --- other regions --- */
@@ -155,7 +155,7 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
                "region rejoin",
                peer->region);
     } else if (unchecked[0] != '\0' &&
-               !is_out_of_service(find_region(judge->overview, peer->region))) {
+               !judge_is_out_of_service(judge_find_region(judge->overview, peer->region))) {
         REPORT(judge, PROBLEM_UNCHECKED,
                "%s was not checked for writable duplicates of the secrets promoted in %s: %s.",
                peer->region, own, unchecked);
@@ -171,11 +171,11 @@ static void judge_duplicates(struct judge *judge, const struct overview_peer *pe
 
 static void judge_replicas(struct judge *judge, const struct replication_region *to,
                            const struct overview_peer *peer) {
-    const struct overview_region *other = find_region(judge->overview, to->region);
+    const struct overview_region *other = judge_find_region(judge->overview, to->region);
     const char *own = judge->region->region;
-    const bool can_compare = !to->is_paused && to->outage[0] == '\0' &&
-                             find_broken_link(other, own) == NULL &&
-                             !is_out_of_service(judge->region) && !is_out_of_service(other);
+    const bool can_compare =
+        !to->is_paused && to->outage[0] == '\0' && find_broken_link(other, own) == NULL &&
+        !judge_is_out_of_service(judge->region) && !judge_is_out_of_service(other);
     char many[COUNT_TEXT];
 
     if (peer != NULL && peer->differences > 0) {
@@ -214,7 +214,7 @@ static void judge_peer(struct judge *judge, const struct replication_region *to)
         judge_cloud(judge, to, peer);
     } else if (peer != NULL) {
         judge_duplicates(judge, peer);
-        if (find_region(judge->overview, to->region) == NULL) {
+        if (judge_find_region(judge->overview, to->region) == NULL) {
             REPORT(judge, PROBLEM_NOT_ASKED, "The peer %s is not part of this report.", to->region);
             ADVISE(judge, "Run in %s: redoubt status", to->region);
         }
@@ -223,7 +223,7 @@ static void judge_peer(struct judge *judge, const struct replication_region *to)
 
 static void judge_outage(struct judge *judge, const struct replication_region *to) {
     const char *own = judge->region->region;
-    const struct overview_region *peer = find_region(judge->overview, to->region);
+    const struct overview_region *peer = judge_find_region(judge->overview, to->region);
     const struct replication_region *back = find_broken_link(peer, own);
 
     if (strcmp(to->outage, "unreachable") != 0) {
@@ -239,13 +239,13 @@ static void judge_outage(struct judge *judge, const struct replication_region *t
     /* Avoid reporting an outage twice. A peer is reported separately if it is out of service, or
      * unreachable from the region that produces this overview. A connection that is broken in both
      * directions is reported only for the region whose name sorts first. */
-    if (is_out_of_service(peer) ||
+    if (judge_is_out_of_service(peer) ||
         (peer != NULL && peer->reached_by[0] != '\0' &&
          strcmp(own, judge->overview->region) == 0) ||
-        (back != NULL && strcmp(own, to->region) > 0 && !is_out_of_service(judge->region))) {
+        (back != NULL && strcmp(own, to->region) > 0 && !judge_is_out_of_service(judge->region))) {
         return;
     }
-    back = is_out_of_service(judge->region) ? NULL : back;
+    back = judge_is_out_of_service(judge->region) ? NULL : back;
     REPORT(judge, PROBLEM_PEER_UNREACHABLE,
            back != NULL ? "%s and %s cannot reach each other (%.300s)."
                         : "%s cannot reach %s (%.300s).",
@@ -318,8 +318,9 @@ void judge_silence(struct judge *judge) {
            "The region does not answer (%s).", region->why);
     if (region->reached_by[0] != '\0') {
         EXPLAIN(judge, " It is not lost: %s reaches it.", region->reached_by);
-        explain_waiting(judge, overview->region,
-                        find_broken_link(find_region(overview, overview->region), region->region));
+        explain_waiting(
+            judge, overview->region,
+            find_broken_link(judge_find_region(overview, overview->region), region->region));
         ADVISE(judge, "Repair the connection between %s and %s. Do not promote any replicas.",
                overview->region, region->region);
         return;

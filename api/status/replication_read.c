@@ -3,6 +3,7 @@
 #include "api/status/replication_read.h"
 
 #include "api/status/replication_copies.h"
+#include "api/status/replication_groups.h"
 #include "state/commands/link_message.h"
 #include "storage/lives.h"
 
@@ -344,6 +345,9 @@ static enum errc fill_report(struct look *look, const struct replication_query *
     if (code == OK && query->secret != NULL && has_all_regions) {
         replication_copy_add(query->account, query->secret, -1, look->report);
     }
+    if (code == OK && !query->skips_groups) {
+        code = replication_groups_fill(look->view, look->now_ms, query, look->report);
+    }
     return code;
 }
 
@@ -371,7 +375,8 @@ enum errc replication_regions_read(const struct service *service, struct replica
     memset(ret, 0, sizeof(*ret));
     const enum errc code =
         view != NULL
-            ? replication_read(service, view, &(struct replication_query){.region = ""}, ret)
+            ? replication_read(service, view,
+                               &(struct replication_query){.region = "", .skips_groups = true}, ret)
             : ERR_NO_MEMORY;
     view_free(view);
     return code;

@@ -9,6 +9,7 @@
 struct replication_query {
     const char *region;  /* "" selects all regions */
     bool wants_unsynced; /* list the links that are not InSync, the worst first */
+    bool skips_groups;   /* leave the secrets of failover groups out of the counts */
     const char *account;
     const Redoubt__Secret *secret; /* list all links of this secret; may be NULL */
 };

@@ -90,7 +90,7 @@ extern const struct json_struct replication_json; /* struct replication_report *
 
 struct service;
 /* Fills in a report with the state of replication to every other region, but without individual
- * links. Allocate *ret on the heap: it is too large for the stack. */
+ * links and without failover groups. Allocate *ret on the heap: it is too large for the stack. */
 MUSTCHECK enum errc replication_regions_read(const struct service *service,
                                              struct replication_report *ret);
 

@@ -2,6 +2,7 @@
 
 #include "model/secret_id.h"
 #include "state/commands/rotation.h"
+#include "storage/group_role.h"
 #include "storage/rotation.h"
 
 #include <inttypes.h>
@@ -35,6 +36,9 @@ static enum rotation_state state_of(const Redoubt__Secret *secret, const struct 
     if (secret->has_deletion_ms) {
         return ROTATION_IS_RESTING;
     }
+    if (row->runs_in[0] != '\0') {
+        return ROTATION_IS_SCHEDULED;
+    }
     if (row->promoted_in[0] != '\0') {
         return ROTATION_IS_FAILING;
     }
@@ -56,10 +60,11 @@ const char *rotation_abandoned_version(const Redoubt__Secret *secret) {
     return unfinished != NULL && rotation_run(secret) == NULL ? unfinished->id : NULL;
 }
 
-static void fill_row(struct rotation_row *out, const char *account, const Redoubt__Secret *secret,
-                     int64_t now_ms) {
+static void fill_row(struct rotation_row *out, const Redoubt__Groups *groups, const char *account,
+                     const Redoubt__Secret *secret, int64_t now_ms) {
     const Redoubt__Rotation *rotation = secret->rotation;
     const Redoubt__RotationRun *run = rotation_run(secret);
+    const Redoubt__Group *group = groups_find_secret(groups, account, secret->name);
     const char *left = rotation_abandoned_version(secret);
 
     *out = (struct rotation_row){.state = ROTATION_IS_OFF};
@@ -82,23 +87,32 @@ static void fill_row(struct rotation_row *out, const char *account, const Redoub
     if (out->due_ms != 0 && rotation_is_paused(secret)) {
         successors_write(secret, out->promoted_in);
     }
+    if ((out->due_ms != 0 || run != NULL) && group != NULL &&
+        group_role(group, groups->region, secret) == GROUP_FOLLOWER) {
+        (void)snprintf(out->runs_in, sizeof(out->runs_in), "%s", group->promised->region);
+    }
     out->state = state_of(secret, out, now_ms);
 }
 
-void rotation_read_secret(const char *account, const Redoubt__Secret *secret, int64_t now_ms,
-                          struct rotation_page *ret) {
+enum errc rotation_read_secret(const struct view *view, const char *account,
+                               const Redoubt__Secret *secret, int64_t now_ms,
+                               struct rotation_page *ret) {
     const Redoubt__RotationWork *work = secret->rotation_work;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(view, &groups);
 
-    fill_row(&ret->rows[ret->n++], account, secret, now_ms);
+    fill_row(&ret->rows[ret->n++], groups, account, secret, now_ms);
     for (size_t i = 0; work != NULL && i < work->n_past && i < ARRAY_LEN(ret->past); i++) {
         fill_entry(&ret->past[ret->n_past++], work->past[i]);
     }
+    return code;
 }
 
 /* --- Many secrets --- */
 
 struct walk {
     const struct view *view;
+    const Redoubt__Groups *groups; /* may be NULL */
     struct rotation_page *page;
     const struct rotation_query *query;
     size_t looked_at;
@@ -140,7 +154,7 @@ static void add_row(struct walk *walk, const struct due *due) {
 
     walk->code = view_secret(walk->view, due->account, due->name, &secret);
     if (walk->code == OK && secret != NULL) {
-        fill_row(row, due->account, secret, walk->query->now_ms);
+        fill_row(row, walk->groups, due->account, secret, walk->query->now_ms);
         walk->page->n += !walk->query->only_failing || is_failing(row) ? 1 : 0;
     }
     redoubt__secret__free_unpacked(secret, NULL);
@@ -165,13 +179,17 @@ enum errc rotation_read_page(const struct view *view, const struct rotation_quer
     struct walk walk = {.view = view, .page = ret, .query = query};
     const bool has_cursor = query->after[0] != '\0';
     char cursor[ROTATION_PLACE_TEXT + 1];
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
     struct due after;
 
     if (snprintf(cursor, sizeof(cursor), "%s", query->after) >= (int)sizeof(cursor) ||
         (has_cursor && !read_place(cursor, &after))) {
         return ERR_MALFORMED;
     }
-    const enum errc code =
-        view_each_due(view, INT64_MAX, has_cursor ? &after : NULL, see_due, &walk);
+    enum errc code = view_groups(view, &groups);
+    walk.groups = groups;
+    if (code == OK) {
+        code = view_each_due(view, INT64_MAX, has_cursor ? &after : NULL, see_due, &walk);
+    }
     return code == OK ? walk.code : code;
 }

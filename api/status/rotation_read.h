@@ -18,8 +18,9 @@ struct rotation_query {
 MUSTCHECK enum errc rotation_read_page(const struct view *view, const struct rotation_query *query,
                                        struct rotation_page *ret);
 /* Lists one secret and its past rotations in *ret, which must be zeroed. */
-void rotation_read_secret(const char *account, const Redoubt__Secret *secret, int64_t now_ms,
-                          struct rotation_page *ret);
+MUSTCHECK enum errc rotation_read_secret(const struct view *view, const char *account,
+                                         const Redoubt__Secret *secret, int64_t now_ms,
+                                         struct rotation_page *ret);
 
 /* Returns the id of a version that has AWSPENDING although no rotation is running, or NULL. An
  * older release, a cancelled rotation or a user can leave such a version behind. */

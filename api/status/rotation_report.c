@@ -36,6 +36,7 @@ static const struct json_member row_members[] = {
     {"next_ms", MEMBER_POSITIVE, AT(next_ms)},
     {"due_ms", MEMBER_POSITIVE, AT(due_ms)},
     {"left_pending", MEMBER_TEXT, AT(left)},
+    {"runs_in", MEMBER_TEXT, AT(runs_in)},
     {"promoted_in", MEMBER_TEXT, AT(promoted_in)},
     {"run", MEMBER_STRUCT, AT(run), .of = &entry_json},
 };

@@ -10,6 +10,7 @@
 #include "crypto/tls/tls.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
@@ -122,6 +123,29 @@ static void collect_leader(const struct service *service, const struct node_stat
     }
 }
 
+static void collect_groups(const struct telemetry *telemetry, const struct node_status *status) {
+    const struct service *service = telemetry->service;
+    const bool leads = status->leader != 0 && status->leader == status->id;
+    struct census_result *census =
+        leads && telemetry->census != NULL ? malloc(sizeof(*census)) : NULL;
+    struct group_summary *reports = NULL;
+    size_t n = 0;
+
+    if (census != NULL) {
+        census_read(telemetry->census, census);
+        if (group_summaries_read(service->engine, &census->conflicts, world_wall_ms(service->world),
+                                 &reports, &n) != OK) {
+            n = 0;
+        }
+    }
+    group_metrics_set(reports, n);
+    if (census != NULL && census->counted_ms == 0) {
+        metric_unset(METRIC_GROUP_CONFLICTS);
+    }
+    free(reports);
+    free(census);
+}
+
 static void collect_install(const struct installer *installer) {
     struct installer_status status = {.is_running = false};
 
@@ -168,6 +192,7 @@ static void collect(void *arg) {
     metrics_label(METRIC_BY_NODE, 0, text);
     collect_node(&status, keyring_is_sealed(telemetry->service->keyring));
     collect_leader(telemetry->service, &status);
+    collect_groups(telemetry, &status);
     collect_install(telemetry->installer);
     collect_engine(telemetry->service->engine);
     telemetry_disk(telemetry->data, &disk);

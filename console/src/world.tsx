@@ -1,5 +1,6 @@
 // The World page: the deployment's regions and nodes, the replication between regions, and current problems.
 import { Faults } from "./faults";
+import { Groups, type Group } from "./groups";
 import { WorldMap, type Tone } from "./map";
 import { useCall } from "./session";
 import { Badge, duration, Empty, ErrorBox, Loading, Scroll, size, useAsked } from "./ui";
@@ -37,6 +38,7 @@ export interface Region {
   leader?: string;
   nodes: Node[];
   replication: Link[];
+  failover_groups?: Group[];
   backup?: { log_lag_ms?: number; failing: boolean; damaged?: boolean };
 }
 interface Problem {
@@ -174,6 +176,7 @@ export function World() {
             <WorldMap regions={value.regions} toneOf={toneOfRegion} toneOfLink={(link) => stateOfLink(link, value.regions)[0]} />
           )}
           <div class="cards">{value.regions.map((region) => <RegionCard key={region.region} region={region} />)}</div>
+          <Groups regions={value.regions} />
           <h2>Between regions</h2>
           <Links regions={value.regions} />
           {value.dev === true && <Faults />}

@@ -397,6 +397,100 @@ groups:
           summary: Region {{ $labels.region }} cannot read {{ $value }} secrets of AWS Secrets Manager in {{ $labels.peer }}.
           description: Their replicas are missing, out of date or unchecked. Run `redoubt region status` in {{ $labels.region }} for their names and AWS's reasons.
 
+      # ---- Failover groups ----
+
+      - alert: RedoubtGroupWithoutPrimary
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_without_primary[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          problems: group_no_primary
+          summary: Region {{ $labels.region }} knows no writable primary of the failover group {{ $labels.group }}.
+          description: Run `redoubt status` for the cause. If the primary is lost, run `redoubt failover`.
+
+      - alert: RedoubtGroupPrimariesDisagree
+        expr: |
+          max by (job, region, group) (
+            (redoubt_failover_group_primary == 1 and on (job, group) sum by (job, group) (redoubt_failover_group_primary) > 1)
+            * on (job, instance) group_left (region) redoubt:node
+          )
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problems: group_primaries_disagree
+          summary: Region {{ $labels.region }} and another region both take writes for the failover group {{ $labels.group }}.
+          description: Keep clients away from the region with the lower redoubt_failover_group_epoch, and repair its connection. Its writes become conflicts.
+
+      - alert: RedoubtGroupMemberAbsent
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_absent_members[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: group_member_silent group_member_refusing
+          summary: The failover group {{ $labels.group }} cannot send changes from {{ $labels.region }} to {{ $value }} of its members.
+          description: Run `redoubt status` to see which members are silent, or why they refuse.
+
+      - alert: RedoubtGroupMemberJoining
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_joining_members[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          problems: group_member_joining
+          summary: In the failover group {{ $labels.group }}, {{ $value }} of the members have no complete copy and cannot take over.
+          description: Run `redoubt replication status` in {{ $labels.region }} for the secrets that are missing.
+
+      - alert: RedoubtGroupLag
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_lag_seconds[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 5 * 60
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          problems: group_lag
+          summary: A member of the failover group {{ $labels.group }} is {{ $value | humanizeDuration }} behind {{ $labels.region }}.
+          description: Run `redoubt status` to see the member. A failover to that member could lose these changes.
+
+      - alert: RedoubtGroupSecretsFailed
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_failed_secrets[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: group_secrets_failed
+          summary: Members of the failover group {{ $labels.group }} cannot store {{ $value }} of its secrets.
+          description: Run `redoubt replication status` in {{ $labels.region }} for each secret's reason.
+
+      - alert: RedoubtGroupConflicts
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_conflicts[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: group_conflicts
+          summary: Region {{ $labels.region }} has kept {{ $value }} changes of the failover group {{ $labels.group }} that a failover has lost.
+          description: Run `redoubt failover-group conflicts {{ $labels.group }}` in {{ $labels.region }}, and restore or discard each conflict.
+
       # ---- The audit trail ----
 
       - alert: RedoubtAuditSinkFailing

@@ -43,7 +43,9 @@ static const char *failures_text(char out[STATE_TEXT], const json_t *run) {
 static const char *state_text(char out[STATE_TEXT], const json_t *row) {
     char time[ISO_TIME];
 
-    if (is_paused(row)) {
+    if (member_get(row, "runs_in") != NULL) {
+        (void)snprintf(out, STATE_TEXT, "runs in %.128s", member_text(row, "runs_in"));
+    } else if (is_paused(row)) {
         (void)snprintf(out, STATE_TEXT,
                        "paused: promoted in %s; decide with `redoubt region rejoin`",
                        member_text(row, "promoted_in"));

@@ -103,6 +103,72 @@ static void print_links(const struct overview *overview, FILE *out) {
     text_table_end(&table, n > 0 ? out : NULL);
 }
 
+static struct state state_of_member(const struct group_member_summary *member) {
+    return member->refusal[0] != '\0' ? (struct state){"refuses", COLOUR_RED}
+           : member->is_silent        ? (struct state){"silent", COLOUR_RED}
+           : member->is_joining       ? (struct state){"joining", COLOUR_YELLOW}
+           : member->failed > 0       ? (struct state){"incomplete", COLOUR_YELLOW}
+           : member->is_in_sync       ? (struct state){"in sync", COLOUR_GREEN}
+                                      : (struct state){"catching up", COLOUR_NONE};
+}
+
+/* Adds a row for each member other than the primary, or one row if no member is known. */
+static void add_group(struct text_table *table, const struct overview *overview,
+                      const struct group_summary *group) {
+    const bool is_writable = overview_group_is_writable(overview, group);
+
+    for (size_t i = 0; i == 0 || i < group->n_members; i++) {
+        const struct group_member_summary *member =
+            i < group->n_members ? &group->members[i] : NULL;
+        const struct state state =
+            member != NULL ? state_of_member(member) : (struct state){"-", COLOUR_NONE};
+        char lag[AGE_TEXT];
+        TEXT_CELLS(table, group->name, group->primary);
+        text_table_add(table, "%" PRIu64, group->epoch);
+        table->colour = is_writable ? COLOUR_GREEN : COLOUR_RED;
+        TEXT_CELLS(table, is_writable ? "yes" : "no", member != NULL ? member->region : "-");
+        table->colour = state.colour;
+        TEXT_CELLS(table, state.text,
+                   age_text(lag, member != NULL && member->lag_ms > 0 ? member->lag_ms : -1));
+    }
+}
+
+static void print_groups(const struct overview *overview, FILE *out) {
+    struct text_table table;
+    size_t n = 0;
+
+    text_table_init(&table, "FAILOVER GROUP,PRIMARY,EPOCH,WRITABLE,MEMBER,STATE,LAG");
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
+            const struct group_summary *group = &overview->regions[i].groups[k];
+            if (overview_group_source(overview, group) == group) {
+                add_group(&table, overview, group);
+                n++;
+            }
+        }
+    }
+    if (n > 0) {
+        print(out, "\n");
+    }
+    text_table_end(&table, n > 0 ? out : NULL);
+}
+
+/* In a deployment of one region no secret can have a replica, so the figure is left out. */
+static void print_unreplicated(const struct overview *overview, FILE *out) {
+    size_t n = 0;
+
+    for (size_t i = 0; overview->n_regions > 1 && i < overview->n_regions; i++) {
+        const struct overview_region *region = &overview->regions[i];
+        if (region->checks.unreplicated > 0) {
+            print(out, "%s%" PRIu64 " in %s", n++ == 0 ? "\nSecrets without a replica: " : ", ",
+                  region->checks.unreplicated, region->region);
+        }
+    }
+    if (n > 0) {
+        print(out, "\n");
+    }
+}
+
 static void print_finding(const struct overview *overview, const struct overview_problem *finding,
                           struct state mark, FILE *out) {
     char name[OVERVIEW_NODE_NAME] = "";
@@ -166,6 +232,8 @@ static enum errc run_status(struct cli *cli, struct err *err) {
     } else {
         print_nodes(&overview, cli->out);
         print_links(&overview, cli->out);
+        print_groups(&overview, cli->out);
+        print_unreplicated(&overview, cli->out);
         print_problems(&overview, cli->out);
     }
     if (!overview.has_notices) {

@@ -88,6 +88,7 @@ def ago(seconds):
 
 
 PEER = '{region="west"}'
+GROUP = '{group="apps"}'
 BACKUPS = {"backup_interval_seconds": always(DAY), "backup_verify_interval_seconds": always(7 * DAY)}
 # Alert: minutes from the fault to the alert, minutes from the fault's end to the alert's, series. Good values are just inside the threshold.
 TIMES = {
@@ -121,6 +122,13 @@ TIMES = {
     "IdentitiesStale": (5, 0, {"identity_home": always(0), "identity_copy_age_seconds": steps(300, 301)}),
     "CloudRegionStale": (10, 0, {"cloud_last_seen_timestamp_seconds" + PEER: steps(ago(1800), ago(1801))}),
     "CloudSecretsUnreadable": (5, 1, {"cloud_unreadable_secrets" + PEER: steps(0, 1)}),
+    "GroupWithoutPrimary": (2, 1, {"failover_group_without_primary" + GROUP: steps(0, 1)}),
+    "GroupPrimariesDisagree": (1, 0, {"failover_group_primary" + GROUP: steps(0, 1)}),
+    "GroupMemberAbsent": (5, 1, {"failover_group_absent_members" + GROUP: steps(0, 1)}),
+    "GroupMemberJoining": (60, 1, {"failover_group_joining_members" + GROUP: steps(0, 1)}),
+    "GroupLag": (5, 1, {"failover_group_lag_seconds" + GROUP: steps(300, 301)}),
+    "GroupSecretsFailed": (5, 1, {"failover_group_failed_secrets" + GROUP: steps(0, 1)}),
+    "GroupConflicts": (5, 1, {"failover_group_conflicts" + GROUP: steps(0, 1)}),
     "AuditSinkFailing": (5, 1, {"audit_sink_failures_total": rises(0, 1)}),
     "AuditRecordsLost": (0, 14, {"audit_sink_missed_records_total": rises(0, 1)}),
     "AuditRefusingRequests": (0, 4, {"audit_unrecorded_requests_total": rises(0, 1)}),
@@ -156,6 +164,7 @@ def test_durations_and_thresholds(tmp_path):
     for alert, (begins, ends, faults) in TIMES.items():
         series += node(alert, faults)
         checks += fires(alert, f'job="{alert}",region="east"', BEGIN + begins, END + ends - 1)
+    series += node("GroupPrimariesDisagree", {"failover_group_primary" + GROUP: always(1)}, instance="b")
     # The leader dies during a fault, and for a minute nobody reports it: the alert stays.
     lag = "replication_lag_seconds" + PEER
     series += node("election", {lag: "0x9 999x29 stale", "up": "1x39 0x75", "node_info": "1x39 stale"})

@@ -21,6 +21,8 @@ enum { NOW_S = 1700000000, DAY_S = 24 * 60 * 60 };
 /* `region` is us-east-1 and `west` is eu-west-1. `other` and `back` are the links between them. */
 static struct overview_region region, west;
 static struct replication_region other, back;
+/* The reports of a failover group by `region` and by `west`. */
+static struct group_summary own_group, west_group;
 static bool was_reported[PROBLEM_KINDS];
 
 static void be_healthy(void) {
@@ -81,6 +83,7 @@ static struct overview evaluate(void) {
     overview.regions[1] = west;
     assert_int_equal(overview_judge(&overview), OK);
     overview.regions[0].others = overview.regions[1].others = NULL;
+    overview.regions[0].groups = overview.regions[1].groups = NULL;
     for (size_t i = 0; i < overview.n_problems; i++) {
         note_kind(&overview.problems[i]);
     }
@@ -393,6 +396,65 @@ static void test_a_full_list_keeps_urgent_problems_and_counts_the_rest(void **st
     overview_fini(&overview);
 }
 
+/* Makes us-east-1 the primary of a healthy group with eu-west-1. */
+static void add_group(void) {
+    own_group = (struct group_summary){.name = "apps",
+                                       .id = 7,
+                                       .role = GROUP_IS_PRIMARY,
+                                       .primary = "us-east-1",
+                                       .epoch = 2,
+                                       .began_ms = NOW_MS,
+                                       .is_writable = true};
+    west_group = own_group;
+    SAY(west_group.role, GROUP_IS_FOLLOWER);
+    own_group.members[own_group.n_members++] = (struct group_member_summary){.region = "eu-west-1"};
+    region.groups = &own_group;
+    west.groups = &west_group;
+    region.n_groups = west.n_groups = 1;
+}
+
+static void lose(struct overview_region *lost) {
+    lost->answers = false;
+    lost->n_groups = 0;
+}
+
+static void test_members_of_failover_groups(void **state) {
+    struct group_member_summary *const member = &own_group.members[0];
+
+    FINDS("", add_group());
+    FINDS("", add_group(), member->lag_ms = 60000);
+    FINDS("group_lag", add_group(), member->lag_ms = 60001);
+    FINDS("group_member_joining", add_group(), member->is_joining = true, member->lag_ms = 60001);
+    FINDS("group_member_silent", add_group(), member->is_silent = true,
+          west_group.is_writable = false);
+    FINDS("group_member_refusing", add_group(), SAY(member->refusal, "No."),
+          member->is_silent = true);
+    FINDS("group_secrets_failed", add_group(), member->failed = 1);
+    FINDS("region_down", add_group(), member->is_silent = true, lose(&west));
+    FINDS("group_conflicts", add_group(), west_group.conflicts = 1);
+    FINDS("group_conflicts", add_group(),
+          west_group =
+              (struct group_summary){.name = "old", .role = GROUP_IS_LEFT, .conflicts = 1});
+}
+
+static void test_primaries_of_failover_groups(void **state) {
+    WRONG("! The failover group apps accepts no writes: its primary us-east-1 has restarted, and "
+          "waits for a majority of the members. | Start or reconnect the other members. If they "
+          "are lost: redoubt failover --to us-east-1 --group apps\n",
+          add_group(), SAY(own_group.role, GROUP_IS_RESTARTED), own_group.is_writable = false);
+    FINDS("group_no_primary", add_group(), SAY(own_group.role, GROUP_IS_FENCED),
+          own_group.is_writable = false);
+    FINDS("group_no_primary", add_group(), SAY(own_group.role, GROUP_IS_CANDIDATE),
+          own_group.is_writable = false);
+    /* The follower has not noticed yet that the primary is gone. */
+    FINDS("region_down group_no_primary", add_group(), lose(&region));
+    WRONG("! The primary of the failover group apps is us-east-1 (epoch 2), but eu-west-1 still "
+          "takes eu-west-1 for the primary (epoch 1). Writes in eu-west-1 will become conflicts. | "
+          "Keep clients away from eu-west-1, and repair its connection to us-east-1.\n",
+          add_group(), SAY(west_group.role, GROUP_IS_PRIMARY), SAY(west_group.primary, "eu-west-1"),
+          west_group.epoch = 1, own_group.members[0].is_silent = true);
+}
+
 /* Runs last. A kind that nothing reports would satisfy the comparison with the alert rules. */
 static void test_every_kind_was_reported(void **state) {
     for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
@@ -436,6 +498,8 @@ int main(void) {
         cmocka_unit_test(test_an_unchecked_part_is_a_problem),
         cmocka_unit_test(test_notices_are_no_problems),
         cmocka_unit_test(test_a_full_list_keeps_urgent_problems_and_counts_the_rest),
+        cmocka_unit_test(test_members_of_failover_groups),
+        cmocka_unit_test(test_primaries_of_failover_groups),
         cmocka_unit_test(test_every_kind_was_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,195 @@
+/* Evaluates the failover groups. Each group is evaluated once, from the report of the region that
+ * knows it best (overview_group_source). Conflicts are reported in every region that has some. */
+#include "api/status/overview_judge.h"
+#include "base/print.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* `status` reports lag earlier than packaging/monitoring/alerts.yml, as it does for replicas. */
+enum { LAG_MAX_MS = MINUTE_MS };
+
+/* Returns the report of `group` by `region`, or NULL if the region does not report as a member. */
+static const struct group_summary *report_by(const struct overview_region *region,
+                                             const struct group_summary *group) {
+    for (size_t i = 0; region != NULL && i < region->n_groups; i++) {
+        if (region->groups[i].id == group->id && group_summary_is_member(&region->groups[i])) {
+            return &region->groups[i];
+        }
+    }
+    return NULL;
+}
+
+/* Within one epoch, the primary knows most, followed by the members that hear from it. */
+static int rank_of(const struct group_summary *report) {
+    return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 2 : report->is_writable ? 1 : 0;
+}
+
+static bool knows_more(const struct group_summary *a, const struct group_summary *b) {
+    if (a->epoch != b->epoch) {
+        return a->epoch > b->epoch;
+    }
+    return a->began_ms != b->began_ms ? a->began_ms > b->began_ms : rank_of(a) > rank_of(b);
+}
+
+const struct group_summary *overview_group_source(const struct overview *overview,
+                                                  const struct group_summary *group) {
+    const struct group_summary *best = NULL;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct group_summary *report = report_by(&overview->regions[i], group);
+        if (report != NULL && (best == NULL || knows_more(report, best))) {
+            best = report;
+        }
+    }
+    return best;
+}
+
+bool overview_group_is_writable(const struct overview *overview,
+                                const struct group_summary *group) {
+    return group->is_writable &&
+           (group_summary_is(group, GROUP_IS_PRIMARY) ||
+            !judge_is_out_of_service(judge_find_region(overview, group->primary)));
+}
+
+void judge_explain_group_effects(struct judge *judge) {
+    const struct overview *overview = judge->overview;
+    char many[COUNT_TEXT];
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
+            const struct group_summary *group = &overview->regions[i].groups[k];
+            for (size_t m = 0; m < group->n_members; m++) {
+                n += strcmp(group->members[m].region, judge->region->region) == 0 ? 1 : 0;
+            }
+        }
+    }
+    if (n > 0) {
+        EXPLAIN(judge, " %s is a member of %s, and receives no changes.", judge->region->region,
+                count_text(many, n, "failover group", "failover groups"));
+    }
+}
+
+static void judge_primary(struct judge *judge, const struct group_summary *group) {
+    const char *own = judge->region->region;
+
+    if (overview_group_is_writable(judge->overview, group)) {
+        return;
+    }
+    REPORT(judge, PROBLEM_GROUP_NO_PRIMARY,
+           "The failover group %s accepts no writes: ", group->name);
+    if (group_summary_is(group, GROUP_IS_FENCED)) {
+        EXPLAIN(judge, "%s is handing it over to %s, and waits for that region's answer.", own,
+                group->switching_to);
+        ADVISE(judge, "The switchover ends when %s answers. If that region is lost",
+               group->switching_to);
+    } else if (group_summary_is(group, GROUP_IS_RESTARTED)) {
+        EXPLAIN(judge, "its primary %s has restarted, and waits for a majority of the members.",
+                own);
+        ADVISE(judge, "Start or reconnect the other members. If they are lost");
+    } else if (group_summary_is(group, GROUP_IS_FOLLOWER)) {
+        EXPLAIN(judge, "its primary %s does not answer, or has not finished taking over.",
+                group->primary);
+        ADVISE(judge, "Check %s and the connections to it. If that region is lost", group->primary);
+    } else {
+        EXPLAIN(judge, "%s is taking over, and collects the changes of the other members.", own);
+        ADVISE(judge, "The failover ends by itself. If it does not");
+    }
+    ADVISE(judge, ": redoubt failover --to %s --group %s", own, group->name);
+}
+
+static bool disagrees(const struct group_summary *report, const struct group_summary *group) {
+    return report != NULL && strcmp(report->primary, group->primary) != 0;
+}
+
+static void judge_agreement(struct judge *judge, const struct group_summary *group) {
+    for (size_t i = 0; i < judge->overview->n_regions; i++) {
+        const struct overview_region *region = &judge->overview->regions[i];
+        const struct group_summary *report = report_by(region, group);
+        if (!disagrees(report, group)) {
+            continue;
+        }
+        REPORT(judge, PROBLEM_GROUP_PRIMARIES_DISAGREE,
+               "The primary of the failover group %s is %s (epoch %" PRIu64
+               "), but %s still takes %s for the primary (epoch %" PRIu64 ").",
+               group->name, group->primary, group->epoch, region->region, report->primary,
+               report->epoch);
+        if (report->is_writable) {
+            EXPLAIN(judge, " Writes in %s will become conflicts.", region->region);
+        }
+        ADVISE(judge, "Keep clients away from %s, and repair its connection to %s.", region->region,
+               group->primary);
+    }
+}
+
+/* Returns true if another problem already says why the member receives nothing. */
+static bool is_silence_explained(const struct judge *judge, const struct group_summary *group,
+                                 const struct group_member_summary *member) {
+    const struct overview_region *region = judge_find_region(judge->overview, member->region);
+
+    return judge_is_out_of_service(region) || disagrees(report_by(region, group), group);
+}
+
+static void judge_member(struct judge *judge, const struct group_summary *group,
+                         const struct group_member_summary *member) {
+    const char *own = judge->region->region;
+    char many[COUNT_TEXT];
+
+    if (member->refusal[0] != '\0') {
+        REPORT(judge, PROBLEM_GROUP_MEMBER_REFUSING,
+               "%s refuses the changes of the failover group %s: %s", member->region, group->name,
+               member->refusal);
+        ADVISE(judge,
+               "Remove the cause, or remove the member with `redoubt failover-group update`.");
+    } else if (member->is_silent) {
+        if (!is_silence_explained(judge, group, member)) {
+            REPORT(judge, PROBLEM_GROUP_MEMBER_SILENT,
+                   "%s does not answer the primary of the failover group %s.", member->region,
+                   group->name);
+            ADVISE(judge, "Check the connection from %s to %s. The member catches up by itself.",
+                   own, member->region);
+        }
+    } else if (member->is_joining) {
+        REPORT(judge, PROBLEM_GROUP_MEMBER_JOINING,
+               "%s has no complete copy of the failover group %s yet, so it cannot take over.",
+               member->region, group->name);
+        ADVISE(judge, "To follow progress: redoubt replication status --region %s", member->region);
+    } else if (member->lag_ms > LAG_MAX_MS) {
+        REPORT(judge, PROBLEM_GROUP_LAG, "%s is %" PRId64 " s behind in the failover group %s.",
+               member->region, member->lag_ms / 1000, group->name);
+        ADVISE(judge, "To list the secrets: redoubt replication status --region %s",
+               member->region);
+    }
+    if (member->failed > 0) {
+        REPORT(judge, PROBLEM_GROUP_SECRETS_FAILED, "%s cannot store %s of the failover group %s.",
+               member->region, count_text(many, member->failed, "secret", "secrets"), group->name);
+        ADVISE(judge, "To see the reasons: redoubt replication status --region %s", member->region);
+    }
+}
+
+void judge_failover_groups(struct judge *judge) {
+    const struct overview_region *region = judge->region;
+    char many[COUNT_TEXT];
+
+    for (size_t i = 0; i < region->n_groups; i++) {
+        const struct group_summary *group = &region->groups[i];
+        if (overview_group_source(judge->overview, group) == group) {
+            judge_primary(judge, group);
+            judge_agreement(judge, group);
+            for (size_t k = 0; k < group->n_members; k++) {
+                judge_member(judge, group, &group->members[k]);
+            }
+        }
+        if (group->conflicts > 0) {
+            REPORT(judge, PROBLEM_GROUP_CONFLICTS,
+                   "The failover group %s has %s for a decision. A conflict is a change that a "
+                   "failover has lost, and that only %s has kept.",
+                   group->name,
+                   count_text(many, group->conflicts, "conflict that waits", "conflicts that wait"),
+                   region->region);
+            ADVISE(judge, "To list the conflicts, run in %s: redoubt failover-group conflicts %s",
+                   region->region, group->name);
+        }
+    }
+}
