@@ -1,6 +1,7 @@
 /* Lists of view.h: the rows of the order are walked, and their summaries (index_rows.h) looked at.
  * Only what satisfies the filters is read. */
 #include "base/limits.h"
+#include "storage/group_role.h"
 #include "storage/index.h"
 #include "storage/view.h"
 #include "storage/view_inner.h"
@@ -30,7 +31,9 @@ struct list {
     void *arg;
     size_t prefixes; /* values of the filters */
     size_t words;
-    struct index_summary summary; /* of the secret that is looked at */
+    bool filters_by_primary;
+    const Redoubt__Groups *groups; /* NULL if there are none, or the query names no region */
+    struct index_summary summary;  /* of the secret that is looked at */
 };
 
 /* ---- one secret ---- */
@@ -46,23 +49,56 @@ static uint64_t effort_of(const struct list *list, size_t len) {
     return EFFORT_ROW + list->prefixes * EFFORT_PREFIX + list->words * EFFORT_WORDS * len / 32;
 }
 
-static bool is_wanted(const struct list *list) {
-    const struct list_query *query = list->query;
+static bool matches(const struct list *list, const struct filter_subject *subject) {
+    return filters_match(list->query->filters, list->query->n_filters, subject);
+}
 
-    return (query->with_scheduled || !list->summary.is_scheduled) &&
-           filters_match(query->filters, query->n_filters, &list->summary.subject);
+/* The summary does not say whether a secret under a group's prefix belongs to the group. Such a
+ * secret is wanted if either primary region matches, and give() decides from the record. */
+static bool is_wanted(const struct list *list) {
+    struct filter_subject subject = list->summary.subject;
+
+    if (!list->query->with_scheduled && list->summary.is_scheduled) {
+        return false;
+    }
+    if (matches(list, &subject)) {
+        return true;
+    }
+    const Redoubt__Group *group =
+        list->filters_by_primary ? groups_find_secret(list->groups, list->account, subject.name)
+                                 : NULL;
+    if (group == NULL) {
+        return false;
+    }
+    subject.primary_region = group->epoch->region;
+    return matches(list, &subject);
+}
+
+/* Gives a group's secret the group's primary region. Returns false if the secret is not listed. */
+static bool apply_group(const struct list *list, const Redoubt__Secret *secret,
+                        struct filter_subject *subject) {
+    const Redoubt__Group *group = groups_find_secret(list->groups, list->account, secret->name);
+
+    if (group == NULL) {
+        return true;
+    }
+    if (secret->group != NULL) {
+        subject->primary_region = group->epoch->region;
+    }
+    return !group_suspects(group, secret) && (!list->filters_by_primary || matches(list, subject));
 }
 
 /* A row without its secret is damage. */
 static enum errc give(struct list *list, bool *ret_is_taken) {
-    const struct filter_subject *subject = &list->summary.subject;
+    struct filter_subject *subject = &list->summary.subject;
     Redoubt__Secret *secret = NULL;
     enum errc code = view_secret(list->view, list->account, subject->name, &secret);
 
     if (code == OK && secret == NULL) {
         return ERR_CORRUPT;
     }
-    *ret_is_taken = code == OK && list->each(list->arg, secret, subject->primary_region);
+    *ret_is_taken = code == OK && (!apply_group(list, secret, subject) ||
+                                   list->each(list->arg, secret, subject->primary_region));
     redoubt__secret__free_unpacked(secret, NULL);
     return code;
 }
@@ -291,12 +327,16 @@ enum errc view_list(const struct view *view, const char *account, const struct l
                         .cursor = cursor,
                         .each = each,
                         .arg = arg};
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = query->region != NULL ? view_groups(view, &groups) : OK;
 
     for (size_t i = 0; i < query->n_filters; i++) {
         const struct filter *filter = &query->filters[i];
         bool by_words = filter->key == FILTER_ALL || filter->key == FILTER_DESCRIPTION;
         *(by_words ? &list.words : &list.prefixes) += filter->n_values;
+        list.filters_by_primary = list.filters_by_primary || filter->key == FILTER_PRIMARY_REGION;
     }
+    list.groups = groups;
     cursor->has_more = false;
-    return view_outcome(view, walk(&list), "listing secrets");
+    return code != OK ? code : view_outcome(view, walk(&list), "listing secrets");
 }

@@ -240,6 +240,8 @@ static void add_version(const struct plan *plan, struct making *making,
 
     *added = *version;
     making->ptrs[n] = added;
+    added->has_group_stamp = false;
+    added->group_stamp = 0;
     added->has_revision = true;
     added->revision = 1; /* a placeholder: the command assigns the real revision */
     if (!added->has_created_ms) {
@@ -315,7 +317,7 @@ static void add_rotation(struct plan *plan, struct making *making) {
 static void add_targets(struct plan *plan, struct plan_targets *targets) {
     for (size_t i = 0; i < plan->past->n_links && targets->n < LIMIT_REPLICAS; i++) {
         char *region = plan->past->links[i]->region;
-        if (strcmp(region, plan->context->region) == 0) {
+        if (strcmp(region, plan->context->region) == 0 || plan_group_serves(plan, region)) {
             continue;
         }
         if (!peer_regions_know(plan->context->regions, region)) {
@@ -377,6 +379,7 @@ static void import(struct plan *plan) {
     add_targets(plan, &making.targets);
     making.secret.kms_key_id = (char *)(uintptr_t)plan->kms_key_id;
     making.secret.suffix = plan->ref.suffix;
+    making.secret.group = NULL;
     PLAN_COMMAND(plan, command);
     command.secret = &making.secret;
     command.values = making.value_ptrs;
@@ -495,7 +498,7 @@ enum errc import_plan(const struct restore_context *context, const Redoubt__Past
     choose_suffix(&plan, suffix);
     row->outcome = RESTORE_RECREATED;
     restore_row_fill(row, past->account, suffix, plan.then, plan.now);
-    const bool is_accepted = plan.code == OK && is_sound(&plan);
+    const bool is_accepted = plan.code == OK && is_sound(&plan) && plan_may_change(&plan);
     if (is_accepted && plan.then->policy != NULL) {
         retarget_policy(&plan, &retargeted);
     }

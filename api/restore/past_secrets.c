@@ -3,6 +3,7 @@
 #include "api/restore/past_secrets.pb-c.h"
 #include "base/limits.h"
 #include "model/stages.h"
+#include "state/commands/group_changes.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -62,6 +63,7 @@ static enum errc load(struct writing *writing, const char *account, const char *
     if (code != OK) {
         return code;
     }
+    group_strip(writing->secret); /* stamps mean nothing outside the history that gave them */
     n = writing->secret->n_versions + 1;
     writing->versions = calloc(n, sizeof(*writing->versions));
     writing->plaintexts = calloc(n, sizeof(*writing->plaintexts));

@@ -19,6 +19,8 @@ void plan_begin(struct plan *plan) {
     plan->then = plan->past->secret;
     *plan->row = (struct restore_row){.outcome = RESTORE_UNCHANGED};
     plan_check(plan, view_secret(context->view, plan->past->account, plan->then->name, &plan->now));
+    plan_check(plan,
+               view_group_of(context->view, plan->past->account, plan->then->name, &plan->group));
     command_quotas(context->quotas, &plan->quotas);
     redoubt__secret_ref__init(&plan->ref);
     plan->ref.account = plan->past->account;
@@ -26,7 +28,27 @@ void plan_begin(struct plan *plan) {
     plan->ref.suffix = plan->now != NULL ? plan->now->suffix : plan->then->suffix;
 }
 
+bool plan_may_change(struct plan *plan) {
+    const Redoubt__Group *group = plan->group.group;
+
+    if (plan->group.role == GROUP_FOLLOWER) {
+        plan_refuse(plan,
+                    "The secret belongs to failover group %s. Run this command in the group's "
+                    "primary region, %s.",
+                    group->config->name, group->promised->region);
+    } else if (plan->group.role == GROUP_WAITING) {
+        plan_refuse(plan,
+                    "The secret belongs to failover group %s, whose primary region or members are "
+                    "changing. Run this command again when the change has finished.",
+                    group->config->name);
+    } else {
+        return true;
+    }
+    return false;
+}
+
 enum errc plan_end(struct plan *plan) {
+    group_lookup_fini(&plan->group);
     free(plan->versions);
     free(plan->key);
     redoubt__secret__free_unpacked(plan->now, NULL);
@@ -121,6 +143,15 @@ Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
     sealed.has_digest = true;
     sealed.digest = (ProtobufCBinaryData){.data = digest, .len = DIGEST_SIZE};
     return sealed;
+}
+
+bool plan_group_serves(const struct plan *plan, const char *region) {
+    const Redoubt__GroupReplica *replica =
+        grouped_replica(plan->now != NULL ? plan->now->group : NULL, region);
+
+    return plan->group.group != NULL &&
+           (group_member(plan->group.group->config, region) != NULL ||
+            (replica != NULL && !texts_are_equal(replica->via, plan->context->region)));
 }
 
 bool plan_has_link(struct plan *plan, const char *region, bool counts_failed) {

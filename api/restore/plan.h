@@ -7,6 +7,7 @@
 #include "api/restore/restore_plan.h"
 #include "crypto/digest.h"
 #include "state/commands/secret_ops.h"
+#include "storage/group_role.h"
 #include "storage/vault.h"
 
 struct plan {
@@ -15,6 +16,7 @@ struct plan {
     const Redoubt__Secret *then; /* the secret in the backup, or in the source of an import */
     Redoubt__Secret *now;        /* owned: this region's secret with the same name, or NULL */
     Redoubt__SecretRef ref;      /* the secret that the commands change */
+    struct group_lookup group;   /* owned: the failover group of the secret's name */
     Redoubt__Quotas quotas;
     const char *kms_key_id; /* the KmsKeyId that the secret will have; NULL for the default key */
     char *key;              /* owned: the resolved KMS key, or NULL before it is needed */
@@ -46,6 +48,9 @@ void plan_check(struct plan *plan, enum errc code);
 /* Sets the outcome RESTORE_REFUSED, with the reason as the row's note. */
 #define plan_refuse(plan, ...)                                                                     \
     ((plan)->row->outcome = RESTORE_REFUSED, restore_row_note((plan)->row, __VA_ARGS__))
+/* Returns false, and records the refusal in plan->row, if the secret belongs to a failover group
+ * and this region may not change it. */
+bool plan_may_change(struct plan *plan);
 /* Appends the command, unless this is a dry run. */
 void plan_add(struct plan *plan, enum command_type type, const ProtobufCMessage *command);
 
@@ -70,6 +75,9 @@ struct plan_targets {
 };
 /* Appends a target, which borrows `region` and `kms_key_id`. The list must not be full. */
 void plan_add_target(struct plan_targets *targets, char *region, char *kms_key_id);
+/* Returns whether the secret's failover group replicates it to the region without a link of this
+ * region: the region is a member, or another member feeds it. */
+bool plan_group_serves(const struct plan *plan, const char *region);
 /* Returns whether the secret has a replication link to the region. A failed link is ignored unless
  * `counts_failed` is set. */
 bool plan_has_link(struct plan *plan, const char *region, bool counts_failed);

@@ -195,6 +195,9 @@ static void find_targets(struct plan *plan, struct plan_targets *ret) {
     ret->n = 0;
     for (size_t i = 0; i < plan->past->n_links && ret->n < LIMIT_REPLICAS; i++) {
         const Redoubt__Link *link = plan->past->links[i];
+        if (plan_group_serves(plan, link->region)) {
+            continue;
+        }
         if (plan->now == NULL || !plan_has_link(plan, link->region, !plan->context->forces_links)) {
             plan_add_target(ret, link->region, link->kms_key_id);
         }
@@ -528,7 +531,7 @@ enum errc restore_plan(const struct restore_context *context, const Redoubt__Pas
     restore_row_fill(row, plan.ref.account, plan.ref.suffix, plan.then, plan.now);
     row->is_deleted = plan.now == NULL || plan.now->has_deletion_ms ||
                       strcmp(plan.now->suffix, plan.then->suffix) != 0;
-    if (is_restorable(&plan)) {
+    if (plan_may_change(&plan) && is_restorable(&plan)) {
         restore_all(&plan);
     }
     return plan_end(&plan);

@@ -3,6 +3,7 @@
  * prepare() chooses the suffix and the key, and encrypts the value. The state machine decides
  * whether the name is free, and whether the call repeats an earlier one. */
 #include "api/secretsmanager/cross_account.h"
+#include "api/secretsmanager/op_group.h"
 
 #define IN(X)                                                                                      \
     X(STR, name, "Name", F_REQ | F_NAME, 1, LIMIT_NAME, NULL)                                      \
@@ -78,6 +79,25 @@ static const char *excess_of(const struct in *in) {
                                      : NULL;
 }
 
+/* The primary of a failover group encrypts with its own key, whichever member the caller
+ * addressed. */
+static enum errc fill_for_group(struct op_context *context, Redoubt__SecretCreate *create,
+                                struct op_command *ret) {
+    const char *key = create->kms_key_id;
+    const struct op_replica_change change = {.name = create->ref->name,
+                                             .kms_key_id = key,
+                                             .added = create->targets,
+                                             .n_added = create->n_targets};
+    enum errc rc = create->n_targets > 0 ? op_group_plan_reply(context, &change, ret) : OK;
+
+    if (rc == OK && op_is_for_other_member(context)) {
+        create->signed_kms_key_id = op_lend(key != NULL ? key : "");
+        rc = op_group_local_key(context, change.name, NULL, change.added, change.n_added, &key);
+        create->kms_key_id = op_lend(key);
+    }
+    return rc;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     Redoubt__SecretCreate *create;
     struct op_value value;
@@ -97,6 +117,9 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         const struct copy_wish wish = {in->primary_arn, create->kms_key_id, excess_of(in)};
         return copy_prepare(context, &wish, ret);
     }
+    if (rc == OK) {
+        rc = fill_for_group(context, create, ret);
+    }
     /* An explicit key is always checked. The default key is needed only to encrypt a value. */
     if (rc != OK || (value.bytes == NULL && create->kms_key_id == NULL)) {
         return rc;
@@ -114,7 +137,7 @@ static enum errc reply(struct op_context *context, const void *in_any,
                        const Redoubt__Result *result, void *out_any) {
     const struct in *in = in_any;
     struct op_changed *out = out_any;
-    enum errc rc = op_changed_reply(context, in, result, out);
+    enum errc rc = op_replicas_reply(context, in, result, out);
 
     out->replication.present = in->regions.n > 0;
     return rc;

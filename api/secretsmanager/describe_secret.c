@@ -2,6 +2,7 @@
  *
  * Works on a secret that is scheduled for deletion, too. */
 #include "api/secretsmanager/cross_account.h"
+#include "api/secretsmanager/op_group.h"
 
 OP_IN(OP_SECRET_ID)
 OP_READS(in, op_summary)
@@ -41,7 +42,10 @@ static enum errc run(struct op_context *context, const struct in *in, struct op_
     if (rc != OK) {
         return rc;
     }
-    rc = describe_replication(context, secret, out);
+    rc = op_group_describe(context, secret, out);
+    if (rc == OK && out->primary_region == NULL) {
+        rc = describe_replication(context, secret, out);
+    }
     if (rc != OK) {
         return rc;
     }

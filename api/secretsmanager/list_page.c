@@ -1,7 +1,7 @@
 #include "api/secretsmanager/list_page.h"
 
 #include "api/operations/next_token.h"
-#include "api/secretsmanager/op_support.h"
+#include "api/secretsmanager/op_group.h"
 
 #include <stdatomic.h>
 
@@ -16,6 +16,7 @@ struct walk {
     bool is_full;
     bool is_counted; /* this page is counted in n_long_walks */
     uint64_t began_ms;
+    const Redoubt__Groups *groups; /* set during a turn, if the page is for another member */
     enum errc code;
 };
 
@@ -40,11 +41,25 @@ static uint64_t effort_of_turn(const struct walk *walk) {
     return LIMIT_LIST_TURN_EFFORT / (shares < SHARES_MAX ? shares : SHARES_MAX);
 }
 
+/* Another member has only the secrets of the groups that it shares with this region. */
+static bool signing_region_has(const struct walk *walk, const Redoubt__Secret *secret) {
+    const struct op_context *context = walk->context;
+
+    if (!op_is_for_other_member(context)) {
+        return true;
+    }
+    const Redoubt__Group *group = op_group_in(context, walk->groups, secret->name, secret);
+    return group != NULL && group_member(group->config, context->signed_region) != NULL;
+}
+
 /* Adds a secret to the page. The scan stops only at the first secret that does not fit, so that a
  * full page has a NextToken only if more secrets follow. */
 static bool walk_secret(void *arg, const Redoubt__Secret *secret, const char *primary_region) {
     struct walk *walk = arg;
 
+    if (!signing_region_has(walk, secret)) {
+        return true;
+    }
     if (walk->shown == walk->page.max || walk->context->arena->used >= walk->arena_end) {
         walk->is_full = true;
         return false;
@@ -99,10 +114,16 @@ static enum errc take_turn(struct op_context *context, void *arg) {
         .n_filters = page->filters.n,
         .region = context->region,
     };
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc rc = op_is_for_other_member(context) ? view_groups(context->view, &groups) : OK;
 
     walk->cursor.effort = effort_of_turn(walk);
-    const enum errc rc =
-        view_list(context->view, walk->scope.account, &query, &walk->cursor, walk_secret, walk);
+    if (rc == OK) {
+        walk->groups = groups;
+        rc =
+            view_list(context->view, walk->scope.account, &query, &walk->cursor, walk_secret, walk);
+        walk->groups = NULL;
+    }
     if (rc != OK || walk->code != OK) {
         return rc != OK ? err_default(context->err, rc) : walk->code;
     }

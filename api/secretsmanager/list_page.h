@@ -14,7 +14,7 @@
 #include "api/secretsmanager/list_filters.h"
 
 /* Called for each secret of the page, in order. Borrows `secret`. `primary_region` is NULL unless
- * the secret is a replica or has replicas. An error ends the scan. */
+ * the secret is a replica, has replicas or belongs to a failover group. An error ends the scan. */
 typedef enum errc list_page_fn(void *arg, const Redoubt__Secret *secret,
                                const char *primary_region);
 /* Completes the reply. `next_token` is in the arena, or NULL on the last page. */

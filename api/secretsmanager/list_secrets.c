@@ -53,8 +53,9 @@ static enum errc show(void *arg, const Redoubt__Secret *secret, const char *prim
     struct op_summary *entry = &entries->items[entries->n++];
     enum errc rc = op_summary(entries->context, secret, entry);
 
-    if (rc == OK && entry->primary_region == NULL) {
-        entry->primary_region = primary_region; /* a primary with replicas names itself */
+    if (rc == OK && entry->primary_region == NULL && primary_region != NULL) {
+        entry->primary_region = arena_strdup(entries->context->arena, primary_region);
+        rc = op_done(entries->context);
     }
     return rc;
 }

@@ -1,6 +1,7 @@
 #include "api/secretsmanager/op_support.h"
 
 #include "api/access/key_access.h"
+#include "api/secretsmanager/op_group.h"
 #include "model/partition.h"
 #include "model/tags.h"
 #include "state/commands/link_message.h"
@@ -35,10 +36,7 @@ enum errc op_secret_id_any_region(struct op_context *context, const char *text,
 enum errc op_secret_id(struct op_context *context, const char *text, struct secret_id *ret) {
     enum errc rc = op_secret_id_any_region(context, text, ret);
 
-    if (rc == OK && ret->is_arn && strcmp(ret->region, context->region) != 0) {
-        return err_default(context->err, ERR_RESOURCE_NOT_FOUND);
-    }
-    return rc;
+    return rc == OK ? op_group_check_id(context, ret) : rc;
 }
 
 enum errc op_find_secret(struct op_context *context, const char *text,
@@ -53,7 +51,7 @@ enum errc op_find_secret(struct op_context *context, const char *text,
         return err_default(context->err, ERR_RESOURCE_NOT_FOUND);
     }
     *ret = context->secret;
-    return OK;
+    return op_group_check_served(context, context->secret);
 }
 
 enum errc op_check_own(struct op_context *context, const Redoubt__Secret *secret) {
@@ -88,6 +86,9 @@ Redoubt__SecretRef *op_ref(struct op_context *context, const char *name, const c
     if (suffix != NULL && suffix[0] != '\0') {
         ref->suffix = arena_strdup(arena, suffix);
     }
+    if (op_is_for_other_member(context)) {
+        ref->signed_region = op_lend(context->signed_region);
+    }
     return arena->failed ? NULL : ref;
 }
 
@@ -103,7 +104,7 @@ char *op_new_suffix(struct op_context *context) {
 const char *op_arn(struct op_context *context, const char *name, const char *suffix) {
     char arn[ARN_MAX + 1];
 
-    secret_arn(arn, sizeof(arn), context->region, context->account, name, suffix);
+    secret_arn(arn, sizeof(arn), context->signed_region, context->account, name, suffix);
     return arena_strdup(context->arena, arn);
 }
 
@@ -395,8 +396,8 @@ static enum errc targets_in_check(struct op_context *context,
                                   const struct op_replica_region *regions, size_t i) {
     const char *region = regions[i].region;
 
-    if (region == NULL || strcmp(region, context->region) == 0 ||
-        !peer_regions_know(context->regions, region)) {
+    if (region == NULL || strcmp(region, context->signed_region) == 0 ||
+        (strcmp(region, context->region) != 0 && !peer_regions_know(context->regions, region))) {
         return err_set(context->err, ERR_INVALID_PARAMETER, "Invalid replica region.");
     }
     for (size_t j = 0; j < i; j++) {
@@ -563,7 +564,8 @@ enum errc op_summary(struct op_context *context, const Redoubt__Secret *secret,
     if (secret->replica_of != NULL) {
         ret->primary_region = text_out(context, secret->replica_of->region);
     }
-    return op_done(context);
+    const enum errc rc = op_group_shown_key(context, secret, &ret->kms_key_id);
+    return rc == OK ? op_done(context) : rc;
 }
 
 static const char *link_message(struct op_context *context, enum link_status status,
@@ -579,9 +581,9 @@ static const char *link_message(struct op_context *context, enum link_status sta
     return NULL;
 }
 
-static struct op_replication_status link_out(struct op_context *context, const char *region,
-                                             const char *kms_key_id, enum link_status status,
-                                             const char *failure) {
+struct op_replication_status op_status_out(struct op_context *context, const char *region,
+                                           const char *kms_key_id, enum link_status status,
+                                           const char *failure) {
     return (struct op_replication_status){
         .region = arena_strdup(context->arena, region),
         .kms_key_id =
@@ -589,6 +591,19 @@ static struct op_replication_status link_out(struct op_context *context, const c
         .status = link_status_name(status),
         .message = link_message(context, status, failure),
     };
+}
+
+struct op_replication_status op_link_out(struct op_context *context, const Redoubt__Secret *secret,
+                                         const Redoubt__Link *link) {
+    char failure[LINK_MESSAGE + 1];
+    struct op_replication_status out;
+
+    link_failure_message(secret->name, link, failure);
+    out = op_status_out(context, link->region, link_key_name(link),
+                        view_link_status(context->view, secret, link), failure);
+    out.last_accessed =
+        op_day(link->has_replica_last_accessed_day, link->replica_last_accessed_day);
+    return out;
 }
 
 struct shape_list op_links_out(struct op_context *context, const Redoubt__Secret *secret,
@@ -599,14 +614,7 @@ struct shape_list op_links_out(struct op_context *context, const Redoubt__Secret
         return (struct shape_list){0};
     }
     for (size_t i = 0; i < links->n; i++) {
-        const Redoubt__Link *link = links->items[i];
-        char failure[LINK_MESSAGE + 1];
-
-        link_failure_message(secret->name, link, failure);
-        out[i] = link_out(context, link->region, link_key_name(link),
-                          view_link_status(context->view, secret, link), failure);
-        out[i].last_accessed =
-            op_day(link->has_replica_last_accessed_day, link->replica_last_accessed_day);
+        out[i] = op_link_out(context, secret, links->items[i]);
     }
     return (struct shape_list){.present = true, .items = out, .n = links->n};
 }
@@ -621,8 +629,8 @@ static struct shape_list link_results_out(struct op_context *context,
     for (size_t i = 0; i < result->n_links; i++) {
         const Redoubt__LinkStatus *link = result->links[i];
 
-        out[i] = link_out(context, link->region, link->kms_key_id, (enum link_status)link->status,
-                          link->message);
+        out[i] = op_status_out(context, link->region, link->kms_key_id,
+                               (enum link_status)link->status, link->message);
         out[i].last_accessed = op_day(link->has_last_accessed_day, link->last_accessed_day);
     }
     return (struct shape_list){.present = true, .items = out, .n = result->n_links};

@@ -30,7 +30,7 @@
 
 /* Read a SecretId. ERR_RESOURCE_NOT_FOUND for an ARN of another partition, account or region, and
  * for a name that is too long for any secret: what it names is not here. Whether there
- * is such a secret is left to the command. */
+ * is such a secret is left to the command. The ARN of any member names a group's secret. */
 MUSTCHECK enum errc op_secret_id(struct op_context *context, const char *text,
                                  struct secret_id *ret);
 /* The same, for an ARN of any region: a replica has its primary's name and suffix (C-28). */
@@ -51,7 +51,7 @@ MUSTCHECK enum errc op_check_writable(struct op_context *context, const Redoubt_
 Redoubt__SecretRef *op_ref(struct op_context *context, const char *name, const char *suffix);
 /* For the ARN of a secret to be. */
 char *op_new_suffix(struct op_context *context);
-/* The ARN in this region. */
+/* Returns the ARN in the region that the request is signed for. */
 const char *op_arn(struct op_context *context, const char *name, const char *suffix);
 
 /* --- Values and keys ---------------------------------------------------------------------- */
@@ -104,8 +104,8 @@ MUSTCHECK enum errc op_check_tag_key(struct op_context *context, const char *key
  * characters than tags may have. */
 MUSTCHECK enum errc op_tags_in(struct op_context *context, const struct shape_list *tags,
                                Redoubt__Tag ***ret, size_t *ret_n);
-/* Replica regions of a request. ERR_INVALID_PARAMETER: the own region, an unknown one, one twice,
- * more than a secret can have. */
+/* Replica regions of a request. ERR_INVALID_PARAMETER: the signing region, an unknown one, one
+ * twice, more than a secret can have. */
 MUSTCHECK enum errc op_targets_in(struct op_context *context, const struct shape_list *regions,
                                   Redoubt__ReplicaTarget ***ret, size_t *ret_n);
 /* What a request says; NULL: nothing, or an empty text. */
@@ -125,6 +125,12 @@ struct str_list op_strings_out(struct op_context *context, char *const *items, s
  * ReplicationStatus). ERR_NO_MEMORY. */
 MUSTCHECK enum errc op_summary(struct op_context *context, const Redoubt__Secret *secret,
                                struct op_summary *ret);
+/* Returns an entry of ReplicationStatus. A NULL key is the default key. */
+struct op_replication_status op_status_out(struct op_context *context, const char *region,
+                                           const char *kms_key_id, enum link_status status,
+                                           const char *failure);
+struct op_replication_status op_link_out(struct op_context *context, const Redoubt__Secret *secret,
+                                         const Redoubt__Link *link);
 /* A list of struct op_replication_status. */
 struct shape_list op_links_out(struct op_context *context, const Redoubt__Secret *secret,
                                const struct view_links *links);

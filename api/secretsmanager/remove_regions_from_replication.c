@@ -1,6 +1,6 @@
 /* RemoveRegionsFromReplication: end a secret's replication to regions and delete the replicas
  * there. Regions without a replica are passed over. */
-#include "api/secretsmanager/op_support.h"
+#include "api/secretsmanager/op_group.h"
 
 #include <string.h>
 
@@ -23,7 +23,7 @@ const struct op op_secretsmanager_remove_regions_from_replication = {
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_REQUEST, ERR_INVALID_PARAMETER,
                    ERR_INTERNAL_SERVICE),
-    .reply = op_changed_reply,
+    .reply = op_replicas_reply,
 };
 
 /* Each region once: no secret has more than LIMIT_REPLICAS, so a longer list names none. */
@@ -63,6 +63,13 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         return rc;
     }
     message = op_command_about(context, COMMAND_LINKS_REMOVE, id.name, id.suffix, ret);
-    return message != NULL ? prepare_regions(context, &in->regions, message)
-                           : op_no_memory(context);
+    if (message == NULL) {
+        return op_no_memory(context);
+    }
+    rc = prepare_regions(context, &in->regions, message);
+    const struct op_replica_change change = {.name = id.name,
+                                             .secret = context->secret,
+                                             .removed = message->regions,
+                                             .n_removed = message->n_regions};
+    return rc == OK ? op_group_plan_reply(context, &change, ret) : rc;
 }

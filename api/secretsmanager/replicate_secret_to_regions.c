@@ -1,5 +1,7 @@
 /* ReplicateSecretToRegions: adds replica regions to a primary secret, or retries failed regions. */
-#include "api/secretsmanager/op_support.h"
+#include "api/secretsmanager/op_group.h"
+
+#include <string.h>
 
 #define IN(X)                                                                                      \
     OP_SECRET_ID(X)                                                                                \
@@ -22,9 +24,28 @@ const struct op op_secretsmanager_replicate_secret_to_regions = {
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_REQUEST, ERR_INVALID_PARAMETER,
                    ERR_INTERNAL_SERVICE),
-    .reply = op_changed_reply,
+    .reply = op_replicas_reply,
     .event = event,
 };
+
+/* A caller who addresses another member of a failover group can name this region as a replica. The
+ * command then changes this region's key, which no replication would check afterwards. */
+static enum errc check_own_key(struct op_context *context, const Redoubt__LinksAdd *message) {
+    for (size_t i = 0; i < message->n_targets; i++) {
+        const Redoubt__ReplicaTarget *target = message->targets[i];
+        if (target->kms_key_id != NULL && strcmp(target->region, context->region) == 0) {
+            const Redoubt__SecretRef *ref =
+                op_ref(context, context->secret->name, context->secret->suffix);
+            const char *key_id = NULL;
+            struct op_command unused;
+            const enum errc rc = ref != NULL
+                                     ? op_resolve_key(context, target->kms_key_id, &key_id, &unused)
+                                     : op_no_memory(context);
+            return rc == OK ? op_check_key(context, ref, key_id) : rc;
+        }
+    }
+    return OK;
+}
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     Redoubt__LinksAdd *message;
@@ -40,7 +61,16 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     }
     message->has_force_overwrite = true;
     message->force_overwrite = in->force.value;
-    return op_targets_in(context, &in->regions, &message->targets, &message->n_targets);
+    rc = op_targets_in(context, &in->regions, &message->targets, &message->n_targets);
+    if (rc != OK || context->secret == NULL) {
+        return rc;
+    }
+    const struct op_replica_change change = {.name = id.name,
+                                             .secret = context->secret,
+                                             .added = message->targets,
+                                             .n_added = message->n_targets};
+    rc = check_own_key(context, message);
+    return rc == OK ? op_group_plan_reply(context, &change, ret) : rc;
 }
 
 static const char *event(const void *in) {

@@ -5,7 +5,7 @@
  * not open stays as it is, without an error. A new key with a value is for that value and later
  * ones. */
 #include "api/access/key_access.h"
-#include "api/secretsmanager/op_support.h"
+#include "api/secretsmanager/op_group.h"
 #include "model/stages.h"
 #include "storage/vault.h"
 
@@ -187,6 +187,13 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     }
     update->description = op_lend(in->description);
     update->type = op_lend(in->type);
+    if (in->kms_key_id != NULL && op_is_for_other_member(context)) {
+        update->signed_kms_key_id = op_lend(named != NULL ? named : "");
+        rc = op_group_local_key(context, secret->name, secret, NULL, 0, &named);
+        if (rc != OK) {
+            return rc;
+        }
+    }
     if (in->kms_key_id != NULL) {
         update->kms_key_id = op_lend(named != NULL ? named : "");
     } else if (value.bytes == NULL) {

@@ -1,0 +1,66 @@
+/* Adapts the operations to the secrets of failover groups (replication/GROUPS.md). A member answers
+ * as the region that the request is signed for would, but encrypts with its own keys.
+ *
+ * The results live in the request's arena. These functions run on worker threads. */
+#ifndef API_SECRETSMANAGER_OP_GROUP_H
+#define API_SECRETSMANAGER_OP_GROUP_H
+
+#include "api/secretsmanager/op_support.h"
+#include "storage/group_role.h"
+
+/* Returns true if this region answers on behalf of another member. */
+bool op_is_for_other_member(const struct op_context *context);
+
+/* Returns the group of the name, or NULL if the name's secret behaves as if there were no group.
+ * `secret` has that name, or is NULL. `groups` may be NULL. */
+const Redoubt__Group *op_group_in(const struct op_context *context, const Redoubt__Groups *groups,
+                                  const char *name, const Redoubt__Secret *secret);
+
+/* Checks that this region can answer for the region of the ARN and for the signing region.
+ * ERR_RESOURCE_NOT_FOUND: the ARN's region is not a member of the name's group.
+ * ERR_REGION_UNREACHABLE: only the signing region knows whether the secret exists. */
+MUSTCHECK enum errc op_group_check_id(struct op_context *context, const struct secret_id *id);
+
+/* Fails with ERR_NOT_PRIMARY if the secret's state is from a history that a failover has lost. */
+MUSTCHECK enum errc op_group_check_served(struct op_context *context,
+                                          const Redoubt__Secret *secret);
+
+/* Replaces the secret's KmsKeyId in *key by the secret's key in the signing region. */
+MUSTCHECK enum errc op_group_shown_key(struct op_context *context, const Redoubt__Secret *secret,
+                                       const char **key);
+
+/* Translates *key, which the caller named in the signing region, into this region's key. NULL is
+ * the default key. `secret` is NULL for a new secret, and `targets` are the replicas that the same
+ * request adds. ERR_INVALID_PARAMETER: this region has no corresponding key. */
+MUSTCHECK enum errc op_group_local_key(struct op_context *context, const char *name,
+                                       const Redoubt__Secret *secret,
+                                       Redoubt__ReplicaTarget *const *targets, size_t n_targets,
+                                       const char **key);
+
+/* Sets PrimaryRegion and ReplicationStatus if the secret belongs to a group. Otherwise leaves `out`
+ * unchanged. */
+MUSTCHECK enum errc op_group_describe(struct op_context *context, const Redoubt__Secret *secret,
+                                      struct op_summary *out);
+
+/* The change that a request makes to the replicas of a secret. */
+struct op_replica_change {
+    const char *name;
+    const Redoubt__Secret *secret; /* NULL if the request creates the secret */
+    const char *kms_key_id;        /* a new secret's key in the signing region */
+    Redoubt__ReplicaTarget *const *added;
+    size_t n_added;
+    char *const *removed;
+    size_t n_removed;
+};
+
+/* Sets command->made to the ReplicationStatus that a group's secret has after the change. The
+ * command's result lists only links, and the reply is built without a view of the state. */
+MUSTCHECK enum errc op_group_plan_reply(struct op_context *context,
+                                        const struct op_replica_change *change,
+                                        struct op_command *command);
+
+/* This op_reply_fn extends op_changed_reply for the operations that call op_group_plan_reply. */
+enum errc op_replicas_reply(struct op_context *context, const void *in,
+                            const Redoubt__Result *result, void *out);
+
+#endif
