@@ -169,7 +169,7 @@ static bool travels_plain(const struct request *request) {
 /* A call that another node answers from its own state gets a shorter timeout than a task. */
 static unsigned plain_timeout_ms(const struct request *request) {
     if (!is_to_leader(request)) {
-        return LIMIT_PEER_CALL_MS;
+        return request->is_deactivation ? DEACTIVATION_MS : LIMIT_PEER_CALL_MS;
     }
     return request->task->site == RUNS_AT_LEADER_IF_ANY ? LIMIT_PEER_CONNECT_MS
            : request->task->site == RUNS_AT_NAMED_NODE  ? LIMIT_ELECTION_WAIT_MS
@@ -271,7 +271,9 @@ enum step_result step_forward(struct request *request) {
     call->content_type = "application/octet-stream";
     call->is_forward = true;
     call->send_once = request->op == NULL || request->op->class != OP_READ;
-    call->timeout_ms = is_to_leader(request) ? LEADER_MS : REGION_MS;
+    call->timeout_ms = is_to_leader(request)      ? LEADER_MS
+                       : request->is_deactivation ? DEACTIVATION_MS
+                                                  : REGION_MS;
     request->deposed_ms = 0;
     waiter_timer(&request->waiter, is_to_leader(request) ? LOOK_MS : REGION_MS + LOOK_MS,
                  look_again); /* replaces the deadline; the call has its own timeout */

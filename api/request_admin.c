@@ -1,7 +1,6 @@
 /* The parts of the pipeline that only administrative operations need. They identify callers who do
  * not sign, admit the caller, and choose the node that runs the operation. */
 #include "api/admin_effects.h"
-#include "api/identity_home.h"
 #include "api/node_trust.h"
 #include "api/request_audit.h"
 #include "api/request_state.h"
@@ -266,9 +265,7 @@ static enum errc find_home(struct request *request) {
                        "(redoubt key unseal), or run the command on an unsealed node.",
                        request->service->region);
     }
-    return is_passed_on ? OK
-                        : identity_home_elsewhere(request->service, request->region,
-                                                  sizeof(request->region));
+    return request_find_home(request);
 }
 
 enum step_result step_admit(struct request *request) {

@@ -514,6 +514,9 @@ enum step_result step_record(struct request *request) {
     struct buf *events = &request->waiter.record.events;
     const bool is_unrecorded = request->code == ERR_UNRECORDED;
 
+    if (request_retries_home(request)) {
+        return request_pause(request, request->task != NULL ? AT_ADMIT : AT_AUTHENTICATE);
+    }
     if (request->code != OK && request_is_administration(request)) {
         request_settle_error(request);
     }

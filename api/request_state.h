@@ -76,6 +76,10 @@ struct request {
     unsigned outdated;                   /* the number of retries because the state had changed */
     /* the deadline for a new principal to be replicated, or 0 */
     uint64_t copy_until_ms;
+    /* These members serve changes of identities (request_home.c). */
+    uint64_t home_until_ms;    /* the deadline for reaching the home; 0 before the first attempt */
+    bool is_deactivation;      /* this region deactivates the key itself if the home is away */
+    bool skips_home;           /* the home is away, so the deactivation runs in this region */
     struct proposal *proposal; /* owned */
 
     char region[SIGV4_SCOPE_MAX + 1]; /* the region to forward to; "" for this region */
@@ -148,6 +152,17 @@ static inline bool request_is_plain(const struct request *request) {
 static inline bool request_is_administration(const struct request *request) {
     return request_is_plain(request) || (request->task != NULL && request->task->is_admitted);
 }
+
+/* --- changes of identities --- */
+
+/* A deactivation waits this long for the home before it runs in the region that received it. */
+enum { DEACTIVATION_MS = LIMIT_PEER_CONNECT_MS };
+
+/* Sets request->region to the home, or to "" if the change runs in this region. Returns
+ * ERR_UNAVAILABLE while the home is moving. */
+MUSTCHECK enum errc request_find_home(struct request *request);
+/* Returns true if a failed change of identities has to be routed again, and resets the request. */
+MUSTCHECK bool request_retries_home(struct request *request);
 
 /* --- the steps --- */
 

@@ -103,10 +103,8 @@ static const struct caller nobody = {.kind = CALLER_NOBODY,
                                      .arn = "",
                                      .user_id = ""};
 
-/* Only a client's own request is sent to the home region, never a request that was forwarded. */
 static bool changes_identities(const struct request *request) {
-    return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE &&
-           request->from == FROM_CLIENT;
+    return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE;
 }
 
 /* Returns true for a change of identities that a trusted peer has forwarded to this home region.
@@ -180,7 +178,7 @@ enum step_result step_authenticate(struct request *request) {
         return request_next(request, AT_FORWARD);
     }
     if (changes_identities(request)) {
-        code = identity_home_elsewhere(service, request->region, sizeof(request->region));
+        code = request_find_home(request);
         if (code != OK) {
             return request_fail(request, code);
         }

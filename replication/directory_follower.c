@@ -6,12 +6,15 @@
  * apply if regions disagree. First, a region takes over only if the former home is unreachable, or
  * has stepped down and its changes have been copied. Second, a home that finds another home with a
  * later epoch steps down. It loses the changes that no other region has copied, and does not take
- * over again under the same settings. */
+ * over again under the same settings.
+ *
+ * A move by command overrides the setting, until the setting changes. */
 #include "replication/directory_follower.h"
 
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "replication/directory_news.h"
 #include "replication/directory_page.h"
 
 #include <poll.h>
@@ -48,13 +51,27 @@ struct directory_follower {
     char watched[LIMIT_REGION_NAME + 1]; /* the peer last checked for a rival home, or "" */
     bool has_watched;                    /* all peers have been checked at least once */
     char told[256];                      /* the last warning, so that it is not logged again */
+    struct directory_news *news;
+    unsigned decisions;       /* the board's count of decisions at the last tick */
+    bool is_woken;            /* the next step must not wait for a timer or for a query */
+    uint64_t moving_since_ms; /* since when a move is under way; 0: none is */
+};
+
+/* A query has its own copy of the region's name, because the follower may abandon the query. */
+struct query {
+    struct directory_follower *follower;
+    char region[LIMIT_REGION_NAME + 1];
 };
 
 static uint64_t now_ms(const struct directory_follower *follower) {
     return world_mono_ms(follower->options.world);
 }
 
-static const char *wanted_home(const struct directory_follower *follower) {
+static const char *wanted_home(const struct directory_follower *follower,
+                               const Redoubt__Directory *head) {
+    if (directory_move(head) != NULL) {
+        return head->move->home;
+    }
     return follower->options.home != NULL ? follower->options.home : follower->options.region;
 }
 
@@ -159,8 +176,15 @@ static void take_recorded(struct directory_follower *follower) {
 
 /* Runs on the peer client's thread. */
 static void call_done(struct peer_call *call) {
-    struct directory_follower *follower = call->arg;
+    struct query *query = call->arg;
+    struct directory_follower *follower = query->follower;
 
+    call->region = follower->asked;
+    free(query);
+    if (call != follower->call) {
+        peer_call_free(call); /* the query was abandoned */
+        return;
+    }
     CHECK(follower->state == ASKED);
     follower->state = ANSWERED;
     peer_client_wake(follower->options.client);
@@ -169,23 +193,28 @@ static void call_done(struct peer_call *call) {
 static void ask(struct directory_follower *follower, const char *region,
                 const Redoubt__DirectoryPlace *place) {
     struct peer_call *call = peer_call_new();
+    struct query *query = calloc(1, sizeof(*query));
 
     (void)snprintf(follower->asked, sizeof(follower->asked), "%s", region);
     follower->call = call;
-    if (call == NULL) {
+    if (call == NULL || query == NULL) {
+        free(query);
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
         return;
     }
     buf_init(&call->body, ASK_MAX);
     directory_ask_write(&call->body, region, place, follower->level);
-    call->region = follower->asked;
+    query->follower = follower;
+    memcpy(query->region, follower->asked, sizeof(query->region));
+    call->region = query->region;
     call->path = DIRECTORY_PATH;
     call->content_type = WIRE_CONTENT_TYPE;
     call->timeout_ms = LIMIT_DIRECTORY_AWAY_MS;
     call->done_cb = call_done;
-    call->arg = follower;
+    call->arg = query;
     follower->state = ASKED;
     if (call->body.failed || peer_client_call(follower->options.client, call) != OK) {
+        free(query);
         follower->state = RESTING;
         if (!peer_client_knows(follower->options.client, region)) {
             complain(follower, "[identity] home names a region that is not a peer of this region");
@@ -266,8 +295,9 @@ static void take_watched(struct directory_follower *follower, struct node *node,
 
 /* ---- Copying ---- */
 
-static bool may_take_over(const struct directory_follower *follower) {
-    return is_own(follower, wanted_home(follower));
+static bool may_take_over(const struct directory_follower *follower,
+                          const Redoubt__Directory *head) {
+    return is_own(follower, wanted_home(follower, head));
 }
 
 /* Returns true if the home's revision is lower than the revision that this region has copied.
@@ -290,6 +320,32 @@ static enum errc take(const struct directory_follower *follower, const struct di
     return directory_answer_take(eyes, head, answer, ret);
 }
 
+/* Handles a region that says that it is not the home, while this region follows a move. Returns
+ * false if this region is the new home and may go on to copy and take over. */
+static bool take_refusal_in_move(struct directory_follower *follower, struct node *node,
+                                 const Redoubt__Directory *head,
+                                 const Redoubt__DirectoryPage *page) {
+    const Redoubt__DirectoryMove *move = head->move;
+    const bool is_target = is_own(follower, move->home);
+    const bool is_past = page->epoch >= move->epoch;
+
+    if (is_target && (is_past || (page->move != NULL && page->move->epoch == move->epoch &&
+                                  is_own(follower, page->home)))) {
+        return false;
+    }
+    if (is_past && !directory_move_is_news(head, page->move)) {
+        /* The new home has given up its role without a command, so the settings have changed. */
+        propose(follower, node, directory_follow_new(move, NULL, false));
+    } else if (now_ms(follower) - follower->moving_since_ms < IDLE_MS) {
+        rest(follower, WAIT_MS);
+    } else {
+        complain(follower, "a move of the home has not finished. Check that all regions run and "
+                           "are peers of each other, or force another move");
+        rest(follower, LIMIT_DIRECTORY_ASK_MS);
+    }
+    return true;
+}
+
 /* Handles a response in which the queried region says that it is not the home. If this region had
  * stepped down in favour of the queried region, it follows the home that the response names.
  * Otherwise, if it is configured as the home, it copies the remaining changes and takes over. */
@@ -301,13 +357,16 @@ static void take_refusal(struct directory_follower *follower, struct node *node,
     struct proposal *proposal = NULL;
     enum errc code = OK;
 
+    if (directory_move(head) != NULL && take_refusal_in_move(follower, node, head, page)) {
+        return;
+    }
     if (is_passed_over && peer_client_knows(follower->options.client, page->home) &&
         now_ms(follower) - follower->followed_ms >= IDLE_MS) {
         follower->followed_ms = now_ms(follower);
         propose_home(follower, node, head, page->home, true);
         return;
     }
-    if (is_passed_over || !may_take_over(follower)) {
+    if (is_passed_over || !may_take_over(follower, head)) {
         complain(follower, "the configured home region says that it is not the home. Check "
                            "[identity] home in both regions");
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
@@ -346,7 +405,7 @@ static void take_page(struct directory_follower *follower, struct node *node,
         rest(follower, IDLE_MS);
         return;
     }
-    if (may_take_over(follower)) {
+    if (may_take_over(follower, head) && !directory_is_moving(head)) {
         complain(follower, "both regions are configured as the home. This region copies from the "
                            "other region, which has the newer identities. Correct [identity] home");
     }
@@ -358,7 +417,7 @@ static void take_page(struct directory_follower *follower, struct node *node,
         propose(follower, node, proposal);
     } else {
         follower->current_ms = now_ms(follower);
-        if (!may_take_over(follower)) {
+        if (!may_take_over(follower, head)) {
             follower->told[0] = '\0';
         }
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
@@ -374,7 +433,7 @@ static void take_failure(struct directory_follower *follower, struct node *node,
         return;
     }
     follower->away_since_ms = follower->away_since_ms == 0 ? now : follower->away_since_ms;
-    if (may_take_over(follower) && !head->overruled &&
+    if (may_take_over(follower, head) && !head->overruled && !directory_is_moving(head) &&
         now - follower->away_since_ms >= LIMIT_DIRECTORY_TAKEOVER_MS) {
         propose_home(follower, node, head, follower->options.region, false);
         return;
@@ -400,6 +459,10 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
     if (code != OK) {
         complain(follower, errc_sentence(code));
         rest(follower, IDLE_MS);
+    } else if (follower->level >= LEVEL_OF_HOME_MOVES &&
+               directory_news_has_move(&follower->options, head, answer.page)) {
+        propose(follower, node,
+                directory_follow_new(answer.page->move, follower->options.home, false));
     } else if (is_own(follower, head->home)) {
         take_watched(follower, node, head, answer.page);
     } else if (strcmp(head->home, follower->asked) != 0) {
@@ -419,7 +482,7 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
 
 static void begin_in_view(struct directory_follower *follower, struct node *node,
                           const Redoubt__Directory *head) {
-    const char *wanted = wanted_home(follower);
+    const char *wanted = wanted_home(follower, head);
     const bool is_home = is_own(follower, head->home);
 
     metric_set(METRIC_DIRECTORY_HOME, is_home ? 1 : 0);
@@ -427,10 +490,18 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
         follower->current_ms = 0;
         metric_unset(METRIC_DIRECTORY_AGE);
     }
-    if (is_home && is_own(follower, wanted)) {
+    if (!directory_is_moving(head)) {
+        follower->moving_since_ms = 0;
+    } else if (follower->moving_since_ms == 0) {
+        follower->moving_since_ms = now_ms(follower);
+    }
+    if (head->overridden != NULL &&
+        (follower->options.home == NULL || strcmp(follower->options.home, head->overridden) != 0)) {
+        propose(follower, node, directory_follow_new(head->move, NULL, false));
+    } else if (is_home && is_own(follower, wanted)) {
         watch(follower);
     } else if (!is_own(follower, wanted)) {
-        if (strcmp(head->home, wanted) != 0 || head->overruled) {
+        if (strcmp(head->home, wanted) != 0 || (head->overruled && directory_move(head) == NULL)) {
             propose_home(follower, node, head, wanted, false);
         } else {
             ask(follower, head->home, head->place);
@@ -490,7 +561,26 @@ static void follow(struct directory_follower *follower) {
     }
 }
 
-uint64_t directory_follower_tick(struct directory_follower *follower, struct node *node) {
+/* After a move, the follower must not wait for its timer or for the answer of a silent home. */
+static void wake(struct directory_follower *follower) {
+    const unsigned decisions = ship_board_decisions(follower->options.board);
+
+    if (directory_news_take_move(follower->news) || decisions != follower->decisions) {
+        follower->decisions = decisions;
+        follower->is_woken = true;
+    }
+    if (!follower->is_woken || follower->state == PROPOSED) {
+        return;
+    }
+    if (follower->state == ASKED) {
+        follower->call = NULL; /* call_done frees it */
+        follower->state = RESTING;
+    }
+    follower->is_woken = false;
+    rest(follower, 0);
+}
+
+static uint64_t tick(struct directory_follower *follower, struct node *node) {
     uint64_t now = now_ms(follower);
 
     take_recorded(follower);
@@ -499,6 +589,7 @@ uint64_t directory_follower_tick(struct directory_follower *follower, struct nod
         return follower->state == PROPOSED ? WAIT_MS : UINT64_MAX;
     }
     follower->is_leading = true;
+    wake(follower);
     if (follower->state == ANSWERED || (follower->state == RESTING && now >= follower->due_ms)) {
         look(follower, node);
     }
@@ -508,6 +599,13 @@ uint64_t directory_follower_tick(struct directory_follower *follower, struct nod
         return follower->due_ms > now ? follower->due_ms - now : 0;
     }
     return follower->state == PROPOSED ? WAIT_MS : UINT64_MAX;
+}
+
+uint64_t directory_follower_tick(struct directory_follower *follower, struct node *node) {
+    const uint64_t news_ms = directory_news_tick(follower->news, node);
+    const uint64_t own_ms = tick(follower, node);
+
+    return news_ms < own_ms ? news_ms : own_ms;
 }
 
 /* ---- Construction ---- */
@@ -521,7 +619,10 @@ directory_follower_new(const struct directory_follower_options *options) {
     }
     follower->options = *options;
     follower->recorded = mailbox_new(1); /* mailbox_push_reply ignores the capacity */
-    if (follower->recorded == NULL) {
+    follower->news = directory_news_new(&follower->options);
+    if (follower->recorded == NULL || follower->news == NULL) {
+        directory_news_free(follower->news);
+        mailbox_free(follower->recorded);
         free(follower);
         return NULL;
     }
@@ -539,6 +640,7 @@ void directory_follower_free(struct directory_follower *follower) {
         (void)poll(&recorded, 1, WAIT_MS);
     }
     rest(follower, 0);
+    directory_news_free(follower->news);
     mailbox_free(follower->recorded);
     free(follower);
 }

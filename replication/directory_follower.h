@@ -11,6 +11,7 @@
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
 #include "net/peer_client.h"
+#include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 
 #include <stdint.h>
@@ -25,6 +26,7 @@ struct directory_follower_options {
     struct peer_client *client;
     struct peer_regions *regions; /* among which a later home may be; NULL: none */
     const struct world *world;
+    struct ship_board *board; /* a decision on the board interrupts a wait; may be NULL */
 };
 
 /* Returns owned; NULL without memory. */

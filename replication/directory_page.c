@@ -85,6 +85,8 @@ static void lend(const Redoubt__DirectoryEntry *entry, unsigned level, struct lo
     ret->entry.has_epoch = false;
     if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY) {
         ret->of.access_key = *entry->access_key;
+        ret->of.access_key.has_lifted =
+            entry->access_key->has_lifted && level >= LEVEL_OF_HOME_MOVES;
         ret->entry.access_key = &ret->of.access_key;
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SESSION_KEY) {
         ret->of.session_key = *entry->session_key;
@@ -300,6 +302,25 @@ static enum errc answer_page(const struct directory_eyes *eyes, const Redoubt__D
     return OK;
 }
 
+/* The answer has an empty page, because an answer of the home is not valid without a page. */
+static enum errc answer_news(const struct directory_eyes *eyes, const Redoubt__Directory *head,
+                             const Redoubt__DirectoryAsk *ask, Redoubt__DirectoryPage end,
+                             struct buf *out) {
+    Redoubt__DirectoryPlace to = REDOUBT__DIRECTORY_PLACE__INIT;
+    Redoubt__DirectoryPlace reached;
+    const enum errc code = ask->has_deactivations && ask->deactivations != head->deactivations
+                               ? view_deactivations(eyes->view, &end.deactivations)
+                               : OK;
+
+    to.has_epoch = to.has_revision = true;
+    to.epoch = head->epoch;
+    end.to = &to;
+    end.reached = directory_reached(head, eyes->region, &reached) ? &reached : NULL;
+    (void)wire_append(out, &end.base);
+    redoubt__deactivations__free_unpacked(end.deactivations, NULL);
+    return code;
+}
+
 static enum errc answer(const struct directory_eyes *eyes, const Redoubt__DirectoryAsk *ask,
                         struct buf *out) {
     Redoubt__DirectoryPage end = REDOUBT__DIRECTORY_PAGE__INIT;
@@ -323,7 +344,10 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     end.epoch = head->epoch;
     end.has_revision = true;
     end.revision = is_of_former_store(head, ask->place) ? 0 : head->revision;
-    if (strcmp(head->home, region) == 0 || head->handed_over) {
+    end.move = directory_move(head) != NULL ? head->move : NULL;
+    if (ask->wants_no_entries) {
+        code = answer_news(eyes, head, ask, end, out);
+    } else if (strcmp(head->home, region) == 0 || head->handed_over) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {
         (void)wire_append(out, &end.base);
@@ -365,6 +389,19 @@ void directory_ask_write(struct buf *out, const char *to, const Redoubt__Directo
         ask.place = &copy;
     }
     (void)wire_append(out, &ask.base);
+}
+
+void directory_ask_write_news(struct buf *out, const char *to, const Redoubt__Directory *head,
+                              unsigned level, bool wants_deactivations) {
+    Redoubt__DirectoryAsk more = REDOUBT__DIRECTORY_ASK__INIT;
+
+    /* A home below level 9 answers with a page. The cursor keeps that page short. */
+    directory_ask_write(out, to, head != NULL && strcmp(head->home, to) == 0 ? head->place : NULL,
+                        level);
+    more.has_wants_no_entries = more.wants_no_entries = true;
+    more.has_deactivations = wants_deactivations;
+    more.deactivations = head != NULL ? head->deactivations : 0;
+    (void)wire_append(out, &more.base);
 }
 
 static bool page_is_whole(const Redoubt__DirectoryPage *page, const char *from) {

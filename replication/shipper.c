@@ -467,6 +467,7 @@ static struct anti_entropy *make_anti_entropy(struct shipper *shipper) {
 static struct directory_follower *make_follower(struct shipper *shipper) {
     const struct directory_follower_options options = {.region = shipper->region,
                                                        .home = shipper->options.identity_home,
+                                                       .board = shipper->options.board,
                                                        .engine = shipper->options.engine,
                                                        .keyring = shipper->options.keyring,
                                                        .client = shipper->options.client,

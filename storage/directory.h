@@ -67,6 +67,48 @@ MUSTCHECK enum errc
 view_each_directory_change(const struct view *view, uint64_t after, bool is_deleted,
                            bool (*each)(void *arg, uint64_t revision, const char *name), void *arg);
 
+enum {
+    /* The first region level with moves of the home by command, and with deactivation records. */
+    LEVEL_OF_HOME_MOVES = 9,
+    /* The records are one row of about 40 bytes each, which regions exchange as a whole. */
+    DEACTIVATIONS_MAX = 4096,
+};
+
+/* This text opens the refusal of a change that was not made because the home is moving. The node
+ * that has the client's connection recognizes the text and tries again. */
+#define DIRECTORY_IS_MOVING "The home of the identities is moving"
+
+/* Returns the move that overrides [identity] home, or NULL. `head` may be NULL. */
+static inline const Redoubt__DirectoryMove *directory_move(const Redoubt__Directory *head) {
+    return head != NULL && head->overridden != NULL ? head->move : NULL;
+}
+/* Returns true until this region has learned that the new home of a move has taken over. */
+static inline bool directory_is_moving(const Redoubt__Directory *head) {
+    return directory_move(head) != NULL && head->epoch < head->move->epoch;
+}
+/* Returns true if this region and its home are both known to be at LEVEL_OF_HOME_MOVES, so that a
+ * deactivation in this region reaches the home and can be undone there. `head` may be NULL. */
+static inline bool directory_keeps_deactivations(const Redoubt__Directory *head) {
+    return directory_move(head) != NULL ||
+           (head != NULL && head->place != NULL && head->place->level >= LEVEL_OF_HOME_MOVES);
+}
+/* Returns true if a region with this head has to follow `move`, which may be NULL. */
+bool directory_move_is_news(const Redoubt__Directory *head, const Redoubt__DirectoryMove *move);
+/* Finds how new the identities of `region` are, as an epoch and a revision of that epoch's home.
+ * Returns false if the region has never had a complete copy. */
+MUSTCHECK bool directory_reached(const Redoubt__Directory *head, const char *region,
+                                 Redoubt__DirectoryPlace *ret);
+
+/* *ret is NULL if there are no records. */
+MUSTCHECK enum errc view_deactivations(const struct view *view, Redoubt__Deactivations **ret);
+/* Returns the record of a key, or NULL. `all` may be NULL. */
+Redoubt__Deactivation *deactivation_find(const Redoubt__Deactivations *all, const char *key_id);
+/* Returns true if merging `item` would change `all`, which may be NULL. */
+bool deactivation_is_news(const Redoubt__Deactivations *all, const Redoubt__Deactivation *item);
+/* Returns the index of the record that a full list forgets first. */
+size_t deactivations_find_least(const Redoubt__Deactivations *all);
+void txn_put_deactivations(struct txn *txn, const Redoubt__Deactivations *all);
+
 void txn_put_directory(struct txn *txn, const Redoubt__Directory *directory);
 /* `entry` has a revision that no other change has, and a name (CHECKed). */
 void txn_put_directory_entry(struct txn *txn, const Redoubt__DirectoryEntry *entry);

@@ -37,6 +37,8 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__directory_entry__descriptor;
     case RECORD_DIRECTORY_ROW:
         return &redoubt__directory_row__descriptor;
+    case RECORD_DEACTIVATIONS:
+        return &redoubt__deactivations__descriptor;
     case RECORD_ROOT:
         return &redoubt__root__descriptor;
     case RECORD_LIVES:

@@ -53,6 +53,7 @@ enum record_kind {
     RECORD_GROUP_STAMP = 53, /* payload: u64, little endian */
     RECORD_GROUP_CHANGE = 54,
     RECORD_GROUP_PENDING = 55,
+    RECORD_DEACTIVATIONS = 60,
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

@@ -63,14 +63,17 @@ static struct identity_ground ground_of(const struct task *task) {
 /* Checks that this region is still the home region, which can change while a request is in flight.
  */
 static enum errc check_home(struct task *task) {
-    char home[LIMIT_REGION_NAME + 1];
-    const enum errc code = identity_home_elsewhere(task->service, home, sizeof(home));
+    struct identity_home home;
+    const enum errc code = identity_home_find(task->service, &home);
 
-    return code != OK || home[0] == '\0' ? code
-                                         : err_set(task->err, ERR_INVALID_PARAMETER,
-                                                   "Identities are managed in the home region %s. "
-                                                   "Run the command on one of its nodes.",
-                                                   home);
+    if (code != OK || home.region[0] == '\0') {
+        return code;
+    }
+    return home.is_moved ? identity_home_is_moving(&home, task->err)
+                         : err_set(task->err, ERR_INVALID_PARAMETER,
+                                   "Identities are managed in the home region %s. Run the command "
+                                   "on one of its nodes.",
+                                   home.region);
 }
 
 /* IAM reports a change to an AWS managed policy as "access denied". An administrator has every
@@ -399,7 +402,8 @@ static enum errc change_identities(struct task *task) {
         code = call->op->read(&call->context, &call->in, &call->out);
         return code == OK ? reply_call(task) : code;
     }
-    code = check_home(task);
+    /* UpdateAccessKey can deactivate a key in any region. Its command refuses all else there. */
+    code = strcmp(call->op->name, "UpdateAccessKey") != 0 ? check_home(task) : OK;
     code = code == OK ? check_account(task, call->root.account) : code;
     code = code == OK ? call->op->prepare(&call->context, &call->in, &command) : code;
     call->context.made = command.made;

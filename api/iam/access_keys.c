@@ -216,6 +216,31 @@ const struct op op_iam_create_access_key = IAM_OP(
     .out = IAM_OUT_ONE("AccessKey", &iam_new_key_shape),
     .errors = ERRS(ERR_NO_SUCH_ENTITY, ERR_IAM_LIMIT_EXCEEDED), .prepare = create, .reply = reply);
 
+/* Returns true if this region is not the home, but may deactivate keys. The pipeline runs a
+ * deactivation in such a region only if the home is away (api/request_home.c). */
+static bool deactivates_without_home(struct op_context *context) {
+    Redoubt__Directory *head = NULL;
+    const bool does = view_directory(context->view, &head) == OK &&
+                      directory_keeps_deactivations(head) &&
+                      strcmp(head->home, context->region) != 0;
+
+    redoubt__directory__free_unpacked(head, NULL);
+    return does;
+}
+
+static enum errc deactivate(struct op_context *context, char *key_id, struct op_command *ret) {
+    Redoubt__DirectoryDeactivate *command = arena_alloc(context->arena, sizeof(*command));
+
+    if (command == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__directory_deactivate__init(command);
+    command->has_now_ms = true;
+    command->now_ms = context->now_ms;
+    command->key_id = key_id;
+    return op_propose(context, COMMAND_DIRECTORY_DEACTIVATE, &command->base, ret);
+}
+
 static enum errc update(struct op_context *context, const void *in_any, struct op_command *ret) {
     const struct iam_request *in = in_any;
     Redoubt__DirectoryEntry *key;
@@ -231,6 +256,9 @@ static enum errc update(struct op_context *context, const void *in_any, struct o
     }
     key->access_key->has_active = true;
     key->access_key->active = strcmp(in->status, "Active") == 0;
+    if (!key->access_key->active && deactivates_without_home(context)) {
+        return deactivate(context, key->access_key->id, ret);
+    }
     iam_put(owner.change, key);
     return iam_propose(context, owner.change, NULL, ret);
 }

@@ -96,6 +96,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/identities/apply", PEER_TRUSTED, .op = &op_admin_apply_identities},
     {"POST", "/v1/identities/call", PEER_TRUSTED, .op = &op_admin_change_identities},
     {"POST", "/v1/identities/end-sessions", PEER_TRUSTED, .op = &op_admin_end_sessions},
+    {"POST", "/v1/identities/follow", PEER_TRUSTED, .op = &op_admin_follow_identity_home},
     {"POST", "/v1/identities/secrets", PEER_TRUSTED, .op = &op_admin_find_account_secrets},
     {"POST", "/v1/regions/introduce", PEER_TRUSTED, .op = &op_admin_introduce_region},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},

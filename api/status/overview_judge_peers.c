@@ -293,8 +293,8 @@ void judge_peers(struct judge *judge) {
     if (has_stale_identities(checks) && find_failed_home(judge->overview, judge->region) == NULL) {
         REPORT(judge, PROBLEM_IDENTITIES_STALE,
                "The region cannot update its users, keys and policies from their home region.");
-        ADVISE(judge, "The leader's log gives the reason. If the home region is lost, set "
-                      "[identity] home to another region.");
+        ADVISE(judge, "The leader's log gives the reason. If the home region is lost, run "
+                      "`redoubt region move-home REGION --force`.");
     }
     for (size_t i = 0; i < judge->region->n_others; i++) {
         judge_link(judge, &judge->region->others[i]);

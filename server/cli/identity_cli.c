@@ -8,6 +8,8 @@
 #include "server/cli/identity_client.h"
 #include "storage/directory.h"
 
+#include <stdlib.h>
+
 /* A kind of IAM resource. Commands that work on one kind have this struct as their `data`. */
 struct kind {
     const char *word, *section; /* its name in messages ("user"), and its JSON key ("users") */
@@ -393,7 +395,58 @@ static const struct arg tie_args[] = {
     IN_ACCOUNT,
     {0}};
 
+static enum errc run_move_home(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *reply = NULL;
+    const bool is_dry_run = arg_on(cli, "dry-run");
+    char how[32];
+
+    (void)snprintf(how, sizeof(how), "%s %s", is_dry_run ? "dry-run" : "",
+                   arg_on(cli, "force") ? "force" : "");
+    member_set_text(cli->request, "region", arg_text(cli, "region"));
+    member_set_text(cli->request, "how", how);
+    const enum errc code = server_call(&cli->server, "MoveIdentityHome", cli->request, &reply, err);
+    if (code != OK) {
+        return code;
+    }
+    cli->status = member_bool(reply, "can_move") ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (cli->is_json) {
+        out_json(cli, reply);
+        return OK;
+    }
+    cli_sentence(cli,
+                 member_bool(reply, "is_moved")
+                     ? "Moved the home of the identities from {former_home} to {home}."
+                 : !member_bool(reply, "can_move")
+                     ? "The home of the identities cannot move. {obstacle}"
+                 : member_get(reply, "source") != NULL
+                     ? "The home of the identities can move, with the copy of {source}."
+                     : "{home} is already the home of the identities.",
+                 reply);
+    if (member_bool(reply, "may_lose_changes")) {
+        cli_sentence(cli, "{missing}", reply);
+    }
+    if (member_get(reply, "unreachable") != NULL) {
+        cli_sentence(cli, "These regions did not answer: {unreachable}.", reply);
+    }
+    if (member_get(reply, "left_behind") != NULL) {
+        cli_sentence(cli,
+                     "These regions are below level 9, and follow only their setting [identity] "
+                     "home: {left_behind}.",
+                     reply);
+    }
+    return OK;
+}
+
 const struct command identity_commands[] = {
+    {.words = "region move-home",
+     .summary = "Make a region the home of users, access keys, roles and policies",
+     .description = "Run this in any region. No change is lost, unless --force is given and the "
+                    "present home does not answer.",
+     .args = ARGS(OPERAND(ARG_TEXT, "region", "REGION", "The new home"), OPT_SERVER,
+                  OPT_SWITCH("force", "Move even if the present home does not answer"),
+                  OPT_SWITCH("dry-run", "Only check whether the home can move"), OPT_JSON),
+     .example = "eu-west-1",
+     .run = run_move_home},
     {.words = "export",
      .summary = "Print accounts, users, groups, roles and policies for `apply`",
      .args = ARGS(OPT(ARG_ACCOUNT, "account", "ACCOUNT", "Only this account", .exits_1 = true),

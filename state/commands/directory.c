@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
+#include "state/commands/directory_inner.h"
 #include "state/commands/lives.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
@@ -36,9 +37,7 @@ static void begin_revisions(struct txn *txn, const struct apply_context *context
     }
 }
 
-/* Returns the stored directory record, or a new record with this region as the home. The caller
- * owns the record and must store it after a change. */
-static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_context *context) {
+Redoubt__Directory *state_directory(struct txn *txn, const struct apply_context *context) {
     Redoubt__Directory *directory = NULL;
 
     CHECK(view_directory(txn_view(txn), &directory) == OK);
@@ -53,16 +52,15 @@ static Redoubt__Directory *state_directory(struct txn *txn, const struct apply_c
     return directory;
 }
 
-/* The caller owns the result, which is NULL if the entry does not exist. */
-static Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
+Redoubt__DirectoryEntry *state_directory_entry(struct txn *txn, const char *name) {
     Redoubt__DirectoryEntry *entry = NULL;
 
     CHECK(view_directory_entry(txn_view(txn), name, &entry) == OK);
     return entry;
 }
 
-static void directory_put(struct txn *txn, Redoubt__Directory *directory,
-                          const Redoubt__DirectoryEntry *entry) {
+void directory_put(struct txn *txn, Redoubt__Directory *directory,
+                   const Redoubt__DirectoryEntry *entry) {
     Redoubt__DirectoryEntry dated = *entry;
 
     dated.has_revision = true;
@@ -165,6 +163,13 @@ static void directory_set_place(Redoubt__Directory *directory,
         redoubt__directory_place__free_unpacked(directory->place, NULL);
     }
     directory->place = place != NULL ? message_copy(&place->base) : NULL;
+}
+
+void directory_set_home(Redoubt__Directory *directory, const char *region, const char *home) {
+    directory->has_handed_over = true;
+    directory->handed_over = strcmp(directory->home, region) == 0;
+    text_set(&directory->home, home);
+    directory_set_place(directory, NULL);
 }
 
 /* DIRECTORY_CHANGE creates, changes and deletes users, keys, roles and policies for all IAM
@@ -297,6 +302,12 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
         return;
     }
     directory = state_directory(txn, context);
+    if (strcmp(directory->home, context->region) != 0 && directory_move(directory) != NULL) {
+        refuse(result, ERR_UNAVAILABLE,
+               DIRECTORY_IS_MOVING " to %s. Nothing was changed. Try again.",
+               directory->move->home);
+        return;
+    }
     if (strcmp(directory->home, context->region) != 0) {
         refuse(result, ERR_UNAVAILABLE, "Identities can be changed only in their home region, %s.",
                directory->home);
@@ -315,9 +326,7 @@ void directory_change_apply(struct txn *txn, const struct apply_context *context
     directory_delete(txn, directory, change->deletes, change->n_deletes);
     /* Groups are updated first, so that other regions copy a group before its users. */
     count_members(txn, directory, change);
-    for (size_t i = 0; i < change->n_puts; i++) {
-        directory_put(txn, directory, change->puts[i]);
-    }
+    directory_put_changed(txn, context, directory, change);
     txn_put_directory(txn, directory);
 }
 
@@ -376,9 +385,7 @@ void directory_copy_apply(struct txn *txn, const struct apply_context *context,
     directory->has_epoch = true;
     directory->epoch = copy->to->epoch;
     directory_delete(txn, directory, copy->deletes, copy->n_deletes);
-    for (size_t i = 0; i < copy->n_puts; i++) {
-        directory_put(txn, directory, copy->puts[i]);
-    }
+    directory_put_copied(txn, directory, copy);
     directory_set_place(directory, copy->to);
     directory->handed_over = false;
     txn_put_directory(txn, directory);
@@ -404,17 +411,21 @@ void directory_home_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     directory = state_directory(txn, context);
-    if (strcmp(directory->home, home->former_home) != 0 || directory->epoch != home->former_epoch) {
+    const Redoubt__DirectoryMove *move = directory_move(directory);
+    const bool takes_over = strcmp(home->home, context->region) == 0;
+
+    /* A command that was built before this region followed a move must not undo the move. */
+    if (strcmp(directory->home, home->former_home) != 0 || directory->epoch != home->former_epoch ||
+        (move != NULL && strcmp(move->home, home->home) != 0 &&
+         (takes_over || directory_is_moving(directory)))) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }
     if (strcmp(directory->home, home->home) != 0) {
-        directory->has_handed_over = true;
-        directory->handed_over = strcmp(directory->home, context->region) == 0;
-        text_set(&directory->home, home->home);
-        directory_set_place(directory, NULL);
+        directory_set_home(directory, context->region, home->home);
         directory->has_epoch = true;
-        directory->epoch = home->epoch;
+        directory->epoch =
+            takes_over && directory_is_moving(directory) ? directory->move->epoch : home->epoch;
     }
     directory->has_overruled = home->overruled;
     directory->overruled = home->overruled;

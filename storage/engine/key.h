@@ -21,6 +21,7 @@ enum key_space {
     KEY_SPACE_OVERWRITTEN = 'j', /* see storage/overwritten.c */
     KEY_SPACE_KMS = 'k',         /* account key-id */
     KEY_SPACE_LINK = 'l',        /* account name 0 region */
+    KEY_SPACE_INACTIVE = 'm',    /* a single row */
     KEY_SPACE_CONTACT = 'n',     /* region */
     KEY_SPACE_ORDER = 'o',       /* account created-seq (u64, big endian) */
     KEY_SPACE_PEER = 'p',        /* region */

@@ -119,6 +119,7 @@ class Deployment:
                    "secrets": f"{ACCOUNT}:{self.secret.rpartition(':')[2]}", "addresses": self.address, "backup": "00000000000000ab",
                    "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets"}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
+                   "MoveIdentityHome": {"region": EAST},
                    "ChangeIdentities": {"how": "CreateAccessKey", "account": ACCOUNT},
                    "CompareReplicas": {"how": "heal orphans"},
                    "PromoteRegion": {"force": True},

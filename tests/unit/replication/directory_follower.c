@@ -4,7 +4,8 @@
 #include "tests/unit/support/proposals_fake.h"
 
 #include "net/peer_client.h"
-#include "replication/directory_follower.h"
+#include "replication/directory_news.h"
+#include "storage/directory_seal.h"
 
 enum { SITES = 3, STEP_MS = 50, TAKEOVER_MS = 30 * 1000, A_WHILE_MS = 25 * 1000 };
 
@@ -15,7 +16,8 @@ struct site {
     struct directory_follower *follower; /* NULL: it does not run */
     const char *home;                    /* as its settings say */
     bool is_cut_off;
-    struct peer_call *call; /* under way */
+    struct peer_call *calls[2 * SITES]; /* under way */
+    size_t n_calls;
 };
 
 static struct site sites[SITES];
@@ -36,8 +38,8 @@ enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     assert_false(call->send_once); /* a kept connection may break under it */
     struct site *site = (struct site *)client;
 
-    assert_null(site->call);
-    site->call = call;
+    assert_true(site->n_calls < ARRAY_LEN(site->calls));
+    site->calls[site->n_calls++] = call;
     return OK;
 }
 
@@ -69,10 +71,9 @@ static const struct world world = {.wall_ms = wall_ms, .mono_ms = mono_ms};
 
 /* As the peer listener does. */
 static void answer(struct site *site) {
-    struct peer_call *call = site->call;
+    struct peer_call *call = site->calls[--site->n_calls];
     struct site *other = site_of(call->region);
 
-    site->call = NULL;
     call->code = ERR_REGION_UNREACHABLE;
     if (other->follower != NULL && !other->is_cut_off && !site->is_cut_off) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
@@ -92,7 +93,7 @@ static void run(uint64_t ms) {
             if (sites[i].follower != NULL) {
                 (void)directory_follower_tick(sites[i].follower, (struct node *)&sites[i]);
             }
-            if (sites[i].call != NULL) {
+            while (sites[i].n_calls > 0) {
                 answer(&sites[i]);
             }
         }
@@ -104,6 +105,9 @@ static void run(uint64_t ms) {
 static void stop(const char *region) {
     struct site *site = site_of(region);
 
+    while (site->n_calls > 0) {
+        answer(site);
+    }
     if (site->follower != NULL) {
         (void)directory_follower_tick(site->follower, NULL);
         directory_follower_free(site->follower);
@@ -366,6 +370,141 @@ static void test_two_first_homes_stand(void **state) {
     expect_everywhere(EAST, 1);
 }
 
+/* ---- Moves by command, and deactivations ---- */
+
+/* Tells only the source, as a command does that is interrupted right afterwards. */
+static void order(const char *home, uint64_t epoch, const char *source) {
+    Redoubt__DirectoryFollow command = REDOUBT__DIRECTORY_FOLLOW__INIT;
+    Redoubt__DirectoryMove move = REDOUBT__DIRECTORY_MOVE__INIT;
+
+    move.home = (char *)(uintptr_t)home;
+    move.source = (char *)(uintptr_t)source;
+    move.has_epoch = true;
+    move.epoch = epoch;
+    command.move = &move;
+    command.setting = (char[]){EAST};
+    expect_ok(machine_apply(&site_of(source)->region.m, COMMAND_DIRECTORY_FOLLOW, &command.base));
+}
+
+static void put_key(const char *region, bool is_active) {
+    Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
+    Redoubt__AccessKey key = REDOUBT__ACCESS_KEY__INIT;
+    struct region *at = &site_of(region)->region;
+    struct secret secret = {.data = (uint8_t[]){"secret"}, .len = 6};
+    struct buf sealed;
+
+    key.id = (char[]){"AKIA1"};
+    key.account = (char[]){ACCOUNT};
+    key.has_active = key.has_secret = true;
+    key.active = is_active;
+    entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
+    entry.access_key = &key;
+    buf_init(&sealed, LIMIT_DIRECTORY_ENTRY);
+    assert_int_equal(
+        directory_secret_seal(at->keyring, command_levels.newest, &entry, &secret, &sealed), OK);
+    key.secret = (ProtobufCBinaryData){.data = sealed.data, .len = sealed.len};
+    expect_ok(change(at, "access-key/AKIA1", &entry));
+    buf_fini(&sealed);
+}
+
+static void expect_key_everywhere(bool is_active) {
+    for (size_t i = 0; i < SITES; i++) {
+        Redoubt__DirectoryEntry *entry = entry_of(&sites[i].region, "access-key/AKIA1");
+
+        assert_int_equal(entry->access_key->active, is_active);
+        redoubt__directory_entry__free_unpacked(entry, NULL);
+    }
+}
+
+static void test_an_interrupted_move_finishes_and_settings_still_work(void **state) {
+    begin_in_the_east();
+    put_user(&site_of(EAST)->region, 20, "/");
+    order(WEST, 2, EAST);
+    run(5000);
+    start(EAST, EAST);
+    start(WEST, EAST);
+    run(A_WHILE_MS);
+    expect_everywhere(WEST, 11);
+    start(WEST, SOUTH);
+    start(SOUTH, SOUTH);
+    run(A_WHILE_MS);
+    put_user(&site_of(SOUTH)->region, 21, "/");
+    run(A_WHILE_MS);
+    expect_everywhere(SOUTH, 12);
+}
+
+static void test_a_planned_move_never_times_out(void **state) {
+    begin_in_the_east();
+    site_of(WEST)->is_cut_off = true;
+    put_user(&site_of(EAST)->region, 20, "/");
+    order(WEST, 2, EAST);
+    run(5000);
+    site_of(EAST)->is_cut_off = true;
+    site_of(WEST)->is_cut_off = false;
+    run(TAKEOVER_MS);
+    expect_home(WEST, EAST);
+    site_of(EAST)->is_cut_off = false;
+    run(5000);
+    expect_everywhere(WEST, 11);
+}
+
+static void test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation(void **state) {
+    begin_in_the_east();
+    put_key(EAST, true);
+    run(3000);
+    site_of(WEST)->is_cut_off = true;
+    put_user(&site_of(EAST)->region, 20, "/");
+    run(3000);
+    site_of(EAST)->is_cut_off = true;
+    site_of(WEST)->is_cut_off = false;
+    order(WEST, 2, SOUTH);
+    run(5000);
+    put_key(EAST, false);
+    site_of(EAST)->is_cut_off = false;
+    run(5000);
+    expect_everywhere(WEST, 12);
+    expect_key_everywhere(false);
+    put_key(WEST, true);
+    run(5000);
+    expect_key_everywhere(true);
+}
+
+/* Merges the records of `n` keys, whose numbers begin at `first` and are also their stamps. */
+static void merge_records(const char *region, unsigned first, unsigned n) {
+    static Redoubt__Deactivation items[DEACTIVATIONS_MAX];
+    static Redoubt__Deactivation *pointers[DEACTIVATIONS_MAX];
+    static char ids[DEACTIVATIONS_MAX][16];
+    Redoubt__Deactivations command = REDOUBT__DEACTIVATIONS__INIT;
+
+    for (unsigned i = 0; i < n; i++) {
+        redoubt__deactivation__init(&items[i]);
+        (void)snprintf(ids[i], sizeof(ids[i]), "AKIA%05u", first + i);
+        items[i].key_id = ids[i];
+        items[i].has_stamp = true;
+        items[i].stamp = first + i;
+        pointers[i] = &items[i];
+    }
+    command.items = pointers;
+    command.n_items = n;
+    expect_ok(machine_apply(&site_of(region)->region.m, COMMAND_DIRECTORY_MERGE, &command.base));
+}
+
+static void test_full_lists_of_deactivations_converge(void **state) {
+    begin_in_the_east();
+    merge_records(WEST, 1, DEACTIVATIONS_MAX);
+    merge_records(SOUTH, DEACTIVATIONS_MAX + 1, 2);
+    run(3000);
+    for (size_t i = 0; i < SITES; i++) {
+        Redoubt__Deactivations *all = NULL;
+
+        assert_int_equal(view_deactivations(machine_view(&sites[i].region.m), &all), OK);
+        assert_int_equal(all->n_items, DEACTIVATIONS_MAX);
+        assert_int_equal(all->items[0]->stamp, 3);
+        assert_int_equal(all->items[DEACTIVATIONS_MAX - 1]->stamp, DEACTIVATIONS_MAX + 2);
+        redoubt__deactivations__free_unpacked(all, NULL);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_copies_follow, setup, teardown),
@@ -378,6 +517,12 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_home_that_lost_changes_takes_none_away, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_two_first_homes_stand, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_full_lists_of_deactivations_converge, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_interrupted_move_finishes_and_settings_still_work,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -495,6 +495,11 @@ static const struct pinned_op {
     {"ChangeIdentities", "POST /v1/identities/call", "{how:s,account:s,document:s!}", NULL},
     {"EndSessions", "POST /v1/identities/end-sessions", "{}", NULL},
     {"FindAccountSecrets", "POST /v1/identities/secrets", "{document:s!}", "{account:s}"},
+    {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
+     "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
+     "missing:s,unreachable:s,left_behind:s}"},
+    {"FollowIdentityHome", "POST /v1/identities/follow",
+     "{home:s!,source:s!,principal:s,epoch:n,only_at_home:b}", "{is_followed:b}"},
     {"CreateInvitation", "POST /v1/invitations/create", "{document:s!}", NULL},
     {"ListInvitations", "POST /v1/invitations/list", "{id:s}", NULL},
     {"RevokeInvitation", "POST /v1/invitations/revoke", "{id:s,how:s!}", NULL},

@@ -1,0 +1,584 @@
+/* Moves the home of the identities (replication/PROTOCOL.md, "A move by command").
+ *
+ * The task surveys the regions, chooses the source, tells the source and then the other regions,
+ * and waits until the new home has taken over. Once the source knows of the move, the regions
+ * finish it without the task. */
+#include "api/admin/admin.h"
+#include "model/json_text.h"
+#include "model/secret_id.h"
+#include "replication/directory_news.h"
+
+#include <stdio.h>
+
+enum {
+    FORCED_SURVEY_MS = 700, /* a forced move does without the regions that are slower */
+    SURVEY_MS = LIMIT_PEER_CONNECT_MS,
+    TELL_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
+    POLL_MS = 25,
+    TAKEOVER_MS = 20 * 1000,
+    SURVEYS_MAX = 4, /* each unfinished or concurrent move costs another survey */
+    ASK_MAX = 1024,
+};
+
+#define MOVE_IN(X) IN_REGION(X, F_REQ) IN_HOW(X, F_NONE)
+#define FOLLOW_IN(X)                                                                               \
+    IN_TEXT(X, home, F_REQ, LIMIT_REGION_NAME)                                                     \
+    IN_TEXT(X, source, F_REQ, LIMIT_REGION_NAME)                                                   \
+    IN_TEXT(X, principal, F_NONE, LIMIT_REGION_NAME)                                               \
+    OP_PLAIN(X, INT, epoch, "epoch") OP_PLAIN(X, BOOL, only_at_home, "only_at_home")
+#define IN(X) MOVE_IN(X) FOLLOW_IN(X)
+DECLARE_SHAPE_STRUCT(in, IN)
+OP_IN_SUBSET(move, MOVE_IN)
+OP_IN_SUBSET(follow, FOLLOW_IN)
+
+#define MOVED_OUT(X)                                                                               \
+    OUT_MEMBER(X, STR, home)                                                                       \
+    OUT_MEMBER(X, STR, former_home)                                                                \
+    OUT_MEMBER(X, INT, epoch)                                                                      \
+    OUT_MEMBER(X, BOOL, is_moved)                                                                  \
+    OUT_MEMBER(X, BOOL, can_move)                                                                  \
+    OUT_MEMBER(X, STR, obstacle)                                                                   \
+    OUT_MEMBER(X, STR, source)                                                                     \
+    OUT_MEMBER(X, BOOL, may_lose_changes)                                                          \
+    OUT_MEMBER(X, STR, missing)                                                                    \
+    OUT_MEMBER(X, STR, unreachable)                                                                \
+    OUT_MEMBER(X, STR, left_behind)
+#define FOLLOWED_OUT(X) OUT_MEMBER(X, BOOL, is_followed)
+#define OUT(X)          MOVED_OUT(X) FOLLOWED_OUT(X)
+DECLARE_SHAPE_STRUCT(out, OUT)
+OP_OUT_SUBSET(moved, MOVED_OUT)
+OP_OUT_SUBSET(followed, FOLLOWED_OUT)
+
+/* --- Following a move in this region --- */
+
+static void free_proposal(void *proposal) {
+    proposal_free(proposal);
+}
+
+static Redoubt__Directory *read_head(struct task *task) {
+    Redoubt__Directory *head = NULL;
+
+    return directory_head(task->view, task->service->region, &head) == OK &&
+                   op_keep(task->arena, head)
+               ? head
+               : NULL;
+}
+
+/* `then` calls is_followed_here(). A refusal is no error, because the region may have heard of the
+ * same move from another region. */
+static enum errc follow_here(struct task *task, const Redoubt__DirectoryMove *move,
+                             bool only_at_home, task_fn *then) {
+    struct proposal **slot = arena_alloc(task->arena, sizeof(struct proposal *));
+
+    if (slot == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *slot = directory_follow_new(move, task->service->identity_home, only_at_home);
+    return *slot != NULL && arena_at_end(task->arena, free_proposal, *slot)
+               ? task_submit_all(task, slot, 1, then)
+               : ERR_NO_MEMORY;
+}
+
+/* Wakes the directory follower, and returns true if this region follows `move`. */
+static bool is_followed_here(struct task *task, const Redoubt__DirectoryMove *move) {
+    const Redoubt__DirectoryMove *own = directory_move(read_head(task));
+
+    ship_board_decide(task->service->board);
+    peer_client_wake(task->service->peers);
+    return own != NULL && own->epoch == move->epoch && strcmp(own->home, move->home) == 0;
+}
+
+static Redoubt__DirectoryMove move_of(const char *home, uint64_t epoch, const char *source) {
+    Redoubt__DirectoryMove move = REDOUBT__DIRECTORY_MOVE__INIT;
+
+    move.home = op_lend(home);
+    move.source = op_lend(source);
+    move.has_epoch = true;
+    move.epoch = epoch;
+    return move;
+}
+
+static bool is_member(const struct service *service, const char *region) {
+    return strcmp(region, service->region) == 0 ||
+           (peer_regions_know(service->regions, region) &&
+            !peer_regions_is_isolated(service->regions, region) &&
+            !peer_regions_have_cloud(service->regions, region));
+}
+
+static enum errc reply_followed(struct task *task) {
+    ((struct out *)task->out)->is_followed = op_bool(is_followed_here(task, task->work));
+    return OK;
+}
+
+static enum errc follow_identity_home(struct task *task) {
+    const struct in *in = task->in;
+    Redoubt__DirectoryMove *move = task_work_new(task, sizeof(*move), NULL);
+    const enum errc code = move != NULL ? task_require_level(task, LEVEL_OF_HOME_MOVES,
+                                                             "A move of the identities' home")
+                                        : ERR_NO_MEMORY;
+
+    if (code != OK) {
+        return code;
+    }
+    if (!is_member(task->service, in->home) ||
+        (strcmp(in->home, task->service->region) == 0 && !is_member(task->service, in->source))) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s does not share identities with all regions of this move. Make these "
+                       "regions peers of each other with `redoubt region add`.",
+                       task->service->region);
+    }
+    *move = move_of(in->home, (uint64_t)in->epoch.value, in->source);
+    return follow_here(task, move, in->only_at_home.value, reply_followed);
+}
+
+static enum errc check_follow(struct task *task) {
+    struct in *in = task->in;
+
+    in->principal = task->via == VIA_PEER ? task->peer_region : in->principal;
+    if (!region_name_is_valid(in->principal) || task->service->identity_home == NULL) {
+        task->record.is_skipped = true;
+        return err_set(task->err, ERR_ACCESS_DENIED,
+                       "%s does not share identities, because [identity] home is not set.",
+                       task->service->region);
+    }
+    task->record.identity =
+        arena_printf(task->arena, "{\"type\":\"Region\",\"principalId\":\"%s\"}", in->principal);
+    return op_done(task->context);
+}
+
+const struct op op_admin_follow_identity_home = {
+    ADMIN_OP(WRITE, "FollowIdentityHome", "POST /v1/identities/follow", FOR_PEERS),
+    .summary = "Follow a move of the identities' home that a trusted peer has ordered",
+    .in = &follow_shape,
+    .out = &followed_shape,
+    .admin.check = check_follow,
+    .admin.run = follow_identity_home,
+};
+
+/* --- The survey --- */
+
+/* A region that has answered the survey. */
+struct site {
+    const char *name;
+    const char *home;
+    uint64_t epoch;
+    unsigned level;
+    Redoubt__DirectoryMove move;     /* its epoch is 0 if the region follows no move */
+    Redoubt__DirectoryPlace reached; /* its epoch is 0 if the region has had no complete copy */
+};
+
+struct work {
+    struct peer_call *calls[LIMIT_PEERS];
+    size_t n_calls;
+    struct site sites[LIMIT_PEERS + 1]; /* the first is this region */
+    size_t n_sites;
+    unsigned surveys;
+    Redoubt__DirectoryMove move;
+    bool only_at_home;
+    uint64_t until_ms;
+};
+
+static bool asks(const struct task *task, const char *word) {
+    return admin_how_has(((const struct in *)task->in)->how, word);
+}
+
+static struct peer_call *query_new(struct task *task, const char *region, unsigned timeout_ms) {
+    struct buf body;
+    const struct task_call spec = {
+        .region = region, .path = DIRECTORY_PATH, .body = &body, .timeout_ms = timeout_ms};
+
+    buf_init(&body, ASK_MAX);
+    directory_ask_write_news(&body, region, NULL, LEVEL_OF_HOME_MOVES, false);
+    return task_call_new(task, &spec);
+}
+
+static bool read_site(struct task *task, const struct peer_call *call, struct site *ret) {
+    struct directory_answer answer = {.page = NULL};
+    const bool is_read =
+        call->code == OK && call->status == 200 &&
+        directory_answer_read(&answer, call->region, call->response.data, call->response.len) == OK;
+
+    if (is_read) {
+        const Redoubt__DirectoryPage *page = answer.page;
+        const Redoubt__DirectoryMove *move = page->move;
+
+        *ret = (struct site){.name = call->region,
+                             .home = arena_strdup(task->arena, page->home),
+                             .epoch = page->epoch,
+                             .level = directory_page_level(page)};
+        if (move != NULL && move->home != NULL && move->source != NULL) {
+            ret->move = move_of(arena_strdup(task->arena, move->home), move->epoch,
+                                arena_strdup(task->arena, move->source));
+        }
+        if (page->reached != NULL) {
+            ret->reached.epoch = page->reached->epoch;
+            ret->reached.revision = page->reached->revision;
+        }
+    }
+    directory_answer_fini(&answer);
+    return is_read && !task->arena->failed;
+}
+
+static const char *join(struct task *task, const char *names, const char *name) {
+    return names == NULL ? name : arena_printf(task->arena, "%s, %s", names, name);
+}
+
+static enum errc read_sites(struct task *task) {
+    struct work *work = task->work;
+    struct out *out = task->out;
+    const Redoubt__Directory *head = read_head(task);
+    struct site *own = &work->sites[0];
+
+    if (head == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    *own = (struct site){.name = task->service->region,
+                         .home = head->home,
+                         .epoch = head->epoch,
+                         .level = task_status(task)->level};
+    if (directory_move(head) != NULL) {
+        own->move = *head->move;
+    } else if (strcmp(head->home, own->name) == 0) {
+        own->home = task->service->identity_home; /* a new region is briefly its own home */
+    }
+    if (strcmp(own->home, head->home) != 0 || !directory_reached(head, own->name, &own->reached)) {
+        own->reached.epoch = 0;
+    }
+    work->n_sites = 1;
+    out->unreachable = out->left_behind = NULL;
+    for (size_t i = 0; i < work->n_calls; i++) {
+        const struct peer_call *call = work->calls[i];
+        struct site *site = &work->sites[work->n_sites];
+
+        if (read_site(task, call, site)) {
+            work->n_sites++;
+            if (site->level < LEVEL_OF_HOME_MOVES) {
+                out->left_behind = join(task, out->left_behind, site->name);
+            }
+        } else if (call->code != OK || call->status != 403) { /* 403: it shares no identities */
+            out->unreachable = join(task, out->unreachable, call->region);
+        }
+    }
+    return op_done(task->context);
+}
+
+static const struct site *find_site(const struct work *work, const char *name) {
+    for (size_t i = 0; i < work->n_sites; i++) {
+        if (strcmp(work->sites[i].name, name) == 0) {
+            return &work->sites[i];
+        }
+    }
+    return NULL;
+}
+
+/* --- The decision --- */
+
+/* Returns the region with the newest complete copy that `target` can take, or NULL. */
+static const struct site *find_newest(const struct work *work, const struct site *target) {
+    const struct site *best = target;
+
+    for (size_t i = 0; i < work->n_sites; i++) {
+        const struct site *site = &work->sites[i];
+
+        if (site->epoch >= target->epoch && (site->reached.epoch > best->reached.epoch ||
+                                             (site->reached.epoch == best->reached.epoch &&
+                                              site->reached.revision > best->reached.revision))) {
+            best = site;
+        }
+    }
+    return best->reached.epoch > 0 ? best : NULL;
+}
+
+static enum errc plan_forced(struct task *task, const struct site *target, uint64_t epoch) {
+    struct work *work = task->work;
+    struct out *out = task->out;
+    const struct site *source = find_newest(work, target);
+
+    if (source == NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "No region that answers has a complete copy of the identities. Start a "
+                       "region that has one, and try again.");
+    }
+    work->move = move_of(target->name, epoch, source->name);
+    out->may_lose_changes = op_bool(true);
+    out->missing = arena_printf(task->arena,
+                                "Changes of identities that %s had not copied from %s are lost. "
+                                "Deactivations of access keys take effect when their region "
+                                "returns.",
+                                source->name, out->former_home);
+    return asks(task, "force")
+               ? OK
+               : err_set(task->err, ERR_UNAVAILABLE,
+                         "%s does not answer as the home of the identities, so its last changes "
+                         "cannot be copied. Try again, or force the move.",
+                         out->former_home);
+}
+
+static enum errc check_sites(struct task *task, const struct site *target, const struct site *top) {
+    const struct work *work = task->work;
+    const struct out *out = task->out;
+    const struct site *home = find_site(work, top->home);
+
+    for (size_t i = 0; top->epoch == 1 && i < work->n_sites; i++) {
+        const struct site *site = &work->sites[i];
+
+        if (strcmp(site->home, site->name) == 0 && site != home && top->move.epoch == 0) {
+            return err_set(task->err, ERR_INVALID_REQUEST,
+                           "%s has identities of its own, which the move would replace. Set "
+                           "[identity] home to the same region everywhere first.",
+                           site->name);
+        }
+    }
+    if (out->left_behind != NULL && (!asks(task, "force") || target->level < LEVEL_OF_HOME_MOVES ||
+                                     (home != NULL && home->level < LEVEL_OF_HOME_MOVES))) {
+        return err_set(task->err, ERR_LEVEL,
+                       "These regions are below level %d and cannot follow the move: %s. Upgrade "
+                       "their nodes, then run `redoubt node raise-level` in each.",
+                       LEVEL_OF_HOME_MOVES, out->left_behind);
+    }
+    return OK;
+}
+
+/* Sets work->move, whose `home` stays NULL if nothing has to be done. An error is an obstacle. */
+static enum errc plan(struct task *task) {
+    const struct in *in = task->in;
+    struct work *work = task->work;
+    struct out *out = task->out;
+    const struct site *target = find_site(work, in->region);
+    const struct site *top = &work->sites[0];
+    const Redoubt__DirectoryMove *last = &top->move;
+
+    for (size_t i = 1; i < work->n_sites; i++) {
+        const struct site *site = &work->sites[i];
+
+        top = site->epoch > top->epoch ? site : top;
+        if (site->move.epoch > last->epoch || (site->move.epoch == last->epoch && last->epoch > 0 &&
+                                               strcmp(site->move.home, last->home) < 0)) {
+            last = &site->move;
+        }
+    }
+    const bool is_unfinished = last->epoch > top->epoch;
+    const struct site *home = is_unfinished ? NULL : find_site(work, top->home);
+    const bool has_home =
+        home != NULL && home->epoch == top->epoch && strcmp(home->home, home->name) == 0;
+
+    work->move = move_of(NULL, 0, NULL);
+    work->only_at_home = has_home;
+    out->home = is_unfinished ? last->home : top->home;
+    out->former_home = out->is_moved.value ? out->former_home : out->home;
+    out->epoch = op_int((int64_t)top->epoch);
+    if (target == NULL) {
+        return err_set(task->err, ERR_UNAVAILABLE,
+                       "%s does not answer, or does not share its identities. Choose another "
+                       "region, or try again.",
+                       in->region);
+    }
+    if (has_home && home == target) {
+        return OK;
+    }
+    if (is_unfinished && find_site(work, last->home) != NULL &&
+        find_site(work, last->source) != NULL) {
+        work->move = *last;
+        out->former_home = last->source;
+        return OK;
+    }
+    const enum errc code = check_sites(task, target, top);
+    if (code == OK && has_home) {
+        work->move = move_of(target->name, top->epoch + 1, home->name);
+    }
+    return code != OK || has_home
+               ? code
+               : plan_forced(task, target, (is_unfinished ? last->epoch : top->epoch) + 1);
+}
+
+/* --- The move --- */
+
+static task_fn survey, await_takeover;
+
+static enum errc take_position(struct task *task, const char *home, uint64_t epoch) {
+    struct work *work = task->work;
+    struct out *out = task->out;
+
+    if (epoch < work->move.epoch) {
+        return world_mono_ms(task->service->world) < work->until_ms
+                   ? task_pause(task, POLL_MS, await_takeover)
+                   : err_set(task->err, ERR_OUTCOME_UNKNOWN,
+                             "%s has not taken over the identities from %s yet. The move goes on "
+                             "while both regions run. If one of them is lost, force another move.",
+                             work->move.home, work->move.source);
+    }
+    out->is_moved = op_bool(true);
+    if (strcmp(home, ((const struct in *)task->in)->region) != 0) {
+        return survey(task);
+    }
+    out->home = home;
+    out->epoch = op_int((int64_t)epoch);
+    return OK;
+}
+
+static enum errc target_answered(struct task *task) {
+    struct site site = {.home = ""};
+
+    return read_site(task, task->call, &site) ? take_position(task, site.home, site.epoch)
+                                              : take_position(task, "", 0);
+}
+
+static enum errc await_takeover(struct task *task) {
+    const struct work *work = task->work;
+
+    if (strcmp(work->move.home, task->service->region) != 0) {
+        task->call = query_new(task, work->move.home, SURVEY_MS);
+        return task_call_all(task, &task->call, 1, target_answered);
+    }
+    const Redoubt__Directory *head = read_head(task);
+    return head != NULL ? take_position(task, head->home, head->epoch) : ERR_NO_MEMORY;
+}
+
+static struct peer_call *order_new(struct task *task, const char *region, bool is_source) {
+    const struct work *work = task->work;
+    const struct in in = {.home = work->move.home,
+                          .source = work->move.source,
+                          .epoch = op_int((int64_t)work->move.epoch),
+                          .only_at_home = op_bool(is_source && work->only_at_home)};
+    const struct task_call spec = {.region = region,
+                                   .op = &op_admin_follow_identity_home,
+                                   .in = &in,
+                                   .timeout_ms = is_source ? TELL_MS : SURVEY_MS};
+
+    return task_call_new(task, &spec);
+}
+
+/* These calls only save time. A region that misses its call hears of the move within a second. */
+static enum errc tell_others(struct task *task) {
+    struct work *work = task->work;
+
+    (void)is_followed_here(task, &work->move);
+    work->until_ms = world_mono_ms(task->service->world) + TAKEOVER_MS;
+    work->n_calls = 0;
+    for (size_t i = 1; i < work->n_sites; i++) {
+        const struct site *site = &work->sites[i];
+
+        if (site->level >= LEVEL_OF_HOME_MOVES && strcmp(site->name, work->move.source) != 0) {
+            work->calls[work->n_calls++] = order_new(task, site->name, false);
+        }
+    }
+    return task_call_all(task, work->calls, work->n_calls, await_takeover);
+}
+
+static enum errc own_source_told(struct task *task) {
+    const struct work *work = task->work;
+
+    return is_followed_here(task, &work->move) ? tell_others(task) : task_read(task, survey);
+}
+
+static enum errc source_told(struct task *task) {
+    const struct work *work = task->work;
+    const struct peer_call *call = task->call;
+    AUTO(json_text_release) json_t *reply = NULL;
+
+    if (call->code == OK && call->status >= 400 && call->status < 500) {
+        return admin_error_read(call->status, &call->response, task->err);
+    }
+    if (call->code != OK || call->status != 200 ||
+        json_text_parse(call->response.data, call->response.len, &reply, NULL) != OK) {
+        return err_set(task->err, ERR_OUTCOME_UNKNOWN,
+                       "%s has not confirmed the move of the identities' home. Run the command "
+                       "again.",
+                       work->move.source);
+    }
+    if (!json_is_true(json_object_get(reply, "is_followed"))) {
+        return survey(task);
+    }
+    task->is_committed = true;
+    return follow_here(task, &work->move, false, tell_others);
+}
+
+/* The source is told first and alone. If it is the home, it accepts only one of two concurrent
+ * moves, so no region ever hears of the other. */
+static enum errc surveyed(struct task *task) {
+    struct work *work = task->work;
+    struct out *out = task->out;
+    enum errc code = read_sites(task);
+
+    if (code != OK) {
+        return code;
+    }
+    code = plan(task);
+    out->can_move = op_bool(code == OK);
+    out->source = work->move.source;
+    if (asks(task, "dry-run")) {
+        out->obstacle = code != OK ? arena_strdup(task->arena, task->err->message) : NULL;
+        return OK;
+    }
+    if (code != OK || work->move.home == NULL) {
+        return code;
+    }
+    if (strcmp(work->move.source, task->service->region) == 0) {
+        return follow_here(task, &work->move, work->only_at_home, own_source_told);
+    }
+    task->call = order_new(task, work->move.source, true);
+    return task_call_all(task, &task->call, 1, source_told);
+}
+
+static enum errc survey(struct task *task) {
+    struct work *work = task->work;
+    char after[LIMIT_REGION_NAME + 1] = "";
+    char next[LIMIT_REGION_NAME + 1];
+
+    if (++work->surveys > SURVEYS_MAX) {
+        return err_set(task->err, ERR_UNAVAILABLE,
+                       "The home of the identities keeps changing, probably because of another "
+                       "command. Try again.");
+    }
+    for (work->n_calls = 0; work->n_calls < ARRAY_LEN(work->calls);
+         memcpy(after, next, sizeof(next))) {
+        peer_regions_next(task->service->regions, after, next);
+        if (next[0] == '\0') {
+            break;
+        }
+        if (is_member(task->service, next)) {
+            work->calls[work->n_calls++] =
+                query_new(task, next, asks(task, "force") ? FORCED_SURVEY_MS : SURVEY_MS);
+        }
+    }
+    return task_call_all(task, work->calls, work->n_calls, surveyed);
+}
+
+static enum errc move_identity_home(struct task *task) {
+    const struct in *in = task->in;
+    struct out *out = task->out;
+    const enum errc code =
+        task_require_level(task, LEVEL_OF_HOME_MOVES, "A move of the identities' home");
+
+    task->record.is_skipped = asks(task, "dry-run");
+    out->is_moved = out->may_lose_changes = op_bool(false);
+    if (code != OK) {
+        return code;
+    }
+    if (task->service->identity_home == NULL || !is_member(task->service, in->region)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s does not share identities with %s. Both need [identity] home, and "
+                       "neither may be isolated.",
+                       task->service->region, in->region);
+    }
+    return task_work_new(task, sizeof(struct work), NULL) != NULL ? survey(task) : ERR_NO_MEMORY;
+}
+
+static enum errc check_move(struct task *task) {
+    const struct in *in = task->in;
+
+    return region_name_is_valid(in->region)
+               ? admin_check_how(task, in->how, "dry-run force")
+               : err_set(task->err, ERR_INVALID_PARAMETER,
+                         "\"region\" must be the name of the new home, such as us-east-1.");
+}
+
+const struct op op_admin_move_identity_home = {
+    ADMIN_OP(WRITE, "MoveIdentityHome", "POST /v1/identities/move", FOR_ADMINISTRATORS),
+    .summary = "Make `region` the home of the identities. `how` may have `dry-run`, and `force` to "
+               "move without the present home",
+    .in = &move_shape,
+    .out = &moved_shape,
+    .admin.check = check_move,
+    .admin.run = move_identity_home,
+};

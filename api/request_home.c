@@ -1,0 +1,136 @@
+/* Routes a change of identities to their home region. While the home moves, the node that has the
+ * client's connection repeats the routing, as it does during an election. If the home is away, a
+ * deactivation of an access key runs in this region instead. */
+#include "api/iam/iam_shapes.h"
+#include "api/identity_home.h"
+#include "api/request_state.h"
+
+#include <string.h>
+
+static bool is_signed_for_this_region(const struct request *request) {
+    struct sigv4_request view;
+    struct sigv4_claim claim;
+    struct err ignored;
+
+    wire_signed(request->http, &view);
+    return sigv4_parse(&view, &claim, &ignored) == OK &&
+           strcmp(claim.region, request->service->region) == 0;
+}
+
+/* Only one node routes a request to the home: the first node that receives it. For a signed
+ * administrative request, that is the first node of the region that it is signed for. */
+static bool is_first_node(const struct request *request) {
+    if (request->task == NULL) {
+        return request->from == FROM_CLIENT;
+    }
+    return request->task->via == VIA_SOCKET ||
+           (request->task->via == VIA_SIGNATURE && is_signed_for_this_region(request));
+}
+
+/* The caller of an IAM request is not authenticated yet. The result only chooses the route. */
+static bool asks_deactivation(struct request *request) {
+    struct iam_request in = {.user = NULL};
+    struct err ignored = {.code = OK};
+    const struct op *update = op_find(AWS_IAM, "UpdateAccessKey");
+    enum errc code = ERR_MALFORMED;
+
+    if (request->op == update) {
+        code = wire_decode(&request->wire, request->http, update->in, &quotas_default,
+                           &request->arena, &in, &ignored);
+    } else if (request->task != NULL && strcmp(request->op->name, "ChangeIdentities") == 0 &&
+               strcmp(*shape_member(request->op->in, request->in, "how"), update->name) == 0) {
+        const char *document = *shape_member(request->op->in, request->in, "document");
+
+        code = shape_decode(update->in, (const uint8_t *)document, strlen(document),
+                            &quotas_default, &request->arena, &in, &ignored);
+    }
+    return code == OK && strcmp(in.status, "Inactive") == 0;
+}
+
+enum errc request_find_home(struct request *request) {
+    struct identity_home home;
+    const enum errc code = identity_home_find(request->service, &home);
+
+    request->region[0] = '\0';
+    if (code != OK || home.region[0] == '\0' || request->skips_home) {
+        return code;
+    }
+    if (!is_first_node(request)) {
+        const bool runs_here =
+            !home.is_moved || (request->from == FROM_NODE && asks_deactivation(request));
+
+        return runs_here ? OK : identity_home_is_moving(&home, &request->err);
+    }
+    if (request->home_until_ms == 0) {
+        request->is_deactivation = home.keeps_deactivations && asks_deactivation(request);
+        request->home_until_ms =
+            world_mono_ms(request->service->world) +
+            (request->is_deactivation ? DEACTIVATION_MS : LIMIT_ELECTION_WAIT_MS);
+    }
+    if (home.is_moving) {
+        return identity_home_is_moving(&home, &request->err);
+    }
+    memcpy(request->region, home.region, sizeof(home.region));
+    return OK;
+}
+
+/* Returns the response that the home or the leader has given if its status begins with `status`. */
+static const struct buf *relayed(const struct request *request, const char *status) {
+    const struct buf *response =
+        request->code == OK && request->call != NULL ? &request->call->response : NULL;
+
+    return response != NULL && response->len >= strlen(status) &&
+                   memcmp(response->data, status, strlen(status)) == 0
+               ? response
+               : NULL;
+}
+
+static bool was_refused_by_move(const struct request *request) {
+    const size_t len = strlen(DIRECTORY_IS_MOVING);
+    const struct buf *response = relayed(request, "HTTP/1.1 503 ");
+
+    return response != NULL
+               ? memmem(response->data, response->len, DIRECTORY_IS_MOVING, len) != NULL
+               : request->code == ERR_UNAVAILABLE &&
+                     strncmp(request->err.message, DIRECTORY_IS_MOVING, len) == 0;
+}
+
+/* A deactivation may be repeated, so an unknown outcome at the home counts as a failure. */
+static bool has_home_failed(const struct request *request) {
+    return request->step == AT_RECORD && request->region[0] != '\0' && !request->waiter.is_out &&
+           (relayed(request, "HTTP/1.1 5") != NULL ||
+            (request->code != OK && errc_http_status(request->code) >= 500));
+}
+
+bool request_retries_home(struct request *request) {
+    if ((request->code == OK && request->call == NULL) || request->op == NULL ||
+        request->op->class != OP_WRITE || request->skips_home ||
+        (request->task != NULL ? request->task->site != RUNS_AT_HOME || !request->task->is_admitted
+                               : aws_services[request->wire.service].is_regional) ||
+        !is_first_node(request)) {
+        return false;
+    }
+    const uint64_t now_ms = world_mono_ms(request->service->world);
+    const bool is_moving = was_refused_by_move(request);
+
+    if (!is_moving || (request->home_until_ms != 0 && now_ms >= request->home_until_ms)) {
+        if (!request->is_deactivation || !(is_moving || has_home_failed(request))) {
+            return false;
+        }
+        request->skips_home = true;
+    }
+    if (request->home_until_ms == 0) {
+        request->home_until_ms = now_ms + LIMIT_ELECTION_WAIT_MS;
+    }
+    proposal_free(request->proposal);
+    peer_call_free(request->call);
+    request->proposal = NULL;
+    request->call = NULL;
+    request->code = request->err.code = OK;
+    request->leader = request->search_until_ms = 0;
+    if (request->task != NULL) {
+        request->task->is_relayed = false;
+    }
+    waiter_stop_timer(&request->waiter); /* home_until_ms bounds the attempts instead */
+    return true;
+}

@@ -1,0 +1,276 @@
+#include "replication/directory_news.h"
+
+#include "base/log.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    WAIT_MS = 50,        /* the poll interval while a command is pending */
+    IDLE_MS = 10 * 1000, /* the pause for a region that refuses the query or is below level 9 */
+    ASK_MAX = 1024,
+};
+
+struct source {
+    struct directory_news *news;
+    char region[LIMIT_REGION_NAME + 1];
+    struct peer_call *call; /* owned once `is_answered` is set */
+    bool is_answered;
+    uint64_t due_ms;
+};
+
+struct directory_news {
+    const struct directory_follower_options *options;
+    struct source sources[LIMIT_PEERS];
+    uint64_t due_ms;
+    struct proposal *proposal; /* not NULL while the node has a command */
+    struct mailbox *recorded;
+    bool is_move;   /* `proposal` follows a move */
+    bool has_moved; /* see directory_news_take_move */
+};
+
+static bool is_member(const struct directory_follower_options *options, const char *region) {
+    return strcmp(region, options->region) == 0 ||
+           (peer_regions_know(options->regions, region) &&
+            !peer_regions_is_isolated(options->regions, region) &&
+            !peer_regions_have_cloud(options->regions, region));
+}
+
+bool directory_news_has_move(const struct directory_follower_options *options,
+                             const Redoubt__Directory *head, const Redoubt__DirectoryPage *page) {
+    return options->home != NULL && directory_move_is_news(head, page->move) &&
+           is_member(options, page->move->home) &&
+           (strcmp(page->move->home, options->region) != 0 ||
+            is_member(options, page->move->source));
+}
+
+struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,
+                                      bool only_at_home) {
+    Redoubt__DirectoryFollow command = REDOUBT__DIRECTORY_FOLLOW__INIT;
+    Redoubt__DirectoryMove copy = *move;
+    char name[LIMIT_REGION_NAME + 1];
+
+    LOG_INFO("directory.move", F_STR("to", move->home), F_U64("epoch", move->epoch),
+             F_STR("detail", setting != NULL ? "this region follows the move"
+                                             : "[identity] home decides again"));
+    (void)snprintf(name, sizeof(name), "%s", setting != NULL ? setting : "");
+    command.move = &copy;
+    command.setting = setting != NULL ? name : NULL;
+    command.has_only_at_home = command.only_at_home = only_at_home;
+    return proposal_new(COMMAND_DIRECTORY_FOLLOW, &command.base);
+}
+
+/* Runs on the Raft thread. */
+static void proposal_done(struct proposal *proposal) {
+    struct directory_news *news = proposal->arg;
+
+    mailbox_push_reply(news->recorded, &proposal->message);
+}
+
+/* A command that fails needs no retry, because the next query brings the same news. */
+static void propose(struct directory_news *news, struct node *node, struct proposal *proposal) {
+    news->proposal = proposal;
+    if (proposal == NULL) {
+        return;
+    }
+    proposal->done_cb = proposal_done;
+    proposal->arg = news;
+    if (node_propose(node, proposal) != OK) {
+        proposal_free(proposal);
+        news->proposal = NULL;
+    }
+}
+
+static void take_recorded(struct directory_news *news) {
+    if (news->proposal != NULL && mailbox_drain(news->recorded) != NULL) {
+        news->has_moved = news->has_moved || news->is_move;
+        proposal_free(news->proposal);
+        news->proposal = NULL;
+    }
+}
+
+/* Returns a command with the records that this region lacks, or NULL. Reorders `theirs`. */
+static struct proposal *merge_new(const struct view *view, Redoubt__Deactivations *theirs) {
+    Redoubt__Deactivations command = REDOUBT__DEACTIVATIONS__INIT;
+    Redoubt__Deactivations *own = NULL;
+
+    if (theirs == NULL || theirs->n_items > DEACTIVATIONS_MAX ||
+        view_deactivations(view, &own) != OK) {
+        return NULL;
+    }
+    command.items = theirs->items;
+    for (size_t i = 0; i < theirs->n_items; i++) {
+        Redoubt__Deactivation *item = theirs->items[i];
+
+        if (item->key_id != NULL && deactivation_is_news(own, item)) {
+            theirs->items[i] = theirs->items[command.n_items];
+            theirs->items[command.n_items++] = item;
+        }
+    }
+    redoubt__deactivations__free_unpacked(own, NULL);
+    return command.n_items > 0 ? proposal_new(COMMAND_DIRECTORY_MERGE, &command.base) : NULL;
+}
+
+static void take_answer(struct source *source, struct node *node, const struct view *view,
+                        const Redoubt__Directory *head) {
+    struct directory_news *news = source->news;
+    const struct peer_call *call = source->call;
+    struct directory_answer answer = {.page = NULL};
+    const bool is_read = call->code == OK && call->status == 200 &&
+                         directory_answer_read(&answer, source->region, call->response.data,
+                                               call->response.len) == OK;
+
+    if (is_read ? directory_page_level(answer.page) < LEVEL_OF_HOME_MOVES
+                : call->code == OK && call->status < 500) {
+        source->due_ms = world_mono_ms(news->options->world) + IDLE_MS;
+    } else if (is_read) {
+        news->is_move = directory_news_has_move(news->options, head, answer.page);
+        propose(news, node,
+                news->is_move ? directory_follow_new(answer.page->move, news->options->home, false)
+                              : merge_new(view, answer.page->deactivations));
+    }
+    directory_answer_fini(&answer);
+}
+
+static void call_done(struct peer_call *call) {
+    struct source *source = call->arg;
+
+    source->is_answered = true;
+    peer_client_wake(source->news->options->client);
+}
+
+static void end_call(struct source *source) {
+    peer_call_free(source->call);
+    source->call = NULL;
+    source->is_answered = false;
+}
+
+static void ask(struct source *source, const Redoubt__Directory *head, unsigned level) {
+    struct peer_call *call = source->call = peer_call_new();
+
+    if (call == NULL) {
+        return;
+    }
+    buf_init(&call->body, ASK_MAX);
+    directory_ask_write_news(&call->body, source->region, head, level, true);
+    call->region = source->region;
+    call->path = DIRECTORY_PATH;
+    call->content_type = WIRE_CONTENT_TYPE;
+    call->timeout_ms = LIMIT_DIRECTORY_AWAY_MS;
+    call->done_cb = call_done;
+    call->arg = source;
+    if (call->body.failed || peer_client_call(source->news->options->client, call) != OK) {
+        end_call(source);
+    }
+}
+
+static void ask_all(struct directory_news *news, const Redoubt__Directory *head, unsigned level,
+                    uint64_t now_ms) {
+    char region[LIMIT_REGION_NAME + 1] = "";
+    char after[LIMIT_REGION_NAME + 1] = "";
+
+    for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
+        struct source *source = &news->sources[i];
+
+        peer_regions_next(news->options->regions, after, region);
+        if (region[0] == '\0') {
+            return;
+        }
+        memcpy(after, region, sizeof(after));
+        if (source->call == NULL && now_ms >= source->due_ms && is_member(news->options, region)) {
+            memcpy(source->region, region, sizeof(region));
+            ask(source, head, level);
+        }
+    }
+}
+
+static bool has_answer(const struct directory_news *news) {
+    for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
+        if (news->sources[i].is_answered) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void look(struct directory_news *news, struct node *node, uint64_t now_ms) {
+    struct view *view = view_new(news->options->engine);
+    Redoubt__Directory *head = NULL;
+    unsigned level = 0;
+    const bool is_ready = view != NULL && view_level(view, &level) == OK &&
+                          level >= LEVEL_OF_HOME_MOVES &&
+                          directory_head(view, news->options->region, &head) == OK;
+
+    for (size_t i = 0; i < ARRAY_LEN(news->sources) && news->proposal == NULL; i++) {
+        if (news->sources[i].is_answered) {
+            if (is_ready) {
+                take_answer(&news->sources[i], node, view, head);
+            }
+            end_call(&news->sources[i]);
+        }
+    }
+    if (now_ms >= news->due_ms) {
+        news->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
+        if (is_ready) {
+            ask_all(news, head, level, now_ms);
+        }
+    }
+    redoubt__directory__free_unpacked(head, NULL);
+    view_free(view);
+}
+
+uint64_t directory_news_tick(struct directory_news *news, struct node *node) {
+    const uint64_t now_ms = world_mono_ms(news->options->world);
+
+    take_recorded(news);
+    if (node == NULL || news->options->home == NULL || news->options->regions == NULL) {
+        return news->proposal != NULL ? WAIT_MS : UINT64_MAX;
+    }
+    if (news->proposal == NULL && (now_ms >= news->due_ms || has_answer(news))) {
+        look(news, node, now_ms);
+    }
+    return news->proposal != NULL ? WAIT_MS : news->due_ms - now_ms;
+}
+
+bool directory_news_take_move(struct directory_news *news) {
+    const bool has_moved = news->has_moved;
+
+    news->has_moved = false;
+    return has_moved;
+}
+
+struct directory_news *directory_news_new(const struct directory_follower_options *options) {
+    struct directory_news *news = calloc(1, sizeof(*news));
+
+    if (news == NULL) {
+        return NULL;
+    }
+    news->options = options;
+    for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
+        news->sources[i].news = news;
+    }
+    news->recorded = mailbox_new(1);
+    if (news->recorded == NULL) {
+        free(news);
+        return NULL;
+    }
+    return news;
+}
+
+void directory_news_free(struct directory_news *news) {
+    if (news == NULL) {
+        return;
+    }
+    struct pollfd recorded = {.fd = mailbox_fd(news->recorded), .events = POLLIN};
+
+    for (take_recorded(news); news->proposal != NULL; take_recorded(news)) {
+        (void)poll(&recorded, 1, WAIT_MS);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
+        end_call(&news->sources[i]);
+    }
+    mailbox_free(news->recorded);
+    free(news);
+}

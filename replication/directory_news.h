@@ -1,0 +1,28 @@
+/* Spreads moves of the identities' home and deactivations of access keys without the home. From
+ * level 9 on, the leader asks each region that shares its identities about once a second. The calls
+ * are independent, so a silent region delays no other. Runs in the directory follower's tick. */
+#ifndef REPLICATION_DIRECTORY_NEWS_H
+#define REPLICATION_DIRECTORY_NEWS_H
+
+#include "replication/directory_follower.h"
+#include "replication/directory_page.h"
+
+struct directory_news;
+
+/* Borrows the options. Returns owned, or NULL without memory. */
+struct directory_news *directory_news_new(const struct directory_follower_options *options);
+/* Call this after the client's last tick. It waits for a pending proposal, and accepts NULL. */
+void directory_news_free(struct directory_news *news);
+/* Returns the milliseconds until the next tick is due. `node` is NULL unless this node leads. */
+uint64_t directory_news_tick(struct directory_news *news, struct node *node);
+/* Returns whether this region has followed another move since the last call. */
+bool directory_news_take_move(struct directory_news *news);
+
+/* Returns true if this region, which must be at level 9, has to follow the move in `page`. */
+bool directory_news_has_move(const struct directory_follower_options *options,
+                             const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);
+/* Returns an owned DIRECTORY_FOLLOW, or NULL without memory. A NULL `setting` ends the move. */
+struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,
+                                      bool only_at_home);
+
+#endif

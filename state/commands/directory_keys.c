@@ -1,0 +1,251 @@
+/* Keeps deactivated access keys inactive, whichever copy of the directory replaces this one.
+ *
+ * Every deactivation leaves a record, and the regions exchange these records without the home. No
+ * region stores a key as active while its record is in force. Only a reactivation at the home lifts
+ * a record, and only as far as the home knows it, so a concurrent deactivation wins. */
+#include "state/commands/apply.h"
+#include "state/commands/directory_inner.h"
+#include "state/commands/refuse.h"
+#include "state/commands/state.h"
+#include "state/commands/valid.h"
+
+#include <string.h>
+
+/* The deactivation records during one command. They are read when they are first needed. */
+struct records {
+    struct txn *txn;
+    Redoubt__Directory *directory;
+    Redoubt__Deactivations *all; /* owned */
+    bool is_changed;
+};
+
+static uint64_t higher(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+static Redoubt__Deactivation *find_record(struct records *records, const char *key_id) {
+    if (records->all == NULL) {
+        CHECK(view_deactivations(txn_view(records->txn), &records->all) == OK);
+    }
+    if (records->all == NULL) {
+        records->all = message_new(&redoubt__deactivations__descriptor);
+    }
+    return deactivation_find(records->all, key_id);
+}
+
+/* Returns the record of a key for a change, and adds the record if it is missing. */
+static Redoubt__Deactivation *edit_record(struct records *records, const char *key_id) {
+    const size_t size = sizeof(Redoubt__Deactivation *);
+    Redoubt__Deactivation *record = find_record(records, key_id);
+    Redoubt__Deactivations *all = records->all;
+    size_t at;
+
+    records->is_changed = true;
+    if (record != NULL) {
+        return record;
+    }
+    if (all->n_items >= DEACTIVATIONS_MAX) {
+        at = deactivations_find_least(all);
+        redoubt__deactivation__free_unpacked(all->items[at], NULL);
+        all->n_items--;
+        memmove(all->items + at, all->items + at + 1, (all->n_items - at) * size);
+    }
+    record = message_new(&redoubt__deactivation__descriptor);
+    text_set(&record->key_id, key_id);
+    record->has_stamp = record->has_lifted = record->has_is_deleted = true;
+    all->items = must_realloc(all->items, all->n_items + 1, size);
+    for (at = all->n_items++; at > 0 && strcmp(all->items[at - 1]->key_id, key_id) > 0; at--) {
+        all->items[at] = all->items[at - 1];
+    }
+    all->items[at] = record;
+    return record;
+}
+
+/* This is a step of the hash function FNV-1a, on a whole number instead of a byte. */
+static uint64_t mix(uint64_t digest, uint64_t value) {
+    return (digest ^ value) * UINT64_C(0x100000001b3);
+}
+
+/* Stores the records if they have changed, and frees them. The caller stores the directory. */
+static void finish(struct records *records) {
+    uint64_t digest = UINT64_C(0xcbf29ce484222325);
+
+    for (size_t i = 0; records->is_changed && i < records->all->n_items; i++) {
+        const Redoubt__Deactivation *item = records->all->items[i];
+
+        for (const char *at = item->key_id; *at != '\0'; at++) {
+            digest = mix(digest, (uint8_t)*at);
+        }
+        digest = mix(mix(mix(digest, item->stamp), item->lifted), item->is_deleted ? 1 : 0);
+    }
+    if (records->is_changed) {
+        txn_put_deactivations(records->txn, records->all);
+        records->directory->has_deactivations = true;
+        records->directory->deactivations = digest;
+    }
+    redoubt__deactivations__free_unpacked(records->all, NULL);
+}
+
+static bool is_in_force(const Redoubt__Deactivation *record, const Redoubt__AccessKey *key) {
+    return record != NULL && record->stamp > higher(record->lifted, key->lifted);
+}
+
+/* The stamp rises even if the key is inactive, because the home may have lifted the former one. */
+static void note_deactivation(struct records *records, const Redoubt__AccessKey *key,
+                              int64_t now_ms) {
+    Redoubt__Deactivation *record = edit_record(records, key->id);
+
+    record->stamp =
+        higher((uint64_t)now_ms, higher(record->stamp, higher(record->lifted, key->lifted)) + 1);
+}
+
+static void put_key(struct records *records, Redoubt__AccessKey *key) {
+    Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
+
+    entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
+    entry.access_key = key;
+    directory_put(records->txn, records->directory, &entry);
+}
+
+static void put_changed_key(struct records *records, Redoubt__AccessKey key, int64_t now_ms) {
+    if (!key.active) {
+        note_deactivation(records, &key, now_ms);
+    } else if (is_in_force(find_record(records, key.id), &key)) {
+        Redoubt__Deactivation *record = edit_record(records, key.id);
+
+        key.has_lifted = true;
+        key.lifted = record->lifted = record->stamp;
+    }
+    put_key(records, &key);
+}
+
+void directory_put_changed(struct txn *txn, const struct apply_context *context,
+                           Redoubt__Directory *directory, const Redoubt__DirectoryChange *change) {
+    struct records records = {.txn = txn, .directory = directory};
+    const bool has_records = context->level >= LEVEL_OF_HOME_MOVES;
+
+    for (size_t i = 0; has_records && i < change->n_deletes; i++) {
+        const char *name = change->deletes[i];
+
+        if (directory_kind_of(name) == DIRECTORY_ACCESS_KEY &&
+            find_record(&records, strchr(name, '/') + 1) != NULL) {
+            edit_record(&records, strchr(name, '/') + 1)->is_deleted = true;
+        }
+    }
+    for (size_t i = 0; i < change->n_puts; i++) {
+        const Redoubt__DirectoryEntry *entry = change->puts[i];
+
+        if (has_records && entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY) {
+            put_changed_key(&records, *entry->access_key, change->now_ms);
+        } else {
+            directory_put(txn, directory, entry);
+        }
+    }
+    finish(&records);
+}
+
+void directory_put_copied(struct txn *txn, Redoubt__Directory *directory,
+                          const Redoubt__DirectoryCopy *copy) {
+    struct records records = {.txn = txn, .directory = directory};
+
+    for (size_t i = 0; i < copy->n_puts; i++) {
+        const Redoubt__DirectoryEntry *entry = copy->puts[i];
+
+        if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY &&
+            is_in_force(find_record(&records, entry->access_key->id), entry->access_key)) {
+            Redoubt__AccessKey key = *entry->access_key;
+
+            key.active = false;
+            put_key(&records, &key);
+        } else {
+            directory_put(txn, directory, entry);
+        }
+    }
+    finish(&records);
+}
+
+/* DIRECTORY_DEACTIVATE deactivates an access key in a region that need not be the home. */
+void directory_deactivate_apply(struct txn *txn, const struct apply_context *context,
+                                const Redoubt__DirectoryDeactivate *command,
+                                Redoubt__Result *result) {
+    AUTO(directory_release) Redoubt__Directory *directory = NULL;
+    AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
+    struct records records = {.txn = txn};
+    struct directory_name name;
+
+    if (!time_is_valid(command->has_now_ms, command->now_ms) || command->key_id == NULL ||
+        !directory_name(&name, DIRECTORY_ACCESS_KEY, "", command->key_id)) {
+        refuse_malformed(result);
+        return;
+    }
+    entry = state_directory_entry(txn, name.text);
+    if (entry == NULL) {
+        refuse_default(result, ERR_OUTDATED);
+        return;
+    }
+    records.directory = directory = state_directory(txn, context);
+    entry->access_key->active = false;
+    put_changed_key(&records, *entry->access_key, command->now_ms);
+    finish(&records);
+    txn_put_directory(txn, directory);
+}
+
+/* DIRECTORY_MERGE merges the deactivation records of another region into this region's. */
+
+static bool merge_is_valid(const Redoubt__Deactivations *merge) {
+    struct directory_name name;
+
+    for (size_t i = 0; i < merge->n_items; i++) {
+        const Redoubt__Deactivation *item = merge->items[i];
+
+        if (item->key_id == NULL || item->stamp > INT64_MAX || item->lifted > item->stamp ||
+            !directory_name(&name, DIRECTORY_ACCESS_KEY, "", item->key_id)) {
+            return false;
+        }
+    }
+    return merge->n_items > 0 && merge->n_items <= DEACTIVATIONS_MAX;
+}
+
+static void merge_one(struct records *records, const Redoubt__Deactivation *item, bool is_home) {
+    AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
+    Redoubt__Deactivation *record = edit_record(records, item->key_id);
+    struct directory_name name;
+
+    record->stamp = higher(record->stamp, item->stamp);
+    record->lifted = higher(record->lifted, item->lifted);
+    record->is_deleted = record->is_deleted || item->is_deleted;
+    CHECK(directory_name(&name, DIRECTORY_ACCESS_KEY, "", item->key_id));
+    entry = state_directory_entry(records->txn, name.text);
+    if (entry == NULL || !entry->access_key->active) {
+        return;
+    }
+    if (is_in_force(record, entry->access_key)) {
+        entry->access_key->active = false;
+        put_key(records, entry->access_key);
+    } else if (is_home && record->lifted > entry->access_key->lifted) {
+        /* A copy may have stored the key as inactive, so the home sends the key again. */
+        entry->access_key->has_lifted = true;
+        entry->access_key->lifted = record->lifted;
+        put_key(records, entry->access_key);
+    }
+}
+
+void deactivations_apply(struct txn *txn, const struct apply_context *context,
+                         const Redoubt__Deactivations *merge, Redoubt__Result *result) {
+    AUTO(directory_release) Redoubt__Directory *directory = NULL;
+    struct records records = {.txn = txn};
+
+    if (!merge_is_valid(merge)) {
+        refuse_malformed(result);
+        return;
+    }
+    records.directory = directory = state_directory(txn, context);
+    (void)find_record(&records, merge->items[0]->key_id); /* this loads the records */
+    for (size_t i = 0; i < merge->n_items; i++) {
+        if (deactivation_is_news(records.all, merge->items[i])) {
+            merge_one(&records, merge->items[i], strcmp(directory->home, context->region) == 0);
+        }
+    }
+    finish(&records);
+    txn_put_directory(txn, directory);
+}

@@ -1,0 +1,128 @@
+"""Three regions move the home of their identities by command, and deactivate access keys without the home. The tests share one deployment, whose
+settings always name us-east-1."""
+import concurrent.futures
+import json
+import shutil
+import threading
+import time
+
+import pytest
+
+from cluster import ACCOUNT, Cluster, eventually
+from test_directory import EAST, EU, WEST, iam, is_home, knows, users
+from test_identities import Shell
+
+REGIONS = EAST, WEST, EU
+
+
+@pytest.fixture(scope="module")
+def running():
+    with Cluster(list(REGIONS)) as cluster:
+        yield cluster.start()
+
+
+def move(cluster, asked, to, *words):
+    return json.loads(Shell(cluster, asked)("region", "move-home", to, "--json", *words))
+
+
+def new_key(cluster, name):
+    iam(cluster, EAST).create_user(UserName=name)
+    key = iam(cluster, EAST).create_access_key(UserName=name)["AccessKey"]
+    eventually(lambda: all(knows(cluster, region, key) for region in REGIONS), 10, what="all regions have the key")
+    return key
+
+
+def set_status(cluster, region, key, status):
+    iam(cluster, region).update_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"], Status=status)
+
+
+def test_a_planned_move_fails_no_write_and_loses_none(running):
+    new_key(running, "first")
+    dry = move(running, EU, WEST, "--dry-run")
+    assert (dry["home"], dry["can_move"], dry["is_moved"], dry["may_lose_changes"]) == (EAST, True, False, False)
+    stop = threading.Event()
+
+    def write(region):
+        client, shell, names = iam(running, region), Shell(running, region), []
+        while not stop.is_set() or len(names) < 2:
+            names.append(f"{region}-{len(names)}")
+            if len(names) % 2:
+                client.create_user(UserName=names[-1])
+            else:
+                shell("user", "create", names[-1], "--account", ACCOUNT)
+        return names
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(write, region) for region in REGIONS]
+        try:
+            for epoch, (asked, former, to) in enumerate([(EU, EAST, WEST), (EU, WEST, EU), (EU, EU, WEST), (WEST, WEST, EAST)], 2):
+                reply = move(running, asked, to)
+                assert (reply["home"], reply["former_home"], reply["epoch"], reply["is_moved"]) == (to, former, epoch, True)
+        finally:
+            stop.set()
+        written = {name for writer in writers for name in writer.result()}
+    assert not move(running, WEST, EAST)["is_moved"]
+    for name in written:
+        iam(running, EAST).delete_user(UserName=name)  # this fails if the user was lost
+
+
+def test_deactivations_survive_a_forced_move_and_the_return_of_the_home(running):
+    move(running, EAST, EAST)
+    by_api, by_command = new_key(running, "api"), new_key(running, "command")
+    running.kill(EAST)
+    set_status(running, EU, by_api, "Inactive")
+    assert not knows(running, EU, by_api)
+    Shell(running, WEST)("access-key", "deactivate", by_command["AccessKeyId"])
+    assert not knows(running, WEST, by_command)
+    eventually(lambda: not knows(running, WEST, by_api) and not knows(running, EU, by_command), 10, what="the deactivations spread")
+
+    assert f"{EAST} does not answer as the home" in Shell(running, EU)("region", "move-home", WEST, status=1)
+    dry = move(running, EU, WEST, "--dry-run", "--force")
+    assert (dry["can_move"], dry["may_lose_changes"], dry["unreachable"]) == (True, True, EAST)
+    assert move(running, EU, WEST, "--force")["is_moved"]
+    iam(running, EU).create_user(UserName="after")
+    running.kill(WEST)
+    running.start(WEST)
+    running.start(EAST)
+    eventually(lambda: "after" in users(running, EAST) and is_home(running, WEST), 20, what="the former home follows")
+    assert not any(knows(running, region, key) for region in REGIONS for key in (by_api, by_command))
+
+    set_status(running, EAST, by_api, "Active")
+    eventually(lambda: all(knows(running, region, by_api) for region in REGIONS), 10, what="the key works again")
+    assert not any(knows(running, region, by_command) for region in REGIONS)
+
+
+def test_a_silent_home_stops_neither_a_deactivation_nor_a_forced_move(running):
+    move(running, EAST, EAST)
+    key = new_key(running, "silent")
+    running.pause(EAST)
+    try:
+        set_status(running, WEST, key, "Inactive")
+        assert not knows(running, WEST, key)
+        began = time.monotonic()
+        reply = move(running, WEST, EU, "--force")
+        print(f"The forced move took {time.monotonic() - began:.2f} s.")
+        assert (reply["home"], reply["unreachable"]) == (EU, EAST)
+        iam(running, WEST).create_user(UserName="meanwhile")
+    finally:
+        running.resume(EAST)
+    eventually(lambda: "meanwhile" in users(running, EAST), 20, what="the former home follows")
+    eventually(lambda: not any(knows(running, region, key) for region in REGIONS), 10, what="the key is inactive everywhere")
+
+
+def test_a_deactivation_survives_a_home_that_goes_back_in_time(running, tmp_path):
+    move(running, EAST, EAST)
+    key = new_key(running, "restored")
+    running.kill(EAST)
+    shutil.copytree(running.node_data(EAST), tmp_path / "older", ignore=shutil.ignore_patterns("*.sock", "reserve"))
+    running.start(EAST)
+    set_status(running, EAST, key, "Inactive")
+    iam(running, EAST).create_user(UserName="lost")
+    eventually(lambda: "lost" in users(running, WEST), 10, what="another region has the changes")
+    running.kill(EAST)
+    shutil.rmtree(running.node_data(EAST))
+    shutil.move(tmp_path / "older", running.node_data(EAST))
+    running.start(EAST)
+    eventually(lambda: "lost" not in users(running, WEST), 10, what="the other region takes the older state")
+    assert not knows(running, WEST, key)
+    eventually(lambda: not any(knows(running, region, key) for region in REGIONS), 10, what="the key is inactive everywhere")
