@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"
+#include "rotation/group_rules.h"
 #include "rotation/managed.h"
 #include "rotation/step.h"
 #include "rotation/token.h"
@@ -13,14 +14,27 @@
 #include "storage/rotation.h"
 #include "storage/view.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+
+enum {
+    /* How long an attempt waits for a second region to confirm the new version. The wait occupies a
+     * worker, so it is short while all other members are silent. */
+    SECOND_REGION_WAIT_MS = 5000,
+    SECOND_REGION_SILENT_WAIT_MS = 250,
+    SECOND_REGION_POLL_MS = 10,
+};
 
 /* What an attempt remembers. */
 struct run {
     const struct rotation_attempt *attempt;
     const struct rotation_tools *tools;
     Redoubt__Secret *secret; /* as it was last read; owned */
+    /* The secret's failover group and that group's log, read together with `secret`. Both are
+     * owned. */
+    struct group_lookup lookup;
+    Redoubt__GroupLog *log;
     char arn[LIMIT_SECRET_ID + 1];
     char token[LIMIT_TOKEN + 1];
     char master[ARN_MAX + 1]; /* see managed.h; "": none was read */
@@ -34,16 +48,32 @@ static bool is_cancelled(const struct run *run) {
     return atomic_load(run->attempt->is_cancelled) || !node_is_current_leader(run->tools->node);
 }
 
+static void forget_secret(struct run *run) {
+    redoubt__secret__free_unpacked(run->secret, NULL);
+    run->secret = NULL;
+    group_lookup_fini(&run->lookup);
+    group_log_release(&run->log);
+    run->log = NULL;
+}
+
+static enum errc read_records(struct run *run, const struct view *view) {
+    const struct rotation_attempt *attempt = run->attempt;
+    enum errc code = view_group_of(view, attempt->account, attempt->name, &run->lookup);
+
+    if (code == OK && run->lookup.group != NULL) {
+        code = view_group_log(view, run->lookup.group->id, &run->log);
+        code = code == OK && run->log == NULL ? ERR_CORRUPT : code;
+    }
+    return code == OK ? view_secret(view, attempt->account, attempt->name, &run->secret) : code;
+}
+
 /* False: there is no such secret (any more), or it cannot be read. */
 static bool read_secret(struct run *run) {
     struct view *view = view_new(run->tools->engine);
     enum errc code;
 
-    redoubt__secret__free_unpacked(run->secret, NULL);
-    run->secret = NULL;
-    code = view == NULL
-               ? ERR_NO_MEMORY
-               : view_secret(view, run->attempt->account, run->attempt->name, &run->secret);
+    forget_secret(run);
+    code = view == NULL ? ERR_NO_MEMORY : read_records(run, view);
     view_free(view);
     if (code != OK) {
         LOG_ERROR("rotation.read", F_STR("error", errc_sentence(code)));
@@ -52,12 +82,13 @@ static bool read_secret(struct run *run) {
 }
 
 /* By the state as it is now. A secret that was scheduled for deletion rests, and so does one whose
- * rotation is paused. */
+ * rotation is paused. A group's secret is rotated only while this region is the primary. */
 static bool is_under_way(struct run *run) {
     int64_t due_ms;
 
-    return read_secret(run) && rotation_due(run->secret, &due_ms) &&
-           !rotation_is_paused(run->secret) && rotation_run(run->secret) != NULL &&
+    return read_secret(run) && group_lets_step(&run->lookup) &&
+           rotation_due(run->secret, &due_ms) && !rotation_is_paused(run->secret) &&
+           rotation_run(run->secret) != NULL &&
            strcmp(rotation_run(run->secret)->token, run->token) == 0;
 }
 
@@ -135,7 +166,7 @@ static bool begin(struct run *run) {
     if (proposal == NULL) {
         return false;
     }
-    if (proposal->result->code != OK) {
+    if (proposal->result->code != OK && proposal->result->code != ERR_NOT_PRIMARY) {
         LOG_WARN("rotation.refused", F_STR("secret", run->arn),
                  F_STR("reason", proposal->result->message));
     }
@@ -229,7 +260,7 @@ static enum errc call_managed(struct run *run, enum rotation_step step, struct e
 }
 
 static enum errc call_function(const struct run *run, enum rotation_step step, struct err *err) {
-    char rotation_proof[UUID_TEXT];
+    char rotation_proof[UUID_TEXT], mapped[FUNCTION_ARN_ROOM];
     const struct function_event event = {
         .step = step, .arn = run->arn, .token = run->token, .rotation_token = rotation_proof};
     struct function_call call = {.name = {.arn = run->secret->rotation->function_arn,
@@ -242,6 +273,10 @@ static enum errc call_function(const struct run *run, enum rotation_step step, s
     if (code != OK) {
         return err_default(err, code);
     }
+    if (run->lookup.group != NULL) {
+        call.name.arn =
+            group_function_in(run->lookup.group->config, call.name.arn, run->tools->region, mapped);
+    }
     buf_init(&text, LIMIT_ROTATION_EVENT);
     function_event_write(&text, &event);
     wipe(rotation_proof, sizeof(rotation_proof));
@@ -253,8 +288,45 @@ static enum errc call_function(const struct run *run, enum rotation_step step, s
     return code;
 }
 
-/* The secret is as it was read before the step. */
+/* Waits until a second member of the secret's failover group has the new version, so that the loss
+ * of this region cannot take the only copy of a password that is in use. Also fails if the attempt
+ * has to end for another reason, which run_steps then finds. */
+static enum errc await_second_region(struct run *run, struct err *err) {
+    const struct rotation_tools *tools = run->tools;
+    const uint64_t began_ms = world_mono_ms(tools->world);
+
+    while (run->lookup.group != NULL) {
+        const enum second_region state =
+            group_second_region(run->lookup.group, run->log, tools->region, run->secret, run->token,
+                                region_clock_date_ms(tools->clock));
+        const uint64_t wait_ms =
+            state == SECOND_REGION_SILENT ? SECOND_REGION_SILENT_WAIT_MS : SECOND_REGION_WAIT_MS;
+        if (state == SECOND_REGION_HAS_IT) {
+            break;
+        }
+        if (world_mono_ms(tools->world) - began_ms >= wait_ms) {
+            return err_set(err, ERR_UNAVAILABLE,
+                           "not called, because no second region has confirmed the AWSPENDING "
+                           "version. Run: redoubt failover-group show %s",
+                           run->lookup.group->config->name);
+        }
+        (void)poll(NULL, 0, SECOND_REGION_POLL_MS);
+        if (is_cancelled(run) || !is_under_way(run)) {
+            return err_set(err, ERR_UNAVAILABLE, "not called, because the attempt was interrupted");
+        }
+    }
+    return OK;
+}
+
+/* The secret is as it was read before the step. The steps after setSecret wait for a second region
+ * too, because a function may store the value later than in createSecret. */
 static enum errc call_step(struct run *run, enum rotation_step step, struct err *err) {
+    const enum errc code =
+        step == ROTATION_CREATE || run->is_test ? OK : await_second_region(run, err);
+
+    if (code != OK) {
+        return code;
+    }
     LOG_DEBUG("rotation.step", F_STR("secret", run->arn), F_STR("step", rotation_step_name(step)));
     return managed_is(run->secret->rotation->function_arn) ? call_managed(run, step, err)
                                                            : call_function(run, step, err);
@@ -298,8 +370,8 @@ bool rotation_attempt(const struct rotation_attempt *attempt) {
     if (is_cancelled(&run) || keyring_is_sealed(attempt->tools->keyring)) {
         return false;
     }
-    if (read_secret(&run) && rotation_due(run.secret, &due_ms) && due_ms <= attempt->now_ms &&
-        !rotation_is_paused(run.secret)) {
+    if (read_secret(&run) && group_lets_begin(&run.lookup) && rotation_due(run.secret, &due_ms) &&
+        due_ms <= attempt->now_ms && !rotation_is_paused(run.secret)) {
         secret_arn(run.arn, sizeof(run.arn), attempt->tools->region, attempt->account,
                    run.secret->name, run.secret->suffix);
         if (rotation_run(run.secret) != NULL) {
@@ -307,10 +379,11 @@ bool rotation_attempt(const struct rotation_attempt *attempt) {
             is_settled = run_steps(&run);
         } else {
             /* begin() reads the secret again. Check the new record too, because another region's
-             * promotion may have paused the rotation since the check above. */
-            is_settled = begin(&run) && !rotation_is_paused(run.secret) && run_steps(&run);
+             * promotion or failover may have stopped the rotation since the check above. */
+            is_settled = begin(&run) && !rotation_is_paused(run.secret) &&
+                         group_lets_step(&run.lookup) && run_steps(&run);
         }
     }
-    redoubt__secret__free_unpacked(run.secret, NULL);
+    forget_secret(&run);
     return is_settled;
 }

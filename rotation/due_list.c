@@ -31,11 +31,18 @@ static void copy(struct due_item *item, const struct due *due) {
     item->is_taken = false;
 }
 
+struct refill {
+    struct due_list *list;
+    bool (*is_wanted)(void *arg, const struct due *due);
+    void *arg;
+};
+
 /* What others see to must not hide what is behind it. */
 static bool keep(void *arg, const struct due *due) {
-    struct due_list *list = arg;
+    const struct refill *refill = arg;
+    struct due_list *list = refill->list;
 
-    if (due->kind != DUE_ROTATE) {
+    if (due->kind != DUE_ROTATE || !refill->is_wanted(refill->arg, due)) {
         return true;
     }
     list->is_cut = list->n == LIMIT_ROTATION_WAITING;
@@ -46,7 +53,9 @@ static bool keep(void *arg, const struct due *due) {
 }
 
 enum errc due_list_refresh(struct due_list *list, const struct view *view, int64_t now_ms,
+                           bool (*is_wanted)(void *arg, const struct due *due), void *arg,
                            int *ret_rest_ms) {
+    struct refill refill = {.list = list, .is_wanted = is_wanted, .arg = arg};
     const uint64_t began_us = metric_clock_us();
     enum errc code;
 
@@ -60,7 +69,7 @@ enum errc due_list_refresh(struct due_list *list, const struct view *view, int64
     }
     list->n = list->n_gone = 0;
     list->is_cut = false;
-    code = view_each_due(view, now_ms, NULL, keep, list);
+    code = view_each_due(view, now_ms, NULL, keep, &refill);
     list->next_us = metric_clock_us() + REST * (metric_clock_us() - began_us);
     return code;
 }

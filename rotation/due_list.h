@@ -34,8 +34,10 @@ void due_list_fini(struct due_list *list);
 void due_list_forget(struct due_list *list);
 
 /* Reads anew unless that was done just now: of one core this takes a fiftieth, however much is due.
- * *ret_rest_ms: so long the list is kept; 0: it is new. */
+ * *ret_rest_ms: so long the list is kept; 0: it is new. Rotations that `is_wanted` rejects take no
+ * room in the list. */
 MUSTCHECK enum errc due_list_refresh(struct due_list *list, const struct view *view, int64_t now_ms,
+                                     bool (*is_wanted)(void *arg, const struct due *due), void *arg,
                                      int *ret_rest_ms);
 /* Those behind the list, LIMIT_ROTATION_LOOK of them with each call, again and again from its end
  * on: whoever has very many that are due and cannot begin hides nobody. Until the callback says

@@ -3,6 +3,7 @@
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
 #include "state/commands/secret_ops.h"
+#include "storage/group_role.h"
 #include "storage/vault.h"
 
 #include <string.h>
@@ -152,10 +153,13 @@ void managed_logins_fini(struct managed_logins *logins) {
 /* --- the master --- */
 
 /* By its own policy, asked as AWS's services ask for somebody: as the service, for this ARN. */
-static bool master_allows(const struct managed_state *state, const Redoubt__Secret *master,
-                          const char *master_arn, const char *arn) {
+static struct policy_verdict ask_policy(const struct managed_context *context,
+                                        const Redoubt__Secret *master, const struct policy *policy,
+                                        const char *region) {
+    char source_arn[ARN_MAX + 1], master_arn[ARN_MAX + 1];
+    const char *const arn = source_arn;
     static const char *const yes = "true", *const service = SERVICE;
-    const char *const account = state->context->account;
+    const char *const account = context->account;
     const struct policy_principal caller = {.kind = PRINCIPAL_SERVICE, .text = SERVICE};
     const struct policy_key keys[] = {
         {.name = "aws:SourceArn", .values = &arn, .n = 1},
@@ -170,28 +174,59 @@ static bool master_allows(const struct managed_state *state, const Redoubt__Secr
                                            .keys = keys,
                                            .n_keys = ARRAY_LEN(keys),
                                            .scratch = &scratch};
-    struct policy_verdict verdict = {.denies = true};
+    struct policy_verdict verdict;
+
+    secret_arn(source_arn, sizeof(source_arn), region, account, context->name, context->suffix);
+    secret_arn(master_arn, sizeof(master_arn), region, account, master->name, master->suffix);
+    arena_init(&scratch, SCRATCH);
+    verdict = policy_evaluate(policy, &request);
+    verdict.denies = verdict.denies || scratch.failed;
+    arena_fini(&scratch);
+    return verdict;
+}
+
+/* Returns true if the secret belongs to a failover group that has `region` as a member. */
+static bool is_kept_in(const Redoubt__Groups *groups, const char *account,
+                       const Redoubt__Secret *secret, const char *region) {
+    const Redoubt__Group *group = groups_find_secret(groups, account, secret->name);
+
+    return secret->group != NULL && group != NULL && group_member(group->config, region) != NULL;
+}
+
+/* If both secrets belong to failover groups, the policy may name them in any member that has both.
+ * A Deny for one of those regions holds in all of them. */
+static bool master_allows(const struct managed_state *state, const Redoubt__Groups *groups,
+                          const Redoubt__Secret *master) {
+    const struct managed_context *context = state->context;
+    const Redoubt__Group *group = groups_find_secret(groups, context->account, master->name);
     struct policy *policy = NULL;
-    bool is_allowed;
 
     if (master->policy == NULL || policy_parse(POLICY_OF_SECRET, master->policy,
                                                strlen(master->policy), &policy) != POLICY_SOUND) {
         return false;
     }
-    arena_init(&scratch, SCRATCH);
-    verdict = policy_evaluate(policy, &request);
-    is_allowed = !scratch.failed && !verdict.denies && verdict.grant != GRANT_NONE;
-    arena_fini(&scratch);
+    struct policy_verdict verdict = ask_policy(context, master, policy, context->region);
+    bool is_granted = verdict.grant != GRANT_NONE;
+
+    for (size_t i = 0;
+         master->group != NULL && group != NULL && i < group->config->n_members && !verdict.denies;
+         i++) {
+        const char *region = group->config->members[i]->region;
+        if (is_kept_in(groups, context->account, state->secret, region)) {
+            verdict = ask_policy(context, master, policy, region);
+            is_granted = is_granted || verdict.grant != GRANT_NONE;
+        }
+    }
     policy_free(policy);
-    return is_allowed;
+    return is_granted && !verdict.denies;
 }
 
 /* Whether there is such a secret is not told apart from whether it may be read. The ARN's region is
  * not looked at: after a promotion the value still names the master by his former one. */
-static enum errc find_master(const struct managed_state *state, const char *name,
-                             Redoubt__Secret **ret, struct err *err) {
+static enum errc find_master(const struct managed_state *state, const Redoubt__Groups *groups,
+                             const char *name, Redoubt__Secret **ret, struct err *err) {
     const struct managed_context *context = state->context;
-    char arn[ARN_MAX + 1], master_arn[ARN_MAX + 1];
+    char master_arn[ARN_MAX + 1];
     Redoubt__Secret *master = NULL;
     struct secret_id id;
     bool is_good = secret_id_parse(name, &id, NULL) == OK &&
@@ -204,13 +239,12 @@ static enum errc find_master(const struct managed_state *state, const char *name
             return err_default(err, code);
         }
     }
-    secret_arn(arn, sizeof(arn), context->region, context->account, context->name, context->suffix);
     is_good = master != NULL && !master->has_deletion_ms &&
               (id.suffix[0] == '\0' || strcmp(id.suffix, master->suffix) == 0);
     if (is_good) {
         secret_arn(master_arn, sizeof(master_arn), context->region, context->account, master->name,
                    master->suffix);
-        is_good = master_allows(state, master, master_arn, arn);
+        is_good = master_allows(state, groups, master);
     }
     if (is_good && context->master != NULL) {
         memcpy(context->master, master_arn, strlen(master_arn) + 1);
@@ -230,6 +264,7 @@ enum errc managed_master_read(const struct managed_state *state, struct managed_
                               struct err *err) {
     struct database_secret *master = &logins->master;
     Redoubt__Secret *secret = NULL;
+    Redoubt__Groups *groups = NULL;
     enum errc code;
 
     if (logins->current.master == NULL) {
@@ -237,7 +272,16 @@ enum errc managed_master_read(const struct managed_state *state, struct managed_
                        "the secret's JSON needs \"masterarn\", the ARN of a secret whose user may "
                        "change other users' passwords");
     }
-    code = find_master(state, logins->current.master, &secret, err);
+    code = view_groups(state->view, &groups);
+    code = code == OK ? find_master(state, groups, logins->current.master, &secret, err)
+                      : err_default(err, code);
+    if (code == OK &&
+        group_suspects(groups_find_secret(groups, state->context->account, secret->name), secret)) {
+        code = err_set(err, ERR_UNAVAILABLE,
+                       "the master secret cannot be read until its failover group's primary has "
+                       "sent it again");
+    }
+    groups_release(&groups);
     if (code == OK) {
         code = read_login(state, secret, STAGE_CURRENT, master, err);
     }

@@ -7,6 +7,7 @@
 #include "base/priority.h"
 #include "cluster/raft/pace.h"
 #include "rotation/due_list.h"
+#include "rotation/group_rules.h"
 #include "rotation/tally.h"
 #include "storage/rotation.h"
 #include "storage/view.h"
@@ -40,6 +41,9 @@ struct place {
 struct runner {
     struct runner_options options;
     struct place *places; /* owned; `parallel` of them */
+    /* The scheduler holds this lock while it gives a place away or takes it back. Other threads
+     * hold it to read `is_given`, `account` and `name`. */
+    pthread_mutex_t lock;
     struct mailbox *bell; /* without letters */
     atomic_bool is_stopping;
     pthread_t thread;
@@ -76,6 +80,7 @@ struct runner *runner_new(const struct runner_options *options) {
     for (unsigned i = 0; i < options->parallel; i++) {
         runner->places[i].runner = runner;
     }
+    CHECK(pthread_mutex_init(&runner->lock, NULL) == 0);
     return runner;
 }
 
@@ -106,6 +111,29 @@ static void *run_place(void *arg) {
     return NULL;
 }
 
+static void set_given(struct place *place, bool is_given) {
+    CHECK(pthread_mutex_lock(&place->runner->lock) == 0);
+    place->is_given = is_given;
+    CHECK(pthread_mutex_unlock(&place->runner->lock) == 0);
+}
+
+bool runner_is_rotating(struct runner *runner, const char *account, const char *prefix) {
+    bool ret = false;
+
+    if (runner == NULL) {
+        return false;
+    }
+    CHECK(pthread_mutex_lock(&runner->lock) == 0);
+    for (unsigned i = 0; i < runner->options.parallel && !ret; i++) {
+        const struct place *place = &runner->places[i];
+        ret = place->is_given && !atomic_load(&place->has_left) &&
+              strcmp(place->account, account) == 0 &&
+              strncmp(place->name, prefix, strlen(prefix)) == 0;
+    }
+    CHECK(pthread_mutex_unlock(&runner->lock) == 0);
+    return ret;
+}
+
 /* False: the system gives no thread now. */
 static bool give_place(struct place *place, const struct due *due, int64_t now_ms) {
     int status;
@@ -117,14 +145,17 @@ static bool give_place(struct place *place, const struct due *due, int64_t now_m
     atomic_store(&place->has_left, false);
     atomic_store(&place->is_cancelled, false);
     atomic_store(&place->has_begun, false);
+    /* The place is marked before the attempt reads the state. A switchover therefore either sees
+     * the attempt, or is seen by it. */
+    set_given(place, true);
     status = pthread_create(&place->thread, NULL, run_place, place);
     if (status != 0) {
+        set_given(place, false);
         LOG_WARN("rotation.no_thread", F_STR("error", strerror(status)));
         return false;
     }
     (void)pthread_setname_np(place->thread, "rotation");
     metric_add(METRIC_ROTATIONS_RUNNING, 1);
-    place->is_given = true;
     return true;
 }
 
@@ -136,7 +167,7 @@ static unsigned take_back_places(struct runner *runner) {
         struct place *place = &runner->places[i];
         if (place->is_given && atomic_load(&place->has_left)) {
             CHECK(pthread_join(place->thread, NULL) == 0);
-            place->is_given = false;
+            set_given(place, false);
             if (place->commit_ms != NO_COMMIT) {
                 pace_note_commit(&runner->pace, place->commit_ms);
             }
@@ -152,9 +183,11 @@ static void cancel_places(struct runner *runner) {
     }
 }
 
-/* What it is about has ended, or another one has begun: it must not wait for this one's function.
- * The step of a paused rotation is cancelled too, before it can change a password. */
-static bool is_obsolete(const struct place *place, const struct view *view) {
+/* An attempt is obsolete if its rotation has ended or another one has begun, which must not wait
+ * for this attempt's function. A step is also cancelled, before it can change a password, if the
+ * rotation is paused or this region is no longer the primary of the secret's failover group. */
+static bool is_obsolete(const struct place *place, const struct view *view,
+                        const Redoubt__Groups *groups) {
     Redoubt__Secret *secret = NULL;
     const Redoubt__RotationRun *run;
     bool ret;
@@ -163,13 +196,17 @@ static bool is_obsolete(const struct place *place, const struct view *view) {
         view_secret(view, place->account, place->name, &secret) != OK) {
         return false;
     }
+    const struct group_lookup lookup = group_lookup_in(view, groups, place->account, place->name);
+
     run = secret != NULL ? rotation_run(secret) : NULL;
-    ret = run == NULL || run->began_ms > place->now_ms || rotation_is_paused(secret);
+    ret = run == NULL || run->began_ms > place->now_ms || rotation_is_paused(secret) ||
+          !group_lets_step(&lookup);
     redoubt__secret__free_unpacked(secret, NULL);
     return ret;
 }
 
-static void cancel_obsolete(struct runner *runner, const struct view *view) {
+static void cancel_obsolete(struct runner *runner, const struct view *view,
+                            const Redoubt__Groups *groups) {
     const uint64_t mono_ms = world_mono_ms(runner->options.tools.world);
 
     if (mono_ms < runner->watched_ms + WATCH_MS) {
@@ -177,7 +214,7 @@ static void cancel_obsolete(struct runner *runner, const struct view *view) {
     }
     runner->watched_ms = mono_ms;
     for (unsigned i = 0; i < runner->options.parallel; i++) {
-        if (is_obsolete(&runner->places[i], view)) {
+        if (is_obsolete(&runner->places[i], view, groups)) {
             atomic_store(&runner->places[i].is_cancelled, true);
         }
     }
@@ -187,7 +224,8 @@ static void cancel_obsolete(struct runner *runner, const struct view *view) {
 
 struct look {
     struct runner *runner;
-    const struct view *records; /* for reading secrets, while another view walks the index */
+    const struct view *records;    /* for reading secrets, while another view walks the index */
+    const Redoubt__Groups *groups; /* may be NULL */
     int64_t now_ms;
     uint64_t mono_ms;
     unsigned n_free;    /* places */
@@ -251,6 +289,16 @@ static bool is_paused(const struct look *look, const struct due *due) {
     return ret;
 }
 
+/* Every member of a failover group has the rotations of its secrets, but only the primary runs
+ * them. */
+static bool is_ours(void *arg, const struct due *due) {
+    const struct look *look = arg;
+    const struct group_lookup lookup =
+        group_lookup_in(look->records, look->groups, due->account, due->name);
+
+    return group_lets_begin(&lookup);
+}
+
 /* What this node's clock says is not enough: it may be far ahead of the region's. False: the
  * rotation has to be looked at again. */
 static bool try_to_begin(struct look *look, const struct due *due) {
@@ -258,7 +306,7 @@ static bool try_to_begin(struct look *look, const struct due *due) {
         !region_clock_reaches(look->runner->options.tools.clock, due->due_ms)) {
         return false;
     }
-    if (is_paused(look, due)) {
+    if (is_paused(look, due) || !is_ours(look, due)) {
         return true;
     }
     look->is_over = !give_place(free_place(look), due, look->now_ms);
@@ -315,7 +363,7 @@ static enum errc give_places(struct look *look, const struct view *view) {
     if (look->n_free == 0 || must_wait(look)) {
         return OK;
     }
-    code = due_list_refresh(&runner->list, view, look->now_ms, &runner->rest_ms);
+    code = due_list_refresh(&runner->list, view, look->now_ms, is_ours, look, &runner->rest_ms);
     if (code != OK) {
         return code;
     }
@@ -344,13 +392,15 @@ unsigned runner_poll(struct runner *runner) {
                         .n_free = take_back_places(runner)};
     struct view *view = node_is_current_leader(tools->node) ? view_new(tools->engine) : NULL;
     struct view *records = view != NULL ? view_new(tools->engine) : NULL;
-    enum errc code = OK;
+    Redoubt__Groups *groups = NULL;
+    enum errc code = records != NULL ? view_groups(records, &groups) : OK;
 
     look.records = records;
+    look.groups = groups;
     runner->rest_ms = 0;
     runner->paced_ms = 0;
-    if (records != NULL && !keyring_is_sealed(tools->keyring)) {
-        cancel_obsolete(runner, view);
+    if (records != NULL && code == OK && !keyring_is_sealed(tools->keyring)) {
+        cancel_obsolete(runner, view, groups);
         code = give_places(&look, view);
         tally_go_on(&runner->tally, tools->engine, look.now_ms, world_mono_ms(tools->world));
     } else {
@@ -358,6 +408,7 @@ unsigned runner_poll(struct runner *runner) {
         due_list_forget(&runner->list);
         tally_forget(&runner->tally);
     }
+    groups_release(&groups);
     view_free(records);
     view_free(view);
     if (code != OK) {
@@ -417,7 +468,7 @@ void runner_join(struct runner *runner) {
     for (unsigned i = 0; i < runner->options.parallel; i++) {
         if (runner->places[i].is_given) {
             CHECK(pthread_join(runner->places[i].thread, NULL) == 0);
-            runner->places[i].is_given = false;
+            set_given(&runner->places[i], false);
         }
     }
     tally_forget(&runner->tally);
@@ -428,6 +479,7 @@ void runner_free(struct runner *runner) {
         return;
     }
     runner_join(runner);
+    (void)pthread_mutex_destroy(&runner->lock);
     due_list_fini(&runner->list);
     mailbox_free(runner->bell);
     free(runner->places);

@@ -37,6 +37,10 @@ void runner_join(struct runner *runner);
 /* When nobody rings any more. Joins, unless that was done. Takes NULL too. */
 void runner_free(struct runner *runner);
 
+/* Returns true while an attempt is running for a secret of `account` whose name begins with
+ * `prefix`. Accepts a NULL runner. Any thread may call it, and it does not wait for attempts. */
+bool runner_is_rotating(struct runner *runner, const char *account, const char *prefix);
+
 /* One look, on the caller's thread: what the runner's does again and again. Only without that
  * thread. Returns how many are under way. */
 unsigned runner_poll(struct runner *runner);

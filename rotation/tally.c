@@ -1,6 +1,7 @@
 #include "rotation/tally.h"
 
 #include "base/metrics.h"
+#include "rotation/group_rules.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -8,6 +9,7 @@
 struct turn {
     struct tally *tally;
     const struct view *records; /* one that nobody walks */
+    Redoubt__Groups *groups;    /* owned; may be NULL */
     size_t n;
 };
 
@@ -26,7 +28,10 @@ static bool count(void *arg, const struct due *due) {
     struct turn *turn = arg;
     struct tally *tally = turn->tally;
 
-    if (due->kind == DUE_ROTATE) {
+    /* The primary of a failover group counts that group's rotations. */
+    if (due->kind == DUE_ROTATE &&
+        group_lookup_in(turn->records, turn->groups, due->account, due->name).role !=
+            GROUP_FOLLOWER) {
         tally->due += due->due_ms <= tally->now_ms ? 1 : 0;
         tally->overdue += is_overdue(turn->records, due, tally->now_ms) ? 1 : 0;
     }
@@ -51,9 +56,10 @@ void tally_go_on(struct tally *tally, struct engine *engine, int64_t now_ms, uin
     view = view_new(engine);
     records = view_new(engine);
     turn.records = records;
-    if (view != NULL && records != NULL) {
+    if (view != NULL && records != NULL && view_groups(records, &turn.groups) == OK) {
         code = view_each_due(view, INT64_MAX, is_first ? NULL : &tally->last, count, &turn);
     }
+    groups_release(&turn.groups);
     view_free(records);
     view_free(view);
     if (code == OK && turn.n == LIMIT_ROTATION_COUNT) {

@@ -12,6 +12,7 @@
 #include "server/job_events.h"
 #include "server/key_jobs.h"
 #include "state/commands/secret_ops.h"
+#include "storage/group_role.h"
 #include "storage/overwritten.h"
 #include "storage/view.h"
 
@@ -152,6 +153,10 @@ static void settle(struct jobs *jobs, struct proposal *proposal) {
         /* Its owner changed the key at the same time, or the directory has got a home elsewhere:
            the next look sees. */
         jobs->report.failed++;
+    } else if (proposal->result->code == ERR_NOT_PRIMARY) {
+        /* The failover group's primary has moved since the scan, and the new one does the work. */
+        LOG_DEBUG("jobs.not_primary",
+                  F_STR("command", command_kind_find((uint16_t)proposal->type)->name));
     } else if (proposal->result->code != OK) {
         LOG_ERROR("jobs.refused",
                   F_STR("command", command_kind_find((uint16_t)proposal->type)->name),
@@ -237,8 +242,20 @@ static bool read_task(void *arg, const struct due *due) {
     return batch->n < LIMIT_JOBS_BATCH;
 }
 
+/* Every member of a failover group has the rows of its secrets, but only the primary acts on
+ * them. */
+static bool is_ours(const Redoubt__Groups *groups, const char *account,
+                    const Redoubt__Secret *secret) {
+    const Redoubt__Group *group = groups_find_secret(groups, account, secret->name);
+    const enum group_role role =
+        group != NULL ? group_role(group, groups->region, secret) : GROUP_OUTSIDE;
+
+    return role == GROUP_OUTSIDE || role == GROUP_PRIMARY;
+}
+
 /* Propose what the batch's rows need; false when the look is over. */
-static bool run_batch(struct jobs *jobs, const struct view *view, int64_t now_ms) {
+static bool run_batch(struct jobs *jobs, const struct view *view, const Redoubt__Groups *groups,
+                      int64_t now_ms) {
     bool goes_on = true;
 
     for (size_t i = 0; goes_on && i < jobs->batch.n; i++) {
@@ -249,7 +266,7 @@ static bool run_batch(struct jobs *jobs, const struct view *view, int64_t now_ms
             LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
             return false;
         }
-        if (secret != NULL) {
+        if (secret != NULL && is_ours(groups, task->account, secret)) {
             goes_on = !atomic_load(&jobs->stopping) && propose(jobs, task, secret, now_ms);
         }
         redoubt__secret__free_unpacked(secret, NULL);
@@ -260,16 +277,21 @@ static bool run_batch(struct jobs *jobs, const struct view *view, int64_t now_ms
 /* The rows behind `after` (NULL: all), and what they need. False when the look is over. */
 static bool look_behind(struct jobs *jobs, const struct due *after, int64_t now_ms) {
     struct view *view = view_new(jobs->options.engine);
+    Redoubt__Groups *groups = NULL;
     enum errc code;
     bool goes_on;
 
     jobs->batch.n = 0;
     code =
         view == NULL ? ERR_NO_MEMORY : view_each_due(view, now_ms, after, read_task, &jobs->batch);
+    if (code == OK) {
+        code = view_groups(view, &groups);
+    }
     if (code != OK) {
         LOG_ERROR("jobs.read", F_STR("error", errc_sentence(code)));
     }
-    goes_on = code == OK && run_batch(jobs, view, now_ms);
+    goes_on = code == OK && run_batch(jobs, view, groups, now_ms);
+    groups_release(&groups);
     view_free(view);
     while (jobs->under_way > 0) {
         wait_for_messages(jobs, -1);
@@ -343,14 +365,16 @@ struct expiry {
     int64_t now_ms;
 };
 
-/* Entries come in the order in which they expire. The batch's tasks hold their accounts. */
+/* Entries come in the order in which they expire. The conflicts of failover groups come last, and
+ * never expire. The batch's tasks hold their accounts. */
 static bool purge_if_expired(void *arg, const Redoubt__Overwritten *entry) {
     const struct expiry *expiry = arg;
     struct jobs *jobs = expiry->jobs;
     Redoubt__OverwrittenPurge purge = REDOUBT__OVERWRITTEN_PURGE__INIT;
     struct task *task = &jobs->batch.tasks[jobs->batch.n];
 
-    if (entry->expires_ms > expiry->now_ms || atomic_load(&jobs->stopping)) {
+    if (entry->group != NULL || entry->expires_ms > expiry->now_ms ||
+        atomic_load(&jobs->stopping)) {
         return false;
     }
     jobs->batch.n++;

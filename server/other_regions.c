@@ -32,8 +32,14 @@ static enum errc open_client(struct service *service, const struct config *confi
     return code;
 }
 
+static bool is_rotating(void *arg, const char *account, const char *prefix) {
+    struct runner *const *runner = arg;
+
+    return runner_is_rotating(*runner, account, prefix);
+}
+
 enum errc other_regions_open(struct service *service, const struct config *config,
-                             struct other_regions *ret, struct err *err) {
+                             struct runner **runner, struct other_regions *ret, struct err *err) {
     enum errc code = open_client(service, config, err);
 
     if (code == OK) {
@@ -49,6 +55,8 @@ enum errc other_regions_open(struct service *service, const struct config *confi
             .regions = service->regions,
             .compare_interval_ms = (uint64_t)config->compare_interval * 1000,
             .identity_home = service->identity_home,
+            .is_rotating = is_rotating,
+            .is_rotating_arg = runner,
         };
         service->calls = &ret->client_calls;
         ret->shipper = shipper_new(&shipper);

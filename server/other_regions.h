@@ -5,6 +5,7 @@
 
 #include "api/request.h"
 #include "base/errc.h"
+#include "rotation/runner.h"
 #include "server/config/config.h"
 #include "transfer/region/cloud_regions.h"
 
@@ -16,9 +17,12 @@ struct other_regions {
 };
 
 /* Creates the subsystems without starting any thread. Sets the fields `peers`, `regions`, `board`
- * and `calls` of `service`. The caller must free the created objects, even after an error. */
+ * and `calls` of `service`. The caller must free the created objects, even after an error.
+ * `runner` is borrowed, and *runner must be set before the peer client starts. A switchover waits
+ * for that runner's attempts. */
 MUSTCHECK enum errc other_regions_open(struct service *service, const struct config *config,
-                                       struct other_regions *ret, struct err *err);
+                                       struct runner **runner, struct other_regions *ret,
+                                       struct err *err);
 /* Call after peer_client_close. */
 void other_regions_free(struct other_regions *regions);
 

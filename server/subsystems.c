@@ -169,7 +169,9 @@ static enum errc make_service(struct parts *parts, struct err *err) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
-    return code == OK ? other_regions_open(service, parts->config, &parts->others, err) : code;
+    return code == OK
+               ? other_regions_open(service, parts->config, &parts->runner, &parts->others, err)
+               : code;
 }
 
 /* Also frees objects that later subsystems created. They cannot be freed earlier, because HTTP

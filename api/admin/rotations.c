@@ -5,6 +5,7 @@
 #include "api/status/rotation_read.h"
 #include "base/mailbox.h"
 #include "model/secret_id.h"
+#include "rotation/group_rules.h"
 #include "rotation/managed.h"
 #include "state/commands/rotation.h"
 #include "storage/rotation.h"
@@ -104,13 +105,29 @@ static enum errc propose(struct task *task, const Redoubt__Secret *secret) {
     return task_propose(task, COMMAND_ROTATION_SET, &set.base, reply_started);
 }
 
+static enum errc check_primary(struct task *task, const char *account, const char *name) {
+    struct group_lookup lookup;
+    enum errc code = view_group_of(task->view, account, name, &lookup);
+
+    if (code == OK && lookup.role == GROUP_FOLLOWER) {
+        code = err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s belongs to failover group %s, and only its primary region rotates it. "
+                       "Run this command in %s.",
+                       name, lookup.group->config->name, lookup.group->promised->region);
+    }
+    group_lookup_fini(&lookup);
+    return code;
+}
+
 /* Like RotateSecret, this first checks that the rotation function can still be called. After that
  * probe, run_rotation starts over, because the secret may have changed meanwhile. */
 static enum errc run_rotation(struct task *task) {
     struct in *in = task->in;
     Redoubt__Secret *secret = NULL;
-    const enum errc code = admin_find_secret(task, in->secret, &in->account, &secret);
+    char mapped[FUNCTION_ARN_ROOM];
+    enum errc code = admin_find_secret(task, in->secret, &in->account, &secret);
 
+    code = code == OK ? check_primary(task, in->account, secret->name) : code;
     if (code != OK) {
         return code;
     }
@@ -131,6 +148,10 @@ static enum errc run_rotation(struct task *task) {
     }
     if (function == NULL || managed_is(function)) {
         return propose(task, secret);
+    }
+    code = group_function_map(task->view, in->account, secret->name, &function, mapped);
+    if (code != OK) {
+        return code;
     }
     if (task->probe.name.arn == NULL || strcmp(task->probe.name.arn, function) != 0) {
         return task_probe(task, in->account, function, run_rotation);

@@ -12,6 +12,7 @@
 #include "state/commands/link_message.h"
 #include "state/commands/shipped_values.h"
 #include "storage/account_link.h"
+#include "storage/group_role.h"
 #include "storage/vault.h"
 #include "storage/view_names.h"
 
@@ -276,6 +277,20 @@ static void work_fini(struct work *work) {
     arena_fini(&work->arena);
 }
 
+/* Returns true if the primary's state is from a lost history of its failover group, or may be. The
+ * copy stays stale until the group's primary has replaced that state. */
+static bool is_suspect(const struct work *work) {
+    Redoubt__Groups *groups = NULL;
+    const bool ret =
+        work->primary->group != NULL &&
+        (view_groups(work->view, &groups) != OK ||
+         group_suspects(groups_find_secret(groups, work->place->account, work->place->name),
+                        work->primary));
+
+    groups_release(&groups);
+    return ret;
+}
+
 /* Returns whether a command was applied for this copy. */
 static bool copy_one(struct copier *copier, struct view *view, const struct name_place *place) {
     struct work work = {.copier = copier, .view = view, .place = place};
@@ -283,7 +298,8 @@ static bool copy_one(struct copier *copier, struct view *view, const struct name
     bool is_settled = false;
 
     arena_init(&work.arena, COPIER_ARENA);
-    if (code != OK || work.copy != NULL) { /* skip a copy that was deleted or unlinked */
+    /* A copy that was deleted or unlinked is skipped. */
+    if (code != OK || (work.copy != NULL && !is_suspect(&work))) {
         code = code == OK ? ask(&work) : code;
         code = code == OK ? gather(&work) : code;
         is_settled = settle(&work, code);

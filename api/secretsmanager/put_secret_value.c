@@ -4,6 +4,7 @@
  * suffix: one that was deleted and made anew in between is not written to. */
 #include "api/access/key_access.h"
 #include "api/secretsmanager/op_support.h"
+#include "model/secret_id.h"
 #include "rotation/token.h"
 
 enum { ROTATION_TOKEN_MIN = 36, ROTATION_TOKEN_MAX = 256 };
@@ -66,15 +67,14 @@ static enum errc prepare_value(struct op_context *context, const struct in *in,
  * any other. */
 static enum errc check_rotation_token(struct op_context *context, const struct in *in,
                                       const Redoubt__Secret *secret) {
-    const char *arn = op_arn(context, secret->name, secret->suffix);
+    char arn[ARN_MAX + 1];
     enum errc rc;
 
     if (in->rotation_token == NULL) {
         return OK;
     }
-    if (arn == NULL) {
-        return op_no_memory(context);
-    }
+    /* The token was made for this region's ARN, whichever member the function signs for. */
+    secret_arn(arn, sizeof(arn), context->region, context->account, secret->name, secret->suffix);
     rc = rotation_token_check(context->keyring, arn, in->token, in->rotation_token);
     if (rc == ERR_ACCESS_DENIED) {
         return err_set(context->err, rc,

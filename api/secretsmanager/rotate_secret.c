@@ -6,6 +6,7 @@
 #include "api/secretsmanager/secret_value.h"
 #include "model/function_arn.h"
 #include "model/schedule.h"
+#include "rotation/group_rules.h"
 #include "rotation/managed.h"
 #include "storage/rotation.h"
 
@@ -112,6 +113,24 @@ static enum errc cannot_invoke(struct op_context *context) {
     return err_set(context->err, ERR_ACCESS_DENIED, OP_SENTENCE_NO_FUNCTION);
 }
 
+/* The secret stores the function as the caller named it. In a failover group, this region calls
+ * its own counterpart of that function. */
+static enum errc probe_function(struct op_context *context, const Redoubt__Secret *secret,
+                                const char *function, const char **ret_probe) {
+    char mapped[FUNCTION_ARN_ROOM];
+    const enum errc code =
+        group_function_map(context->view, context->account, secret->name, &function, mapped);
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    if (context->probed == NULL || strcmp(context->probed, function) != 0) {
+        *ret_probe = arena_strdup(context->arena, function);
+        return op_done(context);
+    }
+    return context->probe_code == OK ? OK : cannot_invoke(context);
+}
+
 /* Whether the function that would be called is there; a stored one may have gone. *ret_probe: it
  * has to be asked first. That there is none at all is said when the command is applied. */
 static enum errc check_function(struct op_context *context, const struct in *in,
@@ -134,11 +153,7 @@ static enum errc check_function(struct op_context *context, const struct in *in,
     if (!function_arn_is_valid(function)) {
         return cannot_invoke(context);
     }
-    if (context->probed == NULL || strcmp(context->probed, function) != 0) {
-        *ret_probe = function;
-        return OK;
-    }
-    return context->probe_code == OK ? OK : cannot_invoke(context);
+    return probe_function(context, secret, function, ret_probe);
 }
 
 /* A managed external secret is rotated by a partner of AWS, in a role instead of by a function.

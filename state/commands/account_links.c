@@ -47,6 +47,21 @@ static bool show_the_same(const Redoubt__Secret *a, const Redoubt__Secret *b) {
     return do_show;
 }
 
+/* A link without a role copies a change with the permissions of the caller who made it. A change
+ * that arrives from another member of a failover group has no such check, because that member does
+ * not have the link or the copy's key. Returns the copy's failure in that case, and otherwise NULL.
+ */
+static const char *refusal_of_arrival(const struct apply_context *context,
+                                      const Redoubt__Secret *secret) {
+    if (secret->group == NULL || context->group != NULL || secret->account_link->role_arn != NULL) {
+        return NULL;
+    }
+    return "Replication failed: The secret was changed in another region of its failover group, "
+           "which cannot check the caller's permission to use the replica's KMS key. Call "
+           "AssociateCrossAccountReplica again. With ReplicationRoleARN, the replica follows the "
+           "changes of every region.";
+}
+
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Secret *secret) {
     const Redoubt__CopyLeave *leave = context->copy_leave;
@@ -69,7 +84,7 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
     link->revision = secret->revision;
     link->has_by_service = true;
     link->by_service = leave == NULL;
-    text_set(&link->failure, leave != NULL ? leave->refusal : NULL);
+    text_set(&link->failure, leave != NULL ? leave->refusal : refusal_of_arrival(context, secret));
     txn_put_copying(txn, account, secret->name, link->failure != NULL, context->now_ms);
 }
 

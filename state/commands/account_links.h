@@ -20,7 +20,8 @@ bool account_link_refuses_deletion(const struct apply_context *context, const ch
 
 /* Call this before storing a secret with a new revision. If the change affects the copy, the copy
  * is marked as pending. It is marked as failed instead if the permission check for the copy
- * (context->copy_leave) was refused. */
+ * (context->copy_leave) was refused, or if the link has no role and the change comes from another
+ * member of the secret's failover group (context->group is NULL). */
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Secret *secret);
 
