@@ -1,6 +1,7 @@
 #include "api/forward.h"
 
 #include "api/peer_status.h"
+#include "api/request_groups.h"
 #include "api/request_state.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -14,6 +15,7 @@
 #define TAKEN   "taken="
 #define CLIENT  "client="
 #define TLS     "tls="
+#define PRIMARY "primary="
 
 void forward_write(struct buf *out, const struct http_request *request) {
     size_t len;
@@ -39,9 +41,9 @@ void forward_path_write(const struct forward_origin *origin, bool to_leader,
 
     put_be64(bytes, (uint64_t)origin->taken_ms);
     hex_encode(bytes, sizeof(bytes), digits);
-    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s", origin->client,
+    (void)snprintf(out, FORWARD_PATH, FORWARD "?" CLIENT "%s&" TLS "%d%s%s%s", origin->client,
                    origin->is_encrypted ? 1 : 0, to_leader ? "&" TAKEN : "",
-                   to_leader ? digits : "");
+                   to_leader ? digits : "", origin->is_for_primary ? "&" PRIMARY "1" : "");
 }
 
 /* Returns the text between `name` and the next '&' in the query, or NULL. */
@@ -79,6 +81,10 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
     if (text != NULL && len == 1) {
         origin->is_encrypted = text[0] == '1';
     }
+    text = query_value(call, PRIMARY, &len);
+    if (text != NULL && len == 1) {
+        origin->is_for_primary = text[0] == '1';
+    }
 }
 
 /* These timeouts exceed the receiver's own, so that the receiver's error arrives first. A leader
@@ -86,6 +92,8 @@ void forward_path_read(const struct http_request *call, struct forward_origin *o
 enum {
     LEADER_MS = LIMIT_REQUEST_MS + LIMIT_PEER_CONNECT_MS,
     REGION_MS = LIMIT_ELECTION_WAIT_MS + LEADER_MS + LIMIT_PEER_CONNECT_MS,
+    /* If this region can answer for a member of a failover group, it waits only this long. */
+    FALLBACK_MS = LIMIT_PEER_CONNECT_MS + 1000,
     LOOK_MS = 100,
     /* The time to keep waiting for a node that no longer leads. An election should be over by then.
      * A leader that hands over still answers its open requests, but on a busy machine the answers
@@ -264,7 +272,10 @@ enum step_result step_forward(struct request *request) {
         return request->answer_by_ms != 0 ? answer_here(request)
                                           : request_fail(request, ERR_NO_MEMORY);
     }
-    forward_path_write(&request->origin, is_to_leader(request), request->forward_path);
+    struct forward_origin origin = request->origin;
+
+    origin.is_for_primary = origin.is_for_primary || request->is_to_primary;
+    forward_path_write(&origin, is_to_leader(request), request->forward_path);
     call->region = is_to_leader(request) ? request->service->region : request->region;
     call->node = request->leader;
     call->path = request->forward_path;
@@ -273,6 +284,7 @@ enum step_result step_forward(struct request *request) {
     call->send_once = request->op == NULL || request->op->class != OP_READ;
     call->timeout_ms = is_to_leader(request)      ? LEADER_MS
                        : request->is_deactivation ? DEACTIVATION_MS
+                       : request->has_fallback    ? FALLBACK_MS
                                                   : REGION_MS;
     request->deposed_ms = 0;
     waiter_timer(&request->waiter, is_to_leader(request) ? LOOK_MS : REGION_MS + LOOK_MS,
@@ -337,6 +349,12 @@ enum step_result step_await_peer(struct request *request) {
     waiter_stop_timer(&request->waiter);
     if (request_is_administration(request)) {
         return home_answered(request);
+    }
+    if (request->is_to_primary) {
+        return request_primary_answered(request);
+    }
+    if (request_member_is_silent(request)) {
+        return request_stand_in(request);
     }
     if (call->code == OK && call->status == 200 &&
         (request->answer_by_ms == 0 || is_success(&call->response))) {

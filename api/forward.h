@@ -18,6 +18,7 @@ struct forward_origin {
     int64_t taken_ms;                 /* when the first node received it, in Unix time */
     char client[FORWARD_ADDRESS + 1]; /* IPv4 or IPv6 address without a port; "": not known */
     bool is_encrypted;                /* the client used TLS */
+    bool is_for_primary; /* a member of a failover group has sent this write to its primary */
 };
 
 void forward_path_write(const struct forward_origin *origin, bool to_leader,

@@ -6,6 +6,7 @@
 #include "api/peer_status.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/xml_reply.h"
+#include "api/request_groups.h"
 #include "api/request_metrics.h"
 #include "api/request_state.h"
 #include "api/response.h"
@@ -68,7 +69,8 @@ static void request_overdue(struct waiter *waiter) {
                              LIMIT_ADMIN_MS / 1000, is_change ? TASK_CHECK_FIRST : "Try again."));
     } else if (request->step == AT_AWAIT_NOTE) {
         (void)request_next(request, AT_RECORD); /* the read succeeds without its date */
-    } else if (request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) {
+    } else if ((request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) ||
+               request->step == AT_AWAIT_COPY) {
         (void)request_fail(request, ERR_OUTCOME_UNKNOWN);
     } else { /* at most a prerequisite command was proposed, so the write has not happened */
         (void)request_unavailable(request);
@@ -89,7 +91,8 @@ static void request_late(struct waiter *waiter) {
  * outage. */
 static bool is_worth_a_warning(const struct request *request) {
     return request->code != OK && request->code != ERR_NOT_LEADER &&
-           !request_is_administration(request) && errc_http_status(request->code) >= 500 &&
+           !request_missed_primary(request) && !request_is_administration(request) &&
+           errc_http_status(request->code) >= 500 &&
            (request->caller != NULL || errc_http_status(request->code) != 503);
 }
 
@@ -156,11 +159,19 @@ static bool send_unserved(struct request *request, struct exchange *exchange) {
     return true;
 }
 
+static const char *answering_region(const struct request *request) {
+    return request->is_in_group ? request->service->region : NULL;
+}
+
 static void send_error(struct request *request, struct exchange *exchange) {
     const char *message;
     enum errc code = request_public_error(request, &message);
     enum aws_service_id service = request->wire.service;
-    struct response response = {.status = errc_http_status(code), .request_id = request->id};
+    char outcome[GROUP_OUTCOME];
+    struct response response = {.status = errc_http_status(code),
+                                .request_id = request->id,
+                                .region = answering_region(request),
+                                .group_outcome = request_group_outcome(request, outcome)};
 
     check_declared(request, code);
     buf_reset(&request->body);
@@ -193,8 +204,11 @@ static void send_error(struct request *request, struct exchange *exchange) {
 
 static void send_success(const struct request *request, struct exchange *exchange) {
     const bool is_query = aws_service_speaks_xml(request->wire.service);
+    char outcome[GROUP_OUTCOME];
     const struct response response = {.status = 200,
                                       .request_id = request->id,
+                                      .region = answering_region(request),
+                                      .group_outcome = request_group_outcome(request, outcome),
                                       .is_stale = request->is_stale,
                                       .applied = request->applied,
                                       .age_ms = request->age_ms,

@@ -15,6 +15,10 @@
  * region, and ADMIT an operation that runs elsewhere. A follower finds the leader for a write with
  * FIND_LEADER -> ASK_LEADER -> AWAIT_LEADER, and retries only if the write cannot have happened.
  *
+ * Failover groups add PLACE after AUTHENTICATE, for a request that is signed for another member,
+ * and PREPARE -> FORWARD -> AWAIT_PEER -> AWAIT_COPY for a write in a member that is not the
+ * primary (api/request_groups.h).
+ *
  * A long read continues in RUN_ON, taking turns with the worker's other requests. The first read of
  * a secret on each day stores LastAccessedDate: NOTE_READ -> AWAIT_NOTE, or FORWARD on a follower.
  * The read succeeds even if the date cannot be stored.
@@ -23,7 +27,8 @@
  *   - after a prerequisite command, or after a command that was prepared from outdated records;
  *   - after AWAIT_PROBE has checked that a rotation function can be called;
  *   - after AWAIT_READ, to confirm a refusal against current state;
- *   - after a pause, if a principal may not have arrived from the identities' home region yet.
+ *   - after a pause, if a principal may not have arrived from the identities' home region yet;
+ *   - after a pause, while the primary of a failover group changes.
  *
  * Waits cannot be cancelled. A request whose deadline passes is answered at once, and is freed when
  * its wait completes (api/waiter.h). */

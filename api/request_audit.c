@@ -6,6 +6,8 @@
 #include "api/audit_resource.h"
 #include "api/audit_shape.h"
 #include "api/protocol/xml_reply.h"
+#include "api/request_groups.h"
+#include "api/response.h"
 #include "api/service_event.h"
 #include "api/watched_reads.h"
 #include "base/iso_time.h"
@@ -344,6 +346,29 @@ static void write_failure(struct buf *out, const struct request *request) {
     buf_append_str(out, ",\"responseElements\":null}\n");
 }
 
+/* Records a write that the primary of a failover group has answered. The primary's record has the
+ * same request id, and the members of the reply. */
+static void write_forwarded(struct buf *out, const struct request *request) {
+    const struct act act = act_of(request);
+    const char *secret_id = shape_text(request->op->in, request->in, F_SECRET_ID);
+    size_t len = 0;
+    const char *error = response_header(&request->call->response, "x-amzn-ErrorType", &len);
+    const char *denied = errc_name(ERR_ACCESS_DENIED);
+
+    write_head(out, request, &act);
+    if (error != NULL && len == strlen(denied) && memcmp(error, denied, len) == 0) {
+        audit_member_write(out, ",\"errorCode\":", error_name(request, ERR_ACCESS_DENIED));
+    } else if (error != NULL) {
+        buf_append_str(out, ",\"errorCode\":");
+        audit_text_write(out, error, len, LIMIT_AUDIT_AGENT);
+    }
+    write_ids(out, request, &act);
+    audit_resource_write(out, secret_id);
+    write_parameters(out, request);
+    audit_member_write(out, ",\"additionalEventData\":{\"forwardedToRegion\":", request->region);
+    buf_append_str(out, "},\"responseElements\":null}\n");
+}
+
 /* ---- Administrative operations ---- */
 
 static void write_unsigned_caller(struct buf *out, const struct request *request) {
@@ -483,10 +508,12 @@ bool request_needs_record(const struct request *request) {
            request->op->admin.needs_audit_sink;
 }
 
-/* Returns true if this node audits the request: it knows the operation and has not forwarded it. */
+/* Returns true if this node audits the request: it knows the operation and has not forwarded it. A
+ * write that goes to the primary of a failover group is audited in both regions. */
 static bool is_judged_here(const struct request *request) {
-    bool is_passed_on = request->code == OK && request->call != NULL;
-    bool is_misdirected = request->code == ERR_NOT_LEADER && request->from == FROM_NODE;
+    bool is_passed_on = request->code == OK && request->call != NULL && !request->is_to_primary;
+    bool is_misdirected = (request->code == ERR_NOT_LEADER && request->from == FROM_NODE) ||
+                          request_missed_primary(request);
 
     return request->op != NULL && !is_passed_on && !is_misdirected &&
            (!request_is_administration(request) || admin_leaves_record(request));
@@ -532,6 +559,8 @@ enum step_result step_record(struct request *request) {
     } else if (request->code != OK) {
         buf_reset(events);
         write_failure(events, request);
+    } else if (request->is_to_primary) {
+        write_forwarded(events, request);
     }
     waiter_record(&request->waiter);
     return request_wait(request, AT_AWAIT_RECORD);

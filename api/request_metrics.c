@@ -1,6 +1,7 @@
 #include "api/request_metrics.h"
 
 #include "api/protocol/error_body.h"
+#include "api/request_groups.h"
 
 #include <stdio.h>
 
@@ -57,7 +58,8 @@ void request_count(const struct request *request, uint64_t us) {
     if (request->call != NULL) {
         metric_add_at(METRIC_REQUESTS_FORWARDED, METRIC_OUTCOME_FAILED, 1);
     }
-    if (request->from == FROM_NODE && code != OK && request->code == ERR_NOT_LEADER) {
+    if ((request->from == FROM_NODE && request->code == ERR_NOT_LEADER) ||
+        request_missed_primary(request)) {
         return; /* the client does not see this error, because the forwarding node retries */
     }
     count(operation_place(request->op), code, request->code, us);

@@ -25,7 +25,8 @@ enum step_result {
 };
 
 /* The sender of a request. A request is forwarded at most twice: to another region, and then to
- * that region's leader. At the peer listener, the certificate shows which hop this is. */
+ * that region's leader. A write to a failover group's secret may then go on to the primary region
+ * and its leader. At the peer listener, the certificate shows which hop this is. */
 enum request_from { FROM_CLIENT, FROM_REGION, FROM_NODE };
 
 enum {
@@ -74,7 +75,7 @@ struct request {
     bool is_prerequisite;                /* the current proposal is a prerequisite */
     unsigned prerequisites;              /* the number of prerequisites applied */
     unsigned outdated;                   /* the number of retries because the state had changed */
-    /* the deadline for a new principal to be replicated, or 0 */
+    /* the deadline for a new principal or a forwarded write to be replicated, or 0 */
     uint64_t copy_until_ms;
     /* These members serve changes of identities (request_home.c). */
     uint64_t home_until_ms;    /* the deadline for reaching the home; 0 before the first attempt */
@@ -87,6 +88,17 @@ struct request {
     uint64_t deposed_ms;              /* when this node saw `leader` lose the leadership, or 0 */
     char forward_path[FORWARD_PATH];  /* the storage for call->path */
     struct peer_call *call;           /* owned */
+
+    /* Failover groups; see request_groups.h. */
+    const char *signed_region; /* in the arena; NULL unless the signature names another member */
+    bool has_asked_member;     /* the request has been forwarded to `signed_region` */
+    bool has_fallback;         /* this region answers if that call fails */
+    bool is_in_group;          /* the reply names the region that has answered */
+    bool is_to_primary;        /* `region` is the primary of the secret's group */
+    uint64_t primary_until_ms; /* the deadline for finding a primary; 0 before the search */
+    const char *secret_name;   /* in the arena; the secret that a forwarded write changes */
+    uint64_t group_id;
+    uint64_t group_stamp; /* the position of that write in the group's change log */
 
     enum errc code; /* the outcome; if OK, the reply is `body` or the response of `call` */
     struct err err;
@@ -118,6 +130,8 @@ enum step_result request_unanswered(struct request *request);
 /* Fails the request with ERR_UNAVAILABLE. The request must have had no effect. */
 enum step_result request_unavailable(struct request *request);
 
+/* Decodes and validates the request, unless that has been done. */
+MUSTCHECK enum errc request_decode(struct request *request);
 /* Fills the context, and authorizes the caller against `view`. */
 MUSTCHECK enum errc request_admit(struct request *request, const struct view *view);
 

@@ -2,9 +2,12 @@
 #include "api/access/authenticate.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
+#include "api/access/group_access.h"
 #include "api/identity_home.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
+#include "api/request_coverage.h"
+#include "api/request_groups.h"
 #include "api/request_regions.h"
 #include "api/request_state.h"
 #include "base/log.h"
@@ -138,11 +141,23 @@ static enum errc check_signature(struct request *request, const struct sigv4_req
                                &request->err);
 }
 
-enum step_result step_authenticate(struct request *request) {
+/* Sets request->signed_region or *ret_forward if the request is signed for another region. */
+static enum errc check_region(struct request *request, const struct sigv4_claim *claim,
+                              bool *ret_forward) {
     const struct service *service = request->service;
     const struct region_rules rules = {.own = service->region,
                                        .regions = service->regions,
                                        .forward = service->forward && request->from == FROM_CLIENT};
+    enum errc code = request_find_member(request, claim->region);
+
+    if (code != OK || request->signed_region != NULL) {
+        return code;
+    }
+    code = authenticate_region(&rules, claim, ret_forward, &request->err);
+    return code != OK && request->origin.is_for_primary ? ERR_NOT_PRIMARY : code;
+}
+
+enum step_result step_authenticate(struct request *request) {
     struct sigv4_request view;
     struct sigv4_claim claim;
     bool forward = false;
@@ -168,7 +183,7 @@ enum step_result step_authenticate(struct request *request) {
     }
     request_audit_claim(request, claim.access_key_id);
     if (aws_services[request->wire.service].is_regional && !is_sent_home(request, &claim)) {
-        code = authenticate_region(&rules, &claim, &forward, &request->err);
+        code = check_region(request, &claim, &forward);
     }
     if (code != OK) {
         return request_fail(request, code);
@@ -190,10 +205,10 @@ enum step_result step_authenticate(struct request *request) {
     if (code == OK) {
         code = check_signature(request, &view, &claim);
     }
-    if (code != OK) {
-        return request_fail(request, code);
+    if (request->signed_region != NULL) {
+        return request_member_authenticated(request, code);
     }
-    return request_next(request, AT_THROTTLE);
+    return code == OK ? request_next(request, AT_THROTTLE) : request_fail(request, code);
 }
 
 /* The caller was authenticated against the state at the request's arrival. The operation's view may
@@ -291,16 +306,22 @@ static enum errc decode_members(struct request *request) {
                              quotas_in_force(request), &request->arena, request->in, &request->err);
 }
 
-enum step_result step_decode(struct request *request) {
+enum errc request_decode(struct request *request) {
     enum errc code = decode_consistency(request);
 
-    if (code == OK) {
+    if (code == OK && !request->is_decoded) {
         code = decode_members(request);
+        request->is_decoded = code == OK;
     }
+    return code;
+}
+
+enum step_result step_decode(struct request *request) {
+    const enum errc code = request_decode(request);
+
     if (code != OK) {
         return request_fail(request, code);
     }
-    request->is_decoded = true;
     fill_sender(request);
     return request->arena.failed ? request_fail(request, ERR_NO_MEMORY)
                                  : request_next(request, AT_BARRIER);
@@ -403,7 +424,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .policies = service->policies,
         .account = request->caller->account,
         .region = service->region,
-        .signed_region = service->region,
+        .signed_region = request->signed_region != NULL ? request->signed_region : service->region,
         .regions = service->regions,
         .view = view,
         .keyring = service->keyring,
@@ -466,7 +487,12 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
         }
     }
     code = request_admit(request, view);
-    return code == OK ? request->op->read(&request->context, request->in, request->out) : code;
+    if (request->context.secret != NULL && request->context.secret->group != NULL) {
+        request->is_in_group = true;
+    }
+    code = code == OK ? request_check_list(request, view) : code;
+    code = code == OK ? request->op->read(&request->context, request->in, request->out) : code;
+    return code == ERR_RESOURCE_NOT_FOUND ? group_access_not_found(&request->context) : code;
 }
 
 /* Returns true if LastAccessedDate must be updated. A stale read skips the update, because it must
@@ -637,6 +663,9 @@ static bool waits_for_home(struct request *request) {
 /* A deposed leader may refuse a request because its state is old. Unless the state was known to be
  * current, pass a read barrier and prepare again. */
 static enum step_result not_prepared(struct request *request, enum errc code, bool was_current) {
+    if (code == ERR_NOT_PRIMARY) {
+        return request_await_primary(request);
+    }
     if (errc_http_status(code) < 500 && waits_for_home(request)) {
         return request_pause(request, AT_PREPARE);
     }
@@ -647,8 +676,12 @@ static enum step_result not_prepared(struct request *request, enum errc code, bo
 enum step_result step_prepare(struct request *request) {
     struct node *node = request->service->node;
     bool is_current = request->is_confirmed || node_read_barrier(node) == OK;
+    enum step_result result;
     enum errc code;
 
+    if (!request_is_written_here(request, &result)) {
+        return result;
+    }
     /* A new leader may not have applied all acknowledged writes yet, such as a policy that forbids
      * this request. */
     if (!node_is_current_leader(node)) {
@@ -714,6 +747,9 @@ enum step_result step_await_commit(struct request *request) {
 
     if (proposal->code != OK) {
         return not_committed(request, proposal->code);
+    }
+    if (proposal->result->code == ERR_NOT_PRIMARY) {
+        return request_await_primary(request);
     }
     if (proposal->result->code == ERR_OUTDATED && request->outdated < LIMIT_OUTDATED) {
         request->outdated++;

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { HEADERS_MAX = 512 };
+enum { HEADERS_MAX = 640 };
 
 static void headers_write(char out[HEADERS_MAX], const struct response *response) {
     size_t len = format_text(out, HEADERS_MAX, "x-amzn-RequestId: %s\r\n", response->request_id);
@@ -15,6 +15,14 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
     if (response->error_type != NULL) {
         len += format_text(out + len, HEADERS_MAX - len, "x-amzn-ErrorType: %s\r\n",
                            response->error_type);
+    }
+    if (response->region != NULL) {
+        len +=
+            format_text(out + len, HEADERS_MAX - len, "x-redoubt-region: %s\r\n", response->region);
+    }
+    if (response->group_outcome != NULL) {
+        len += format_text(out + len, HEADERS_MAX - len, RESPONSE_GROUP_HEADER ": %s\r\n",
+                           response->group_outcome);
     }
     if (response->is_stale) {
         len += format_text(out + len, HEADERS_MAX - len,
@@ -25,7 +33,7 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
                    ? format_text(out + len, HEADERS_MAX - len, "unknown\r\n")
                    : format_text(out + len, HEADERS_MAX - len, "%" PRIu64 "\r\n", response->age_ms);
     }
-    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def and two numbers */
+    CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, a region and three numbers */
 }
 
 static void http_form(const struct response *response, const char *headers,
@@ -50,6 +58,46 @@ void response_write(struct buf *out, int64_t now_ms, const struct response *resp
     http_form(response, headers, &form);
     http_response_head(out, &form, date, false);
     buf_append(out, response->body, response->body_len);
+}
+
+const char *response_header(const struct buf *response, const char *name, size_t *ret_len) {
+    const char *at = (const char *)response->data;
+    const size_t name_len = strlen(name);
+    size_t left = response->len;
+
+    while (left > 0) {
+        const char *end = memmem(at, left, "\r\n", 2);
+
+        if (end == NULL || end == at) {
+            break;
+        }
+        const size_t len = (size_t)(end - at);
+        if (len >= name_len + 2 && memcmp(at, name, name_len) == 0 && at[name_len] == ':') {
+            *ret_len = len - name_len - 2;
+            return at + name_len + 2;
+        }
+        at += len + 2;
+        left -= len + 2;
+    }
+    return NULL;
+}
+
+void response_replace_header(struct buf *response, const char *name, const char *line) {
+    size_t len = 0;
+    const char *value = response_header(response, name, &len);
+
+    if (value == NULL) {
+        return;
+    }
+    const size_t value_at = (size_t)(value - (const char *)response->data);
+    const size_t start = value_at - strlen(name) - 2;
+    const size_t end = value_at + len + 2;
+    const size_t line_len = strlen(line);
+
+    CHECK(line_len <= end - start);
+    memcpy(response->data + start, line, line_len);
+    memmove(response->data + start + line_len, response->data + end, response->len - end);
+    response->len -= end - start - line_len;
 }
 
 void response_send_bytes(struct exchange *exchange, int status, const char *content_type,

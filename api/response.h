@@ -11,13 +11,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The primary of a failover group reports the outcome of a forwarded write in this header. */
+#define RESPONSE_GROUP_HEADER "x-redoubt-group-stamp"
+
 struct response {
     int status;
-    const char *request_id; /* x-amzn-RequestId */
-    const char *error_type; /* x-amzn-ErrorType; NULL: a success */
-    bool is_stale;          /* of a state that may be old; the next two say how old */
-    uint64_t applied;       /* log index */
-    uint64_t age_ms;        /* UINT64_MAX: not known */
+    const char *request_id;    /* x-amzn-RequestId */
+    const char *error_type;    /* x-amzn-ErrorType; NULL: a success */
+    bool is_stale;             /* of a state that may be old; the next two say how old */
+    uint64_t applied;          /* log index */
+    uint64_t age_ms;           /* UINT64_MAX: not known */
+    const char *region;        /* x-redoubt-region, or NULL */
+    const char *group_outcome; /* RESPONSE_GROUP_HEADER, or NULL */
     bool is_xml;
     bool is_plain_json;  /* instead of XML */
     const uint8_t *body; /* JSON, or XML */
@@ -32,6 +37,11 @@ void response_send(struct exchange *exchange, bool raw, const struct world *worl
 void response_write(struct buf *out, int64_t now_ms, const struct response *response);
 /* The same of a whole response in bytes, which another node has made. */
 void response_send_raw(struct exchange *exchange, const uint8_t *data, size_t len);
+/* Finds a header in a whole response that another node has written. The value is followed by a line
+ * end. Returns NULL if the header is missing. */
+const char *response_header(const struct buf *response, const char *name, size_t *ret_len);
+/* Replaces a header's line in such a response with `line`, which must not be longer. */
+void response_replace_header(struct buf *response, const char *name, const char *line);
 /* Any other body. */
 void response_send_bytes(struct exchange *exchange, int status, const char *content_type,
                          const void *data, size_t len);

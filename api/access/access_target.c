@@ -57,7 +57,7 @@ static enum errc of_secret(struct op_context *context, const char *secret_id, bo
     if (rc != OK || secret == NULL) {
         return rc;
     }
-    secret_arn(arn, sizeof(arn), context->region, account, secret->name, secret->suffix);
+    secret_arn(arn, sizeof(arn), context->signed_region, account, secret->name, secret->suffix);
     ret->arn = arena_strdup(context->arena, arn);
     ret->shown = strcmp(account, context->caller->account) == 0 ? NULL : secret_id;
     ret->policy = secret->policy;
@@ -76,8 +76,8 @@ enum errc access_target_of_secret(struct op_context *context, const char *secret
  */
 static enum errc of_name(struct op_context *context, const char *name, struct op_target *ret) {
     const char *arn = arena_printf(context->arena, "arn:%s:secretsmanager:%s:%s:secret:%s-??????",
-                                   partition_of_region(context->region), context->region,
-                                   context->caller->account, name);
+                                   partition_of_region(context->signed_region),
+                                   context->signed_region, context->caller->account, name);
 
     *ret = (struct op_target){.arn = arn, .shown = name};
     return arn == NULL ? op_no_memory(context) : OK;

@@ -16,9 +16,13 @@ enum errc authenticate_region(const struct region_rules *rules, const struct sig
         *ret_forward = true;
         return OK;
     }
+    return authenticate_wrong_region(claim->region, err);
+}
+
+enum errc authenticate_wrong_region(const char *region, struct err *err) {
     /* The space at the end is the service's. */
     return err_set(err, ERR_INVALID_SIGNATURE,
-                   "Credential should be scoped to a valid Region, not '%s'. ", claim->region);
+                   "Credential should be scoped to a valid Region, not '%s'. ", region);
 }
 
 /* A key of the credentials file is its account's root. */

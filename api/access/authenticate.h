@@ -28,6 +28,9 @@ MUSTCHECK enum errc authenticate_region(const struct region_rules *rules,
                                         const struct sigv4_claim *claim, bool *ret_forward,
                                         struct err *err);
 
+/* Refuses a request that is signed for `region`, with ERR_INVALID_SIGNATURE. */
+MUSTCHECK enum errc authenticate_wrong_region(const char *region, struct err *err);
+
 /* Scope, clock, key, session, signature. `service`: what the request must be signed for. *ret lives
  * in the arena and borrows from the credentials. A key that is unknown, inactive or without its
  * token takes as long as a bad signature. */

@@ -4,6 +4,7 @@
 #include "api/access/access_target.h"
 #include "api/access/admin_access.h"
 #include "api/access/condition_keys.h"
+#include "api/access/group_access.h"
 #include "model/access.h"
 #include "model/function_arn.h"
 #include "model/policy_principal.h"
@@ -194,6 +195,10 @@ static enum errc decide(struct op_context *context, const struct access_question
     request.keys = keys.items;
     request.n_keys = keys.n;
     ret->decision = access_decide(&policies, &request, account_of(context, target));
+    rc = group_access_narrow(context, target, &policies, &request, &ret->decision);
+    if (rc != OK) {
+        return rc;
+    }
     ret->rule = admin_access_narrow(question, &policies, &request, &ret->decision);
     ret->action = request.action;
     return ret->decision.answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
@@ -278,8 +283,9 @@ enum errc authorize_unless_denied(struct op_context *context,
 /* A function may be named without its region and account; policies speak of ARNs. */
 static const char *resource_named(const struct op_context *context, const struct op_target *target,
                                   const char *text, char room[FUNCTION_ARN_ROOM]) {
-    return function_arn_complete(text, context->region, account_of(context, target), room) ? room
-                                                                                           : text;
+    return function_arn_complete(text, context->signed_region, account_of(context, target), room)
+               ? room
+               : text;
 }
 
 static enum errc authorize_besides(struct op_context *context, const struct op *op,
@@ -323,6 +329,9 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
     if (rc == OK) {
         rc = authorize(context, &question);
     }
+    if (op->resource == RESOURCE_SECRET) {
+        rc = group_access_check(context, shape_text(op->in, in, F_SECRET_ID), &question.target, rc);
+    }
     if (rc == OK) {
         rc = authorize_besides(context, op, &question);
     }
@@ -342,7 +351,8 @@ enum errc authorize_secret(struct op_context *context, const char *action, const
 
     context->secret = question.target.secret;
     if (rc == OK) {
-        rc = authorize(context, &question);
+        rc =
+            group_access_check(context, secret_id, &question.target, authorize(context, &question));
     }
     if (rc == OK) {
         context->account = account_of(context, &question.target);

@@ -1,6 +1,7 @@
 #include "api/access/condition_keys.h"
 
 #include "api/access/grant_request.h"
+#include "api/access/group_access.h"
 #include "api/access/kms_key.h"
 #include "api/access/web_conditions.h"
 #include "base/iso_time.h"
@@ -152,7 +153,7 @@ static const char *is_service(const struct subject *subject) {
 }
 
 static const char *requested_region(const struct subject *subject) {
-    return subject->context->region;
+    return subject->context->signed_region;
 }
 
 static const char *resource_account(const struct subject *subject) {
@@ -242,7 +243,7 @@ static const char *whole_function_arn(const struct subject *subject, const char 
     char *arn = arena_alloc(subject->context->arena, FUNCTION_ARN_ROOM);
 
     return arn != NULL && text != NULL && account != NULL &&
-                   function_arn_complete(text, subject->context->region, account, arn)
+                   function_arn_complete(text, subject->context->signed_region, account, arn)
                ? arn
                : text;
 }
@@ -260,6 +261,9 @@ static const char *primary_region(const struct subject *subject) {
 
     if (secret == NULL) {
         return NULL;
+    }
+    if (secret->group != NULL) {
+        return group_access_primary(subject->context, &subject->question->target);
     }
     return secret->replica_of != NULL ? secret->replica_of->region : subject->context->region;
 }

@@ -3,6 +3,7 @@
 #include "api/access/access_policies.h"
 #include "api/access/admin_access.h"
 #include "api/access/condition_keys.h"
+#include "api/access/group_access.h"
 #include "api/access/managed_policy.h"
 #include "api/access/user_groups.h"
 #include "model/partition.h"
@@ -272,6 +273,10 @@ enum errc simulation_decide(struct simulation *simulation, const struct access_q
     ret->decision =
         access_decide(&simulation->sums, &ret->request,
                       target->account != NULL ? target->account : context->caller->account);
+    code = group_access_narrow(context, target, &simulation->sums, &ret->request, &ret->decision);
+    if (code != OK) {
+        return code;
+    }
     narrow_administration(simulation, question, ret);
     return ret->decision.answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
 }

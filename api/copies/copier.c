@@ -156,6 +156,7 @@ static enum errc ask(struct work *work) {
                                  .policies = options->policies,
                                  .account = work->place->account,
                                  .region = options->region,
+                                 .signed_region = options->region,
                                  .view = work->view,
                                  .keyring = options->keyring,
                                  .now_ms = region_clock_date_ms(work->copier->clock),

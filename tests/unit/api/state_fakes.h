@@ -6,6 +6,7 @@
 #include "storage/lives.h"
 #include "storage/view.h"
 #include "storage/view_names.h"
+#include "tests/unit/api/group_fakes.h"
 
 #include <stdlib.h>
 #include <string.h>

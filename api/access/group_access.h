@@ -1,0 +1,30 @@
+/* The rules that failover groups add to authorization (replication/GROUPS.md). A group's secret has
+ * an ARN in each member region, and a member does not answer for a secret that it lacks. Worker
+ * threads. */
+#ifndef API_ACCESS_GROUP_ACCESS_H
+#define API_ACCESS_GROUP_ACCESS_H
+
+#include "api/operations/op.h"
+#include "model/access.h"
+
+/* Changes *decision to a denial if a Deny statement names the target by its ARN in another member
+ * region. A statement with NotResource names no secret, so it applies only to the signed ARN. */
+MUSTCHECK enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
+                                        const struct access_policies *policies,
+                                        const struct policy_request *request,
+                                        struct access_decision *decision);
+
+/* Returns an error with status 503 if this region cannot answer for `secret_id`, and otherwise
+ * `outcome`, the result of authorization. A refused caller from another account always gets the
+ * refusal, and so learns nothing about the name. */
+MUSTCHECK enum errc group_access_check(struct op_context *context, const char *secret_id,
+                                       const struct op_target *target, enum errc outcome);
+
+/* Checks a read that has not found a version of context->secret. Returns ERR_RESOURCE_NOT_FOUND, or
+ * an error with status 503 if this region knows that its state of the secret is incomplete. */
+MUSTCHECK enum errc group_access_not_found(struct op_context *context);
+
+/* Returns the primary region of a group's secret, or NULL. The string is in the arena. */
+const char *group_access_primary(struct op_context *context, const struct op_target *target);
+
+#endif

@@ -1,0 +1,171 @@
+"""An unchanged SDK uses the secrets of a failover group through any member region, whichever member it signs for.
+
+The tests share one deployment, and the last one destroys its primary region."""
+import concurrent.futures
+import json
+import subprocess
+import threading
+
+import botocore.exceptions
+import pytest
+
+from cluster import ACCOUNT, BINARY, REGIONS, Cluster, eventually
+
+EAST, WEST, EUROPE = REGIONS
+
+
+def redoubt(cluster, node, *arguments):
+    done = subprocess.run([BINARY, *arguments, "--config", str(cluster.config(node))], text=True, capture_output=True, timeout=90)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def outcome(call, **members):
+    """Returns "ok", or the error's code."""
+    try:
+        call(**members)
+    except botocore.exceptions.ClientError as error:
+        return error.response["Error"]["Code"]
+    return "ok"
+
+
+def answered_by(response):
+    return response["ResponseMetadata"]["HTTPHeaders"].get("x-redoubt-region")
+
+
+def wait_everywhere(cluster, name):
+    for client in [cluster.client(region) for region in REGIONS]:
+        eventually(lambda client=client: outcome(client.get_secret_value, SecretId=name) == "ok", what=f"{name} in every member")
+
+
+def user_with(cluster, name, *statements):
+    """Creates a user, and returns the arguments that make a client sign as that user."""
+    iam = cluster.client(EAST, service="iam")
+    iam.create_user(UserName=name)
+    iam.put_user_policy(UserName=name, PolicyName="p", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+    key = iam.create_access_key(UserName=name)["AccessKey"]
+    signer = {"access_key": key["AccessKeyId"], "secret_key": key["SecretAccessKey"]}
+    for sts in [cluster.client(region, service="sts", **signer) for region in REGIONS]:
+        eventually(lambda sts=sts: outcome(sts.get_caller_identity) == "ok", what=f"{name} in every member")
+    return signer
+
+
+def statement(effect, region, pattern, element="Resource"):
+    return {"Effect": effect, "Action": "secretsmanager:*", element: f"arn:aws:secretsmanager:{region}:{ACCOUNT}:secret:{pattern}"}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with Cluster() as regions:
+        regions.start()
+        redoubt(regions, EAST, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+        regions.client(EAST).create_secret(Name="app/db", SecretString="first")
+        wait_everywhere(regions, "app/db")
+        yield regions
+
+
+@pytest.mark.parametrize("signed, via", [(WEST, WEST), (EUROPE, WEST), (EAST, WEST), (WEST, EAST)])
+def test_a_client_reads_its_writes_through_every_member(cluster, signed, via):
+    client = cluster.client(signed, via=via)
+    name = f"app/{signed}/{via}"
+    created = client.create_secret(Name=name, SecretString="0")
+    assert created["ARN"].startswith(f"arn:aws:secretsmanager:{signed}:") and answered_by(created) == EAST
+    assert not [header for header in created["ResponseMetadata"]["HTTPHeaders"] if header.startswith(("x-redoubt-group", "x-redoubt-replica"))]
+    for value in "123":
+        client.put_secret_value(SecretId=created["ARN"], SecretString=value)
+        read = client.get_secret_value(SecretId=created["ARN"])
+        assert (read["SecretString"], read["ARN"], answered_by(read)) == (value, created["ARN"], via)
+    assert outcome(client.create_secret, Name=name, SecretString="other") == "ResourceExistsException"
+    client.delete_secret(SecretId=name, ForceDeleteWithoutRecovery=True)
+    assert outcome(client.get_secret_value, SecretId=name) in ("ResourceNotFoundException", "InvalidRequestException")
+
+
+def test_other_secrets_stay_in_the_signed_region(cluster):
+    created = cluster.client(EUROPE, via=WEST).create_secret(Name="local/europe", SecretString="x")
+    assert answered_by(created) is None
+    assert cluster.client(EUROPE, via=WEST).get_secret_value(SecretId="local/europe")["ARN"] == created["ARN"]
+    assert outcome(cluster.client(WEST).describe_secret, SecretId="local/europe") == "ResourceNotFoundException"
+    assert "local/europe" in [secret["Name"] for secret in cluster.client(EUROPE, via=WEST).list_secrets()["SecretList"]]
+
+
+def test_both_audit_trails_name_the_caller_of_a_forwarded_write(cluster):
+    client = cluster.client(WEST, **user_with(cluster, "writer", statement("Allow", WEST, "app/db-*")))
+    request_id = client.tag_resource(SecretId="app/db", Tags=[{"Key": "k", "Value": "v"}])["ResponseMetadata"]["RequestId"]
+    assert outcome(client.tag_resource, SecretId="app/other", Tags=[{"Key": "k", "Value": "v"}]) == "AccessDeniedException"
+    for region in (WEST, EAST):
+        done, refused = [json.loads(line) for line in redoubt(cluster, region, "audit", "search", "--event", "TagResource").splitlines()]
+        assert done["requestID"] == request_id and "errorCode" not in done and refused["errorCode"] == "AccessDenied"
+        assert done["userIdentity"]["arn"] == refused["userIdentity"]["arn"] == f"arn:aws:iam::{ACCOUNT}:user/writer"
+        assert done.get("additionalEventData") == ({"forwardedToRegion": EAST} if region == WEST else None)
+
+
+def test_policies_decide_by_the_arn_of_the_signing_region(cluster):
+    signer = user_with(cluster, "western", statement("Allow", WEST, "app/*"), statement("Deny", WEST, "app/*", "NotResource"))
+    for signed, via, expected in [(WEST, EUROPE, "ok"), (EUROPE, WEST, "AccessDeniedException"), (EAST, EAST, "AccessDeniedException")]:
+        client = cluster.client(signed, via=via, **signer)
+        assert outcome(client.get_secret_value, SecretId="app/db") == expected
+        assert outcome(client.update_secret, SecretId="app/db", Description="changed") == expected
+
+
+def test_a_deny_in_one_member_holds_in_all(cluster):
+    signer = user_with(cluster, "denied", statement("Allow", "*", "*"), statement("Deny", EUROPE, "app/d*"), statement("Deny", EUROPE, "local/*"),
+                       {"Effect": "Allow", "Action": "secretsmanager:BatchGetSecretValue", "Resource": "*"})
+    for region in REGIONS:
+        client = cluster.client(region, **signer)
+        assert outcome(client.get_secret_value, SecretId="app/db") == "AccessDeniedException"
+        assert outcome(client.put_secret_value, SecretId="app/db", SecretString="x") == "AccessDeniedException"
+        assert outcome(client.create_secret, Name="app/denied") == "AccessDeniedException"
+        assert [error["ErrorCode"] for error in client.batch_get_secret_value(SecretIdList=["app/db"])["Errors"]] == ["AccessDeniedException"]
+    west = cluster.client(WEST, **signer)
+    assert outcome(west.create_secret, Name="app/allowed") == outcome(west.create_secret, Name="local/west") == "ok"
+
+
+def test_no_call_fails_during_switchovers(cluster):
+    is_over = threading.Event()
+
+    def write(client, name):
+        client.create_secret(Name=name, SecretString="0")
+        primaries = []
+        for count in range(1, 10**6):
+            is_last = is_over.is_set()
+            primaries.append(answered_by(client.put_secret_value(SecretId=name, SecretString=str(count))))
+            assert client.get_secret_value(SecretId=name)["SecretString"] == str(count)
+            if is_last:
+                break
+            is_over.wait(0.02)
+        return primaries
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(write, cluster.client(EAST, via=via), f"app/writer/{via}") for via in REGIONS]
+        try:
+            redoubt(cluster, EAST, "switchover", "--group", "apps", "--to", WEST)
+            assert answered_by(cluster.client(EUROPE).put_secret_value(SecretId="app/db", SecretString="second")) == WEST
+            redoubt(cluster, EAST, "switchover", "--group", "apps", "--to", EAST)
+        finally:
+            is_over.set()
+        assert [writer.result()[-1] for writer in writers] == [EAST] * len(REGIONS)
+
+
+def test_a_member_answers_for_a_dead_member(cluster):
+    client = cluster.client(EAST, via=WEST)
+    arn = client.create_secret(Name="app/survivor", SecretString="before")["ARN"]
+    wait_everywhere(cluster, "app/survivor")
+    cluster.kill(EAST)
+
+    assert client.get_secret_value(SecretId=arn)["SecretString"] == "before"
+    assert [value["ARN"] for value in client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]] == [arn]
+    listed = client.list_secrets(Filters=[{"Key": "name", "Values": ["app/surv"]}])
+    assert [secret["ARN"] for secret in listed["SecretList"]] == [arn] and answered_by(listed) == WEST
+    assert outcome(client.get_secret_value, SecretId="app/missing") == "ResourceNotFoundException"
+    assert answered_by(cluster.client(EAST, via=WEST, service="sts").get_caller_identity()) == WEST
+    assert outcome(cluster.client(EAST, via=WEST, secret_key="x" * 40).get_secret_value, SecretId=arn) == "InvalidSignatureException"
+
+    # The group does not cover these calls, although the receiving region has a secret named local/own.
+    cluster.client(WEST).create_secret(Name="local/own", SecretString="x")
+    assert outcome(client.get_secret_value, SecretId="local/own") == "ServiceUnavailable"
+    assert outcome(client.batch_get_secret_value, SecretIdList=[arn, "local/own"]) == "ServiceUnavailable"
+    assert outcome(client.list_secrets) == outcome(client.list_secrets, Filters=[{"Key": "name", "Values": ["ap"]}]) == "ServiceUnavailable"
+
+    redoubt(cluster, EUROPE, "failover", "--group", "apps", "--to", EUROPE, "--accept-data-loss")
+    assert answered_by(client.put_secret_value(SecretId=arn, SecretString="after")) == EUROPE
+    assert client.get_secret_value(SecretId=arn)["SecretString"] == "after"

@@ -1,0 +1,53 @@
+/* Replaces storage/groups.c in programs that have no store. The region has no failover groups
+ * unless a test fills `fake_groups`. */
+#ifndef TESTS_UNIT_API_GROUP_FAKES_H
+#define TESTS_UNIT_API_GROUP_FAKES_H
+
+#include "storage/groups.h"
+
+/* The records belong to the test, so the release functions free nothing. */
+static struct {
+    Redoubt__Groups *groups;
+    Redoubt__GroupLog *log;
+    Redoubt__GroupPending *pending; /* applies to every name */
+} fake_groups;
+
+void groups_release(Redoubt__Groups **groups) {
+}
+void group_log_release(Redoubt__GroupLog **log) {
+}
+void group_pending_release(Redoubt__GroupPending **pending) {
+}
+
+enum errc view_groups(const struct view *view, Redoubt__Groups **ret) {
+    *ret = fake_groups.groups;
+    return OK;
+}
+
+enum errc view_group_log(const struct view *view, uint64_t id, Redoubt__GroupLog **ret) {
+    *ret = fake_groups.log;
+    return OK;
+}
+
+enum errc view_group_tombstone(const struct view *view, uint64_t id, const char *name,
+                               uint64_t *ret) {
+    *ret = 0;
+    return OK;
+}
+
+enum errc view_group_pending(const struct view *view, uint64_t id, const char *name,
+                             Redoubt__GroupPending **ret) {
+    *ret = fake_groups.pending;
+    return OK;
+}
+
+enum errc view_each_group_pending(const struct view *view, uint64_t id, const char *after,
+                                  bool (*each)(void *arg, const Redoubt__GroupPending *pending),
+                                  void *arg) {
+    if (fake_groups.pending != NULL) {
+        (void)each(arg, fake_groups.pending);
+    }
+    return OK;
+}
+
+#endif
