@@ -1,5 +1,6 @@
 /* Many rotations: who gets a place, what is let go of, and whatever may happen. */
 #include "tests/unit/rotation/play.h"
+#include "tests/unit/state/commands/group_roles.h"
 
 #include "tests/unit/support/metric_value.h"
 #include "tests/unit/support/seed.h"
@@ -599,6 +600,59 @@ static void test_paused_rotations_do_not_hide_the_others(void **state) {
     expect_current("z", "t1");
 }
 
+static void test_only_the_primary_of_a_group_rotates(void **state) {
+    machine_create_group(&fake.m);
+    for (int i = 0; i < LIMIT_ROTATION_WAITING + 10; i++) {
+        char name[NAME];
+        (void)snprintf(name, sizeof(name), "g%d", i);
+        create(name);
+        rotate(name, "t1");
+    }
+    time_passes(1);
+    create("z");
+    rotate("z", "t1");
+    machine_promise(&fake.m, SOUTH);
+    let_run();
+    expect_calls("createSecret setSecret testSecret finishSecret");
+    expect_current("z", "t1");
+    machine_promise(&fake.m, EAST);
+    assert_int_equal(runner_poll(fake.runner), 0);
+    machine_promise(&fake.m, NULL);
+    assert_int_not_equal(runner_poll(fake.runner), 0);
+}
+
+static void is_failed_over(const char *name, const char *token) {
+    machine_promise(&fake.m, SOUTH);
+}
+
+static void test_a_failover_stops_a_rotation_between_its_steps(void **state) {
+    machine_create_group(&fake.m);
+    create("g");
+    rotate("g", "t1");
+    fake.at = ROTATION_CREATE;
+    fake.happens = is_failed_over;
+    let_run();
+    expect_calls("createSecret");
+    expect_told("");
+    machine_promise(&fake.m, NULL);
+    let_run();
+    expect_current("g", "t1");
+}
+
+static void test_a_switchover_sees_the_running_attempts(void **state) {
+    create("g1");
+    rotate("g1", "t1");
+    fake.is_slow = true;
+    assert_false(runner_is_rotating(fake.runner, ACCOUNT, "g"));
+    wait_places(1);
+    assert_true(runner_is_rotating(fake.runner, ACCOUNT, "g"));
+    assert_false(runner_is_rotating(fake.runner, ACCOUNT, "h"));
+    assert_false(runner_is_rotating(fake.runner, OTHER, ""));
+    fake.is_slow = false;
+    let_run();
+    assert_false(runner_is_rotating(fake.runner, ACCOUNT, "g"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_thousand_at_once, setup, teardown),
@@ -620,6 +674,11 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_promotion_cancels_a_step_that_hangs, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_paused_rotations_do_not_hide_the_others, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_only_the_primary_of_a_group_rotates, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_failover_stops_a_rotation_between_its_steps, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_switchover_sees_the_running_attempts, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_chaos, setup, teardown),
     };

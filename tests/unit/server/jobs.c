@@ -3,6 +3,7 @@
 #define KIT_TWINS 1
 #include "tests/unit/server/jobs_fakes.h"
 #include "tests/unit/state/commands/commands.h"
+#include "tests/unit/state/commands/group_roles.h"
 #include "tests/unit/support/timing.h"
 
 #include "server/jobs.h"
@@ -697,8 +698,29 @@ static void test_overwritten_secrets_expire(void **state) {
 
 #define TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
+static void test_only_the_primary_of_a_group_purges(void **state) {
+    machine_create_group(&fake.m);
+    for (int i = 0; i <= LIMIT_JOBS_BATCH; i++) {
+        char name[16];
+        (void)snprintf(name, sizeof(name), "g%d", i);
+        create(name, "AAAAAA");
+        schedule(name, 7);
+    }
+    create("z", "AAAAAA");
+    schedule("z", 8);
+    time_passes(9 * KIT_DAY_MS);
+    machine_promise(&fake.m, SOUTH);
+    expect_look(1, 0);
+    machine_promise(&fake.m, EAST);
+    expect_look(0, 0);
+    assert_int_equal(fake.proposed, 1);
+    machine_promise(&fake.m, NULL);
+    expect_look(LIMIT_JOBS_BATCH + 1, 0);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_only_the_primary_of_a_group_purges, setup, teardown),
         TEST(test_the_window_ends),
         TEST(test_a_leap_over_the_start),
         TEST(test_a_restored_secret_stays),
