@@ -7,6 +7,7 @@
 #include "model/secret_id.h"
 #include "net/cloud_address.h"
 #include "replication/region_ties.h"
+#include "storage/group_role.h"
 
 #include <string.h>
 
@@ -355,11 +356,30 @@ static enum errc reply_removed(struct task *task) {
 
 /* A removal takes several requests. The first only removes the peer, so that no new replication
  * link to it can be created. Each later request marks one page of the existing links as Failed. */
+static enum errc check_no_group(struct task *task, const char *region) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(task->view, &groups);
+
+    for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        if (!groups->items[i]->is_leaving && group_member(config, region) != NULL) {
+            return err_set(task->err, ERR_INVALID_REQUEST,
+                           "%s is a member of the failover group %s. Remove it from the group "
+                           "first: redoubt failover-group update %s --remove-region %s",
+                           region, config->name, config->name, region);
+        }
+    }
+    return code;
+}
+
 static enum errc remove_region(struct task *task) {
     const struct in *in = task->in;
     struct peer_regions *regions = task->service->regions;
     Redoubt__PeerRemove command = REDOUBT__PEER_REMOVE__INIT;
-    const enum errc code = in->after[0] != '\0' ? read_ties(task, task->arena) : OK;
+    enum errc code = check_no_group(task, in->region);
+
+    code = code == OK && in->after[0] != '\0' ? read_ties(task, task->arena) : code;
     struct ties_page *page = task->work;
 
     if (task_status(task)->level >= LEVEL_OF_PEER_MARKS && peer_regions_know(regions, in->region)) {

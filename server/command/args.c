@@ -264,6 +264,22 @@ static const struct arg *find_option(const struct command *command, const char *
     return n_found == 1 ? found : NULL;
 }
 
+static enum errc give_option(struct cli *cli, const struct arg *arg, const char *text,
+                             struct err *err) {
+    struct arg_value *value = &cli->values[arg - cli->command->args];
+
+    if (arg->is_repeated) {
+        char **words = realloc(value->words, (value->n_words + 1) * sizeof(char *));
+
+        if (words == NULL) {
+            return err_default(err, ERR_NO_MEMORY);
+        }
+        value->words = words;
+        value->words[value->n_words++] = (char *)(uintptr_t)text;
+    }
+    return give_value(cli, arg, text, err);
+}
+
 static enum errc take_option(struct cli *cli, const char *word, struct input *input,
                              struct err *err) {
     const char *name = word + 2, *equals = strchrnul(name, '=');
@@ -274,12 +290,12 @@ static enum errc take_option(struct cli *cli, const char *word, struct input *in
         return refuse_option(cli, word, err);
     }
     if (*equals == '=') {
-        return give_value(cli, arg, equals + 1, err);
+        return give_option(cli, arg, equals + 1, err);
     }
     if (arg->kind == ARG_SWITCH && !(has_next && is_yes_or_no(*input->at))) {
         return give_value(cli, arg, "yes", err);
     }
-    return has_next ? give_value(cli, arg, *input->at++, err)
+    return has_next ? give_option(cli, arg, *input->at++, err)
                     : cli_usage(cli, err, "--%s needs a value: %s", arg->name, arg->placeholder);
 }
 

@@ -75,7 +75,7 @@ struct arg {
 
 #define IS_REQUIRED              .is_required = true /* an option is optional unless it has this */
 #define IS_OPTIONAL              .is_optional = true /* an operand is required unless it has this */
-#define IS_REPEATED              .is_repeated = true /* the last operand accepts several values */
+#define IS_REPEATED              .is_repeated = true /* an option, or the last operand, may repeat */
 #define IS_HIDDEN                .is_hidden = true
 
 #define CONFIG_FOLDER            "/etc/redoubt"
@@ -103,7 +103,7 @@ struct arg_value {
     const char *text; /* borrowed from argv, or from the argument's default */
     int64_t number;
     bool is_given;
-    char **words; /* a repeated operand's values; the array is owned, its strings are not */
+    char **words; /* a repeated argument's values; the array is owned, its strings are not */
     size_t n_words;
 };
 
@@ -119,7 +119,7 @@ bool arg_given(const struct cli *cli, const char *name);
 int64_t arg_number(const struct cli *cli, const char *name);
 /* The value of an ARG_ID, or 0. */
 uint64_t arg_id(const struct cli *cli, const char *name);
-/* Returns the values of a repeated operand. The array is borrowed. */
+/* Returns the values of a repeated argument. The array is borrowed. */
 char *const *arg_words(const struct cli *cli, const char *name, size_t *ret_n);
 
 /* Returns $REDOUBT_CONFIG, or else CONFIG_FOLDER/redoubt.conf if that exists, or else NULL. */

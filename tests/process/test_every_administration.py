@@ -16,6 +16,7 @@ import time
 import pytest
 
 import backups
+import groups
 from administrator import ask, ask_socket, error_of, make_user, records
 from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, PORT_STEP, eventually, wait_in_sync
 from rotations import Region
@@ -28,8 +29,8 @@ EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 REFUSED = {"InjectFault": "not run by redoubt dev"}
 # These changes are refused to every signed request.
 SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
-# These changes run after the others and in this order, because they disturb the region.
-LAST = ("PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
+# These changes run after the others and in this order, because they disturb the region or remove what others need.
+LAST = ("DeleteFailoverGroup", "PromoteRegion", "RemoveRegion", "TransferLeadership", "RemoveNode", "SealNode", "UnsealNode")
 # These paths of the socket have neither an operation nor an event, and change nothing.
 SOCKET_READS = ("/v1/invitations/list", "/v1/faults")
 
@@ -117,11 +118,15 @@ class Deployment:
         """Returns the members of a request with which the operation has something to do."""
         by_name = {"id": self.node_id, "region": self.other, "secret": "rotating", "account": ACCOUNT,
                    "secrets": f"{ACCOUNT}:{self.secret.rpartition(':')[2]}", "addresses": self.address, "backup": "00000000000000ab",
-                   "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets"}
+                   "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets",
+                   "group": "sample", "regions": f"{self.region},{self.other}"}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
                    "ChangeIdentities": {"how": "CreateAccessKey", "account": ACCOUNT},
                    "CompareReplicas": {"how": "heal orphans"},
+                   "CreateFailoverGroup": {"prefix": "grouped/"},
+                   "UpdateFailoverGroup": {"keys": f"{self.region}=alias/a,{self.other}=alias/b"},
+                   "FailoverGroup": {"region": self.region, "how": "accept-data-loss"},
                    "PromoteRegion": {"force": True},
                    "RunRotation": {"account": ACCOUNT},
                    "UnsealNode": {"typed": self.root_key.read_text().split()[-1]}}
@@ -151,6 +156,8 @@ class Deployment:
             self.prepared[operation.name] = {"id": self.cluster.node_id(node)}
         elif operation.name in ("RestoreOverwrittenSecret", "DiscardOverwrittenSecret"):
             self.prepared[operation.name] = {"id": self.overwrite(operation.name)}
+        elif operation.name in ("SwitchoverGroup", "FailoverGroup", "DeleteFailoverGroup"):
+            groups.wait_settled(self.cluster, self.node, "sample")
         elif operation.name == "RemoveResourcePolicy":
             allow = {"Effect": "Allow", "Principal": {"AWS": ACCOUNT}, "Action": "secretsmanager:DescribeSecret", "Resource": "*"}
             self.cluster.client(self.region, retries=5).put_resource_policy(SecretId="rotating", ResourcePolicy=json.dumps({"Statement": [allow]}))

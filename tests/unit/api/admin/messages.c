@@ -409,6 +409,13 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
     buf_fini(&text);
 }
 
+#define GROUP_CHANGED                                                                              \
+    "{group:s,primary:s,is_changed:b,secrets:n,obstacle_count:n,obstacles:[{region:s,reason:s}]}"
+#define GROUP_SUMMARY "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b"
+#define GROUP_MOVED                                                                                \
+    "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
+    "obstacle:s,may_lose_changes:b,missing:s,unreachable:s}"
+
 /* Programs and former releases rely on these routes and members. `reply` is NULL if the operation
  * answers with a report, with {"done": true}, or with a body that no shape describes. */
 static const struct pinned_op {
@@ -471,6 +478,26 @@ static const struct pinned_op {
     {"OverwriteLostChanges", "POST /v1/stale/send", "{region:s!,secrets:s!,force:b}", NULL},
     {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
     {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
+    {"CreateFailoverGroup", "POST /v1/groups/create",
+     "{group:s!,regions:s!,account:s,prefix:s,keys:s,functions:s,how:s}", GROUP_CHANGED},
+    {"UpdateFailoverGroup", "POST /v1/groups/update",
+     "{group:s!,add_region:s,remove_region:s,keys:s,functions:s,how:s}", GROUP_CHANGED},
+    {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
+     "{group:s,primary:s,is_deleted:b}"},
+    {"ListFailoverGroups", "POST /v1/groups/list", "{region:s}",
+     "{region:s,groups:[{" GROUP_SUMMARY "}]}"},
+    {"DescribeFailoverGroup", "POST /v1/groups/describe", "{group:s!}",
+     "{" GROUP_SUMMARY ",is_settled:b,moving_to:s,handover_failure:s,keys:s,functions:s,"
+     "members:[{region:s,state:s,epoch:n,behind:n,lag_ms:n,pending:n,failed:n,refusal:s,"
+     "names:[{name:s,failure:s}]}]}"},
+    {"SwitchoverGroup", "POST /v1/groups/switchover", "{group:s!,region:s!,how:s}", GROUP_MOVED},
+    {"FailoverGroup", "POST /v1/groups/failover", "{group:s!,region:s!,how:s,unreachable:s}",
+     GROUP_MOVED},
+    {"ReadGroupState", "POST /v1/groups/state", "{group:s!}", "{group:s,log:s,own:s,now_ms:n}"},
+    {"OrderGroup", "POST /v1/groups/order", "{group:s!,how:s,document:s!,caller:s,principal:s}",
+     NULL},
+    {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
+     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
     {"ReadWaitingNotices", "POST /v1/promotions/notices", "{}", "{notices:s}"},
     {"ProbeRegion", "POST /v1/promotions/witness", "{region:s,how:s}", "{state:s}"},

@@ -143,6 +143,12 @@ static const struct expected {
     /* A new Redoubt region under a new name, which still needs a certificate of the authority. Only
        where the settings share the identities, as above. */
     {"POST", "/v1/regions/introduce", true, false, false},
+    /* A region that shares the identities can be a member of failover groups. It learns names of
+       secrets, and may order what an administrator in that region may. */
+    {"POST", "/v1/groups/list", true, false, false},
+    {"POST", "/v1/groups/state", true, false, false},
+    {"POST", "/v1/groups/check", true, false, false},
+    {"POST", "/v1/groups/order", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */
     {"POST", "/v1/identities/secrets", true, false, false},
     /* How it stands with the region and its nodes, for whoever may read the status there:

@@ -1,0 +1,37 @@
+/* Finds the obstacles to a new failover group, or to a new member of a group.
+ *
+ * The primary is checked first. It lists the KMS keys and rotation functions that its secrets use.
+ * The other members then check in parallel that they have these, and that no name clashes. */
+#ifndef API_ADMIN_GROUP_CHECKS_H
+#define API_ADMIN_GROUP_CHECKS_H
+
+#include "api/admin/group_survey.h"
+
+#define GROUP_OBSTACLE(X) OUT_MEMBER(X, STR, region) OUT_MEMBER(X, STR, reason)
+DECLARE_SHAPE_STRUCT(group_obstacle, GROUP_OBSTACLE)
+extern const struct shape group_obstacle_shape;
+
+struct member_check;
+
+/* This struct must be task->work. */
+struct group_checks {
+    struct group_survey survey;
+
+    /* The caller sets these members. */
+    uint64_t id; /* 0 for a new group */
+    Redoubt__GroupConfig *config;
+    const char *primary;
+    const char *newcomer; /* the member that is added to a group; NULL for a new group */
+
+    struct shape_list obstacles; /* of struct group_obstacle; a member lists only its first ones */
+    int64_t n_obstacles;
+    int64_t n_secrets; /* under the prefix, in the primary */
+
+    const Redoubt__GroupConfig *needs;
+    struct member_check *here;
+    task_fn *then;
+};
+
+MUSTCHECK enum errc group_checks_run(struct task *task, task_fn *then);
+
+#endif

@@ -1,0 +1,406 @@
+/* Moves the primary of a failover group (replication/GROUPS.md, "Switchover" and "Failover").
+ *
+ * The task surveys the members, commits one order, and polls until the new primary takes writes.
+ * Once the order is committed, the regions finish the move without the task. */
+#include "api/admin/group_survey.h"
+#include "base/iso_time.h"
+#include "model/secret_id.h"
+
+#include <inttypes.h>
+
+enum {
+    POLL_MS = 25,
+    WAIT_MS = 5000, /* after this time the answer says `is_pending`, and the caller asks again */
+    REGIONS_TEXT = LIMIT_PEERS * (LIMIT_REGION_NAME + 1),
+};
+
+/* `unreachable` lists regions, separated by commas, that are not to be waited for. */
+#define SWITCHOVER_IN(X) IN_GROUP(X, F_REQ) IN_REGION(X, F_REQ) IN_HOW(X, F_NONE)
+#define FAILOVER_IN(X)   SWITCHOVER_IN(X) IN_TEXT(X, unreachable, F_NONE, REGIONS_TEXT)
+DECLARE_SHAPE_STRUCT(in, FAILOVER_IN)
+OP_IN_SUBSET(switchover, SWITCHOVER_IN)
+OP_IN_SUBSET(failover, FAILOVER_IN)
+
+/* `method` is "switchover", "failover", or "none" if the region is the primary already. */
+#define OUT(X)                                                                                     \
+    OUT_MEMBER(X, STR, group)                                                                      \
+    OUT_MEMBER(X, STR, primary)                                                                    \
+    OUT_MEMBER(X, STR, former_primary)                                                             \
+    OUT_MEMBER(X, INT, epoch)                                                                      \
+    OUT_MEMBER(X, STR, method)                                                                     \
+    OUT_MEMBER(X, BOOL, is_moved)                                                                  \
+    OUT_MEMBER(X, BOOL, is_pending)                                                                \
+    OUT_MEMBER(X, BOOL, can_move)                                                                  \
+    OUT_MEMBER(X, STR, obstacle)                                                                   \
+    OUT_MEMBER(X, BOOL, may_lose_changes)                                                          \
+    OUT_MEMBER(X, STR, missing) OUT_MEMBER(X, STR, unreachable)
+OP_OUT(OUT)
+
+struct move {
+    struct group_survey survey;
+    bool may_fail_over;
+    uint64_t until_ms;
+    char *unreachable[LIMIT_GROUP_MEMBERS];
+    size_t n_unreachable;
+};
+
+static const char *handover_target(const struct member_state *state) {
+    return state->group != NULL && state->group->handover != NULL
+               ? state->group->handover->epoch->region
+               : "";
+}
+
+static bool takes_writes(const struct group_survey *survey, const char *region) {
+    const struct member_state *state = group_survey_state(survey, region);
+
+    return group_survey_is_led_by(survey, region) &&
+           group_role(state->group, region, NULL) == GROUP_PRIMARY;
+}
+
+/* --- Waiting for the new primary --- */
+
+static task_fn poll_members;
+
+/* Returns true if a member that could still bring about the move may be working on it. */
+static bool is_under_way(const struct group_survey *survey, const char *target) {
+    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+
+    return strcmp(group_survey_promised(survey)->region, target) == 0 || !primary->answers ||
+           strcmp(handover_target(primary), target) == 0;
+}
+
+static enum errc members_polled(struct task *task) {
+    const char *target = ((const struct in *)task->in)->region;
+    const struct move *move = task->work;
+    const struct group_survey *survey = &move->survey;
+    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+    struct out *out = task->out;
+
+    out->primary = survey->newest->epoch->region;
+    out->epoch = op_int((int64_t)survey->newest->epoch->number);
+    if (takes_writes(survey, target)) {
+        out->is_moved = op_bool(true);
+        return OK;
+    }
+    if (group_survey_state(survey, target)->answers && !is_under_way(survey, target)) {
+        const bool is_declined =
+            group_survey_is_led_by(survey, out->primary) && primary->log->handover_failure != NULL;
+
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "The group %s has not moved to %s. %s See: redoubt failover-group show %s",
+                       survey->name, target,
+                       is_declined ? primary->log->handover_failure
+                                   : "Another command has overtaken this one.",
+                       survey->name);
+    }
+    if (world_mono_ms(task->service->world) >= move->until_ms) {
+        out->is_pending = op_bool(true);
+        return OK;
+    }
+    return task_pause(task, POLL_MS, poll_members);
+}
+
+static enum errc poll_members(struct task *task) {
+    return group_survey_run(task, members_polled);
+}
+
+static enum errc await_move(struct task *task) {
+    struct move *move = task->work;
+
+    move->until_ms = world_mono_ms(task->service->world) + WAIT_MS;
+    move->survey.skipped = ((const struct out *)task->out)->unreachable;
+    return poll_members(task);
+}
+
+/* --- Choosing the method --- */
+
+static const char *target_obstacle(struct task *task, const struct member_state *target) {
+    const struct in *in = task->in;
+    const struct group_survey *survey = task->work;
+
+    if (survey->newest->config->is_deleted) {
+        return "The group has been deleted.";
+    }
+    if (group_member(survey->newest->config, in->region) == NULL) {
+        return arena_printf(task->arena, "%s is not a member of the group.", in->region);
+    }
+    if (!target->answers) {
+        return arena_printf(task->arena, "%s does not answer. Choose another member.", in->region);
+    }
+    if (target->group == NULL || !target->group->has_copy || target->group->is_leaving) {
+        return arena_printf(task->arena,
+                            "%s has no complete copy of the group. Wait for its first copy, or "
+                            "choose another member.",
+                            in->region);
+    }
+    return NULL;
+}
+
+/* Returns true if the primary answers, but has lost its connection to `region`. */
+static bool is_cut_off(const struct member_state *primary, const char *region) {
+    const Redoubt__GroupPeer *peer =
+        primary->group != NULL ? group_peer(primary->log, region) : NULL;
+
+    return peer != NULL &&
+           group_has_waited(peer->heard_ms, primary->now_ms, LIMIT_GROUP_SILENCE_MS);
+}
+
+static const char *handover_obstacle(struct task *task, const struct member_state *target) {
+    const struct move *move = task->work;
+    const char *region = move->survey.newest->epoch->region;
+    const struct member_state *primary = group_survey_state(&move->survey, region);
+    const char *other = handover_target(primary);
+
+    if (!group_survey_is_led_by(&move->survey, region)) {
+        return arena_printf(task->arena,
+                            "The primary %s %s. If that lasts, use `redoubt failover`.", region,
+                            primary->answers ? "waits for the other members, or is being replaced"
+                                             : "does not answer");
+    }
+    if (other[0] != '\0' && strcmp(other, target->region) != 0) {
+        return arena_printf(task->arena,
+                            "A switchover to %s is under way. Wait for its end, or use `redoubt "
+                            "failover` if that region is lost.",
+                            other);
+    }
+    if (target->log->failed > 0) {
+        return arena_printf(task->arena,
+                            "%s cannot store %" PRIu64 " of the secrets. Correct the failures that "
+                            "`redoubt failover-group show %s` lists.",
+                            target->region, target->log->failed, move->survey.name);
+    }
+    return move->may_fail_over && is_cut_off(primary, target->region)
+               ? "The primary does not reach the region."
+               : NULL;
+}
+
+/* Returns the primary's time up to which a member that answers has every change, or 0. */
+static int64_t best_complete_ms(const struct group_survey *survey) {
+    int64_t best = 0;
+
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct member_state *state = &survey->states[i];
+
+        if (state->group != NULL && state->log->pending == 0 && state->log->complete_ms > best &&
+            group_epoch_compare(state->group->epoch, survey->newest->epoch) == 0) {
+            best = state->log->complete_ms;
+        }
+    }
+    return best;
+}
+
+/* Says what a failover to `target` may lose. Returns "" if it can lose nothing. */
+static const char *describe_loss(struct task *task, const struct member_state *target) {
+    const struct move *move = task->work;
+    const struct out *out = task->out;
+    const struct member_state *primary = group_survey_state(&move->survey, out->primary);
+    const int64_t complete_ms = best_complete_ms(&move->survey);
+    const bool is_lost = primary->group == NULL || is_cut_off(primary, target->region);
+    char time[ISO_TIME];
+    struct buf text;
+
+    buf_init(&text, ERR_MESSAGE_MAX);
+    if (is_lost && complete_ms > 0) {
+        iso_time(complete_ms, time);
+        buf_printf(&text, "Changes that %s accepted after %s may be missing.", out->primary, time);
+    } else if (is_lost) {
+        buf_printf(&text, "The latest changes of %s may be missing.", out->primary);
+    } else if (move->n_unreachable > 0) {
+        buf_printf(&text, "Changes that only %s has may be missing.", out->unreachable);
+    }
+    if (target->log->failed > 0 || (text.len > 0 && target->log->pending > 0)) {
+        const bool has_name = target->own->n_names > 0 && target->own->names[0]->name != NULL;
+
+        buf_printf(&text, "%s%s lacks the latest state of %" PRIu64 " of the secrets%s%s.",
+                   text.len > 0 ? " " : "", target->region, target->log->pending,
+                   has_name ? ", such as " : "", has_name ? target->own->names[0]->name : "");
+    }
+    return task_keep_text(task, &text);
+}
+
+static enum errc refuse_move(struct task *task, const char *obstacle) {
+    const struct in *in = task->in;
+    struct out *out = task->out;
+
+    out->can_move = op_bool(false);
+    out->obstacle = obstacle;
+    return admin_how_has(in->how, "dry-run")
+               ? OK
+               : err_set(task->err, ERR_INVALID_REQUEST, "The group %s cannot move to %s. %s",
+                         in->group, in->region, obstacle);
+}
+
+static enum errc fail_over(struct task *task, const struct member_state *target) {
+    const struct in *in = task->in;
+    struct move *move = task->work;
+    struct out *out = task->out;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+    const char *missing = describe_loss(task, target);
+
+    if (missing == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    out->method = "failover";
+    out->missing = admin_text_or_null(missing);
+    out->may_lose_changes = op_bool(out->missing != NULL);
+    if (admin_how_has(in->how, "dry-run")) {
+        return OK;
+    }
+    if (out->missing != NULL && !admin_how_has(in->how, "accept-data-loss")) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "The group %s was not moved to %s. %s Such changes are kept as conflicts "
+                       "when their region returns. To fail over anyway, add --accept-data-loss.",
+                       in->group, in->region, missing);
+    }
+    FIELD_SET(&order, kind, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER);
+    FIELD_SET(&order, id, move->survey.newest->id);
+    order.above = group_survey_promised(&move->survey);
+    order.skipped = move->unreachable;
+    order.n_skipped = move->n_unreachable;
+    return group_order_send(task, in->region, &order, await_move);
+}
+
+static enum errc switch_over(struct task *task) {
+    const struct in *in = task->in;
+    const struct group_survey *survey = task->work;
+    struct out *out = task->out;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    out->method = "switchover";
+    if (admin_how_has(in->how, "dry-run")) {
+        return OK;
+    }
+    if (strcmp(handover_target(group_survey_state(survey, out->primary)), in->region) == 0) {
+        return await_move(task);
+    }
+    FIELD_SET(&order, kind, REDOUBT__GROUP_ORDER_KIND__GROUP_SWITCHOVER);
+    FIELD_SET(&order, id, survey->newest->id);
+    order.region = op_lend(in->region);
+    return group_order_send(task, out->primary, &order, await_move);
+}
+
+static enum errc begin_reply(struct task *task) {
+    struct move *move = task->work;
+    const Redoubt__Group *group = move->survey.newest;
+    struct out *out = task->out;
+    struct buf names;
+
+    buf_init(&names, REGIONS_TEXT);
+    for (size_t i = 0; i < group->config->n_members; i++) {
+        char *region = group->config->members[i]->region;
+
+        if (!group_survey_state(&move->survey, region)->answers) {
+            buf_printf(&names, "%s%s", names.len > 0 ? "," : "", region);
+            move->unreachable[move->n_unreachable++] = region;
+        }
+    }
+    *out = (struct out){.group = move->survey.name,
+                        .primary = group->epoch->region,
+                        .former_primary = group->epoch->region,
+                        .epoch = op_int((int64_t)group->epoch->number),
+                        .is_moved = op_bool(false),
+                        .is_pending = op_bool(false),
+                        .can_move = op_bool(true),
+                        .may_lose_changes = op_bool(false),
+                        .unreachable = task_keep_text(task, &names)};
+    task->record.account = group->config->account;
+    return out->unreachable != NULL ? OK : ERR_NO_MEMORY;
+}
+
+static enum errc move_surveyed(struct task *task) {
+    const struct in *in = task->in;
+    struct move *move = task->work;
+    const struct member_state *target = group_survey_state(&move->survey, in->region);
+    const char *primary = move->survey.newest->epoch->region;
+
+    /* A switchover is in no hurry, so a slow primary gets a second chance. */
+    if (!move->may_fail_over && !group_survey_state(&move->survey, primary)->answers &&
+        move->survey.timeout_ms < GROUP_PATIENT_MS) {
+        move->survey.timeout_ms = GROUP_PATIENT_MS;
+        return group_survey_run(task, move_surveyed);
+    }
+    const enum errc code = begin_reply(task);
+    if (code != OK || admin_how_has(in->how, "wait")) {
+        return code != OK ? code : await_move(task);
+    }
+    const char *obstacle = target_obstacle(task, target);
+    if (obstacle != NULL || task->arena->failed) {
+        return obstacle != NULL ? refuse_move(task, obstacle) : ERR_NO_MEMORY;
+    }
+    if (takes_writes(&move->survey, in->region) && target->group->handover == NULL) {
+        ((struct out *)task->out)->method = "none";
+        return OK;
+    }
+    if (group_survey_is_led_by(&move->survey, in->region) && target->group->handover == NULL) {
+        ((struct out *)task->out)->method = "failover"; /* it is settling after a failover */
+        return admin_how_has(in->how, "dry-run") ? OK : await_move(task);
+    }
+    obstacle = handover_obstacle(task, target);
+    if (obstacle == NULL) {
+        return task->arena->failed ? ERR_NO_MEMORY : switch_over(task);
+    }
+    return move->may_fail_over ? fail_over(task, target) : refuse_move(task, obstacle);
+}
+
+static enum errc move_group(struct task *task, bool may_fail_over) {
+    const struct in *in = task->in;
+    struct move *move = task_work_new(task, sizeof(*move), NULL);
+
+    if (move == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    move->may_fail_over = may_fail_over;
+    move->survey.name = in->group;
+    move->survey.timeout_ms = GROUP_PROBE_MS;
+    move->survey.awaited = in->region;
+    move->survey.skipped = may_fail_over ? in->unreachable : NULL;
+    task->record.is_skipped = admin_how_has(in->how, "dry-run") || admin_how_has(in->how, "wait");
+    return group_survey_run(task, move_surveyed);
+}
+
+static enum errc check_move(struct task *task, const char *words) {
+    const struct in *in = task->in;
+
+    return region_name_is_valid(in->region)
+               ? admin_check_how(task, in->how, words)
+               : err_set(task->err, ERR_INVALID_PARAMETER,
+                         "\"region\" must name the new primary, such as us-east-1.");
+}
+
+static enum errc check_switchover(struct task *task) {
+    return check_move(task, "dry-run wait");
+}
+
+static enum errc run_switchover(struct task *task) {
+    return move_group(task, false);
+}
+
+const struct op op_admin_switchover_group = {
+    ADMIN_OP(WRITE, "SwitchoverGroup", "POST /v1/groups/switchover", FOR_ADMINISTRATORS),
+    .summary = "Make `region` the primary of a failover group without losing a change. `how` may "
+               "be dry-run, or wait to go on waiting for a move that `is_pending`",
+    .in = &switchover_shape,
+    .out = &out_shape,
+    .effects = EFFECTS(ON_ANY("StopReplicationToReplica", NULL)),
+    .admin.check = check_switchover,
+    .admin.run = run_switchover,
+};
+
+static enum errc check_failover(struct task *task) {
+    return check_move(task, "dry-run wait accept-data-loss");
+}
+
+static enum errc run_failover(struct task *task) {
+    return move_group(task, true);
+}
+
+const struct op op_admin_failover_group = {
+    ADMIN_OP(WRITE, "FailoverGroup", "POST /v1/groups/failover", FOR_ADMINISTRATORS),
+    .summary = "Make `region` the primary of a failover group, even if the primary does not "
+               "answer. `how` may be dry-run, accept-data-loss or wait",
+    .in = &failover_shape,
+    .out = &out_shape,
+    .effects = EFFECTS(ON_ANY("StopReplicationToReplica", NULL)),
+    .admin.check = check_failover,
+    .admin.run = run_failover,
+};

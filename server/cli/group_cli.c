@@ -1,0 +1,376 @@
+/* `redoubt failover-group`: creates, shows, changes and deletes failover groups. */
+#include "base/print.h"
+#include "base/world.h"
+#include "server/command/command.h"
+#include "server/command/progress.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+
+enum {
+    POLL_MS = 50,
+    STALL_MS = 30 * 1000, /* the wait for a first copy ends if nothing has moved for this long */
+    MAPPINGS_TEXT = 64 * 1024,
+};
+
+/* --- list and show --- */
+
+static void prefix_cell(struct text_table *table, const json_t *row) {
+    text_table_add(table, "%s*", member_text(row, "prefix"));
+}
+
+static void primary_cell(struct text_table *table, const json_t *row) {
+    text_table_add(table, "%s%s", member_text(row, "primary"),
+                   member_bool(row, "is_leaving") ? " (leaving)" : "");
+}
+
+static enum errc run_list(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    const enum errc code =
+        server_retry(&cli->server, "ListFailoverGroups", cli->request, &answer, err);
+
+    if (code == OK && cli->is_json) {
+        out_json(cli, answer);
+    } else if (code == OK && json_array_size(member_get(answer, "groups")) == 0) {
+        cli_sentence(cli,
+                     "{region} is a member of no failover group. To create one: redoubt "
+                     "failover-group create --help",
+                     answer);
+    } else if (code == OK) {
+        out_table(cli,
+                  COLUMNS(COL("GROUP", "name"), COL("ACCOUNT", "account"),
+                          COL_BY("SECRETS", prefix_cell), COL_BY("PRIMARY", primary_cell),
+                          COL("EPOCH", "epoch"), COL("REGIONS", "regions")),
+                  member_get(answer, "groups"));
+    }
+    return code;
+}
+
+static void count_cell(struct text_table *table, const json_t *row, const char *member) {
+    if (member_get(row, member) != NULL) {
+        text_table_add(table, "%" PRId64, member_int(row, member));
+    } else {
+        text_table_add(table, "-");
+    }
+}
+
+static void behind_cell(struct text_table *table, const json_t *row) {
+    count_cell(table, row, "behind");
+}
+
+static void pending_cell(struct text_table *table, const json_t *row) {
+    count_cell(table, row, "pending");
+}
+
+static void failed_cell(struct text_table *table, const json_t *row) {
+    count_cell(table, row, "failed");
+}
+
+static void lag_cell(struct text_table *table, const json_t *row) {
+    if (member_get(row, "lag_ms") != NULL) {
+        text_table_add(table, "%.1f s", (double)member_int(row, "lag_ms") / 1000);
+    } else {
+        text_table_add(table, "-");
+    }
+}
+
+static void print_member_notes(const json_t *member) {
+    const char *region = member_text(member, "region");
+    const json_t *name;
+    size_t i;
+
+    if (member_get(member, "refusal") != NULL) {
+        print(stdout, "%s refuses the group: %s\n", region, member_text(member, "refusal"));
+    }
+    json_array_foreach(member_get(member, "names"), i, name) {
+        print(stdout, "%s lacks %s: %s\n", region, member_text(name, "name"),
+              member_get(name, "failure") != NULL ? member_text(name, "failure")
+                                                  : "It has asked the primary for the secret.");
+    }
+}
+
+static void print_mappings(const char *kind, const char *text) {
+    while (*text != '\0') {
+        const size_t len = strcspn(text, " ");
+
+        print(stdout, "%s %.*s\n", kind, (int)len, text);
+        text += len + (text[len] != '\0' ? 1 : 0);
+    }
+}
+
+static void print_group(struct cli *cli, const json_t *group) {
+    const json_t *member;
+    size_t i;
+
+    cli_sentence(cli,
+                 member_is(group, "prefix", "")
+                     ? "The group {name} has all secrets of account {account}."
+                     : "The group {name} has the secrets {prefix}* of account {account}.",
+                 group);
+    cli_sentence(cli, "Its primary is {primary}, in epoch {epoch}.", group);
+    if (member_get(group, "moving_to") != NULL) {
+        cli_sentence(cli, "{moving_to} is taking over.", group);
+    }
+    if (member_get(group, "handover_failure") != NULL) {
+        cli_sentence(cli, "The last switchover had no effect. {handover_failure}", group);
+    }
+    print_mappings("Key mapping:", member_text(group, "keys"));
+    print_mappings("Function mapping:", member_text(group, "functions"));
+    print(stdout, "\n");
+    out_table(cli,
+              COLUMNS(COL("REGION", "region"), COL("STATE", "state"), COL("EPOCH", "epoch"),
+                      COL_BY("BEHIND", behind_cell), COL_BY("LAG", lag_cell),
+                      COL_BY("PENDING", pending_cell), COL_BY("FAILED", failed_cell)),
+              member_get(group, "members"));
+    json_array_foreach(member_get(group, "members"), i, member) {
+        print_member_notes(member);
+    }
+}
+
+static enum errc describe(struct cli *cli, json_t **ret, struct err *err) {
+    AUTO(json_text_release) json_t *request = MEMBERS("group", arg_text(cli, "name"));
+
+    return server_retry(&cli->server, "DescribeFailoverGroup", request, ret, err);
+}
+
+static enum errc run_show(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *group = NULL;
+    const enum errc code = describe(cli, &group, err);
+
+    if (code == OK && cli->is_json) {
+        out_json(cli, group);
+    } else if (code == OK) {
+        print_group(cli, group);
+    }
+    return code;
+}
+
+/* --- create and update --- */
+
+/* Returns the number of members that the first copy still has to reach. */
+static size_t count_waiting(const struct cli *cli, const json_t *group, int64_t *ret_left,
+                            bool *ret_has_failed) {
+    const char *newcomer = arg_text(cli, "add-region");
+    const json_t *member;
+    size_t i, n = 0;
+
+    json_array_foreach(member_get(group, "members"), i, member) {
+        const bool is_ready =
+            member_is(member, "state", "primary") || member_is(member, "state", "in-sync") ||
+            (member_is(member, "state", "catching-up") && member_int(member, "pending") == 0);
+
+        if (!is_ready && (newcomer == NULL || member_is(member, "region", newcomer))) {
+            *ret_left += member_int(member, "behind") + member_int(member, "pending");
+            *ret_has_failed |= member_int(member, "failed") > 0;
+            n++;
+        }
+    }
+    return n;
+}
+
+static enum errc await_first_copy(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *group = NULL;
+    uint64_t moved_ms = world_mono_ms(world_system());
+
+    for (int64_t before = -1;; (void)poll(NULL, 0, POLL_MS)) {
+        const enum errc code = describe(cli, &group, err);
+        const uint64_t now_ms = world_mono_ms(world_system());
+        bool has_failed = false;
+        int64_t left = 0;
+
+        if (code != OK || count_waiting(cli, group, &left, &has_failed) == 0) {
+            progress_clear();
+            return code;
+        }
+        moved_ms = left != before ? now_ms : moved_ms;
+        before = left;
+        progress_show("secrets left to copy", (uint64_t)left, 0);
+        if (has_failed || now_ms - moved_ms > STALL_MS) {
+            progress_clear();
+            if (!cli->is_json) {
+                print_group(cli, group);
+            }
+            return err_set(err, ERR_UNAVAILABLE,
+                           "the change is saved, but the first copy %s. The regions keep trying. "
+                           "To follow them: redoubt failover-group show %s",
+                           has_failed ? "has failures" : "makes no progress",
+                           arg_text(cli, "name"));
+        }
+    }
+}
+
+static void set_mappings(struct cli *cli, const char *member, char *const *words, size_t n) {
+    AUTO(buf_fini) struct buf text;
+
+    buf_init(&text, MAPPINGS_TEXT);
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(&text, "%s%s", i > 0 ? " " : "", words[i]);
+    }
+    buf_append_u8(&text, '\0');
+    member_set_text(cli->request, member, text.failed ? "(too long)" : (const char *)text.data);
+}
+
+static void print_obstacles(const json_t *answer) {
+    const json_t *obstacle;
+    size_t i;
+
+    json_array_foreach(member_get(answer, "obstacles"), i, obstacle) {
+        print(stdout, "%s: %s\n", member_text(obstacle, "region"), member_text(obstacle, "reason"));
+    }
+    if (member_int(answer, "obstacle_count") > (int64_t)i) {
+        print(stdout, "%" PRId64 " more obstacles are not listed.\n",
+              member_int(answer, "obstacle_count") - (int64_t)i);
+    }
+}
+
+/* The dry run comes first in any case, because only its answer lists all obstacles. */
+static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
+                              struct err *err) {
+    size_t n = 0;
+    char *const *words = arg_words(cli, "map-key", &n);
+    char many[COUNT_TEXT];
+
+    set_mappings(cli, "keys", words, n);
+    words = arg_words(cli, "map-function", &n);
+    set_mappings(cli, "functions", words, n);
+    member_set_text(cli->request, "how", "dry-run");
+    enum errc code = server_retry(&cli->server, operation, cli->request, ret, err);
+    const uint64_t obstacles = (uint64_t)member_int(*ret, "obstacle_count");
+
+    if (code == OK && obstacles == 0 && !arg_on(cli, "dry-run")) {
+        member_set_text(cli->request, "how", NULL);
+        code = server_call(&cli->server, operation, cli->request, ret, err);
+    }
+    if (code != OK) {
+        return code;
+    }
+    if (cli->is_json) {
+        out_json(cli, *ret);
+    } else {
+        print_obstacles(*ret);
+    }
+    if (obstacles > 0 && !arg_on(cli, "dry-run")) {
+        return err_set(err, ERR_INVALID_REQUEST, "nothing was changed, because of %s",
+                       count_text(many, obstacles, "obstacle", "obstacles"));
+    }
+    cli->status = obstacles > 0 ? EXIT_FINDINGS : cli->status;
+    if (arg_on(cli, "dry-run") && !cli->is_json) {
+        print(stdout, "Found %s. Nothing was changed.\n",
+              count_text(many, obstacles, "obstacle", "obstacles"));
+    }
+    return OK;
+}
+
+static enum errc run_create(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    enum errc code = change_group(cli, "CreateFailoverGroup", &answer, err);
+    char many[COUNT_TEXT];
+
+    if (code != OK || arg_on(cli, "dry-run")) {
+        return code;
+    }
+    code = await_first_copy(cli, err);
+    if (code == OK && !cli->is_json) {
+        print(stdout, "Created the failover group %s with %s. Its primary is %s.\n",
+              arg_text(cli, "name"),
+              count_text(many, (uint64_t)member_int(answer, "secrets"), "secret", "secrets"),
+              member_text(answer, "primary"));
+    }
+    return code;
+}
+
+static enum errc run_update(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    enum errc code = change_group(cli, "UpdateFailoverGroup", &answer, err);
+
+    if (code != OK || arg_on(cli, "dry-run")) {
+        return code;
+    }
+    code = arg_given(cli, "add-region") ? await_first_copy(cli, err) : OK;
+    if (code == OK && !cli->is_json) {
+        cli_sentence(cli,
+                     arg_given(cli, "add-region") ? "Added {add_region} to the group {group}."
+                     : arg_given(cli, "remove-region")
+                         ? "Removed {remove_region} from the group {group}. Its copies stay there, "
+                           "and are no longer updated."
+                         : "Changed the mappings of the group {group}.",
+                     answer);
+    }
+    return code;
+}
+
+/* --- delete --- */
+
+static enum errc run_delete(struct cli *cli, struct err *err) {
+    AUTO(json_text_release) json_t *answer = NULL;
+    const enum errc code =
+        server_call(&cli->server, "DeleteFailoverGroup", cli->request, &answer, err);
+
+    if (code == OK && cli->is_json) {
+        out_json(cli, answer);
+    } else if (code == OK) {
+        cli_sentence(cli,
+                     member_bool(answer, "is_deleted")
+                         ? "Deleted the group {group}. Its secrets become ordinary primaries in "
+                           "{primary}, with replicas in the other members."
+                         : "{here} has left the group {group}. Its copies become ordinary secrets "
+                           "whose primary region is {primary}.",
+                     answer);
+    }
+    return code;
+}
+
+#define OPERAND_NAME OPERAND(ARG_TEXT, "name", "NAME", "The name of the group", .member = "group")
+#define OPT_MAPPINGS                                                                               \
+    OPT(ARG_TEXT, "map-key", "REGION=KEY,...",                                                     \
+        "KMS keys that stand for each other; may be repeated", IS_REPEATED),                       \
+        OPT(ARG_TEXT, "map-function", "REGION=NAME,...",                                           \
+            "Rotation functions that stand for each other; may be repeated", IS_REPEATED)
+
+const struct command failover_group_commands[] = {
+    {.words = "failover-group create",
+     .summary = "Keep all secrets with a prefix in several regions, with a movable primary",
+     .description = "The command checks every member first, and then waits for the first copy. "
+                    "Existing replicas are adopted. Keys with the same alias and functions with "
+                    "the same name need no mapping. A dry run that finds obstacles exits with 3.",
+     .args = ARGS(OPERAND_NAME, OPT_SERVER,
+                  OPT(ARG_TEXT, "regions", "A,B,...", "The members; the first becomes the primary",
+                      IS_REQUIRED, .member = "regions"),
+                  OPT(ARG_TEXT, "prefix", "PREFIX",
+                      "The beginning of the secrets' names; without it, the whole account",
+                      .member = "prefix"),
+                  OPT_ACCOUNT, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+     .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1",
+     .run = run_create},
+    {.words = "failover-group list",
+     .summary = "List the failover groups of which this region is a member",
+     .args = ARGS(OPT_SERVER, OPT_JSON),
+     .example = "",
+     .run = run_list},
+    {.words = "failover-group show",
+     .summary = "Show a group's primary, and the state and lag of each member",
+     .args = ARGS(OPERAND_NAME, OPT_SERVER, OPT_JSON),
+     .example = "apps",
+     .run = run_show},
+    {.words = "failover-group update",
+     .summary = "Add or remove a member, or change the mappings of keys and functions",
+     .description = "A mapping replaces every mapping with which it shares a REGION=NAME pair. A "
+                    "single pair removes those mappings.",
+     .args = ARGS(OPERAND_NAME, OPT_SERVER,
+                  OPT(ARG_REGION, "add-region", "REGION", "Add a member, and wait for its copy",
+                      .member = "add_region", .group = 1),
+                  OPT(ARG_REGION, "remove-region", "REGION", "Remove a member",
+                      .member = "remove_region", .group = 1),
+                  OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+     .example = "apps --add-region ap-south-1\napps --map-key us-east-1=alias/a,eu-west-1=alias/b",
+     .run = run_update},
+    {.words = "failover-group delete",
+     .summary = "Delete a group, and keep its secrets as ordinary primaries and replicas",
+     .args = ARGS(OPERAND_NAME, OPT_SERVER,
+                  OPT_SWITCH("force", "If the primary does not answer, let this region leave",
+                             .member = "force"),
+                  OPT_JSON),
+     .example = "apps",
+     .run = run_delete},
+    {0}};
