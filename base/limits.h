@@ -581,7 +581,7 @@ enum {
     LIMIT_GROUPS = 32,
     LIMIT_GROUP_NAME = 64,
     LIMIT_GROUP_MEMBERS = 8,
-    LIMIT_GROUP_MAPPINGS = 32, /* of keys, and as many of functions */
+    LIMIT_GROUP_MAPPINGS = 32, /* keys, and as many functions */
     LIMIT_GROUP_MAPPED_NAME = 256,
     LIMIT_GROUP_HISTORY = 32, /* a member that misses more epochs has to compare every secret */
     /* A page is one command at its receiver. A single larger secret is a page of its own. */

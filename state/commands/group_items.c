@@ -22,7 +22,7 @@ struct arrival {
     size_t place;                   /* the item's index in its page */
     Redoubt__Secret *local;         /* owned; may be NULL */
     Redoubt__GroupPending *pending; /* owned; may be NULL */
-    size_t *kept_bytes;             /* of the conflicts that this page has made */
+    size_t *kept_bytes;             /* the size of this page's conflicts so far */
 };
 
 static void arrival_fini(struct arrival *arrival) {

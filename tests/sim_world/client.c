@@ -129,7 +129,11 @@ void client_turn(struct client *client) {
     }
     if (node != NULL && region->world->now_us >= node->paused_until_us &&
         !sim_node_is_full(&region->group, node)) {
-        kind = next_wish(client);
+        if (region->world->groups != NULL) {
+            proposal = group_client_next(region, node);
+        } else {
+            kind = next_wish(client);
+        }
     }
     if (kind != WISH_KINDS) {
         proposal = wish_prepare(region, node, kind, client->name);

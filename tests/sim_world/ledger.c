@@ -177,6 +177,12 @@ static void note_entry(struct ledger *ledger) {
 static void look(struct region *region, const struct view *view) {
     struct ledger *ledger = &region->ledger;
 
+    if (region->world->groups != NULL) {
+        group_watch_see(region, view,
+                        ledger->entry->type == CORE_COMMAND ? envelope_type(ledger->entry->data)
+                                                            : 0);
+        return;
+    }
     note_entry(ledger);
     for (unsigned name = 0; name < WORLD_NAMES; name++) {
         const struct sight was = ledger->sights[name];

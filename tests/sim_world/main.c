@@ -6,6 +6,7 @@
  *   sim_world --seed N [--steps M]  one seed, of M virtual milliseconds of trouble
  *   sim_world --from A --to B       many
  *   --past ...                      regions go back in time, too (past.h)
+ *   --groups ...                    the regions are a failover group (groups.h)
  *   ... --trace                     tells everything as it happens
  *
  * A failure names the seed and prints what happened last; the same seed fails again the same way. A
@@ -27,6 +28,8 @@ enum {
     FRESH = 6,
     COVERING_SEEDS = 60, /* so many have seen everything */
     PAST_SEEDS = 20,     /* of runs with a past */
+    GROUP_SEEDS = 24,    /* the fixed list of runs with a failover group */
+    GROUP_MS = 5000,
     TELL_EVERY = 500,
     LOOK_MS = 50,
     RETRIES = 12,
@@ -39,6 +42,7 @@ enum {
 
 static bool is_told;  /* everything, as it happens */
 static bool has_past; /* regions go back in time */
+static bool has_groups;
 static uint64_t longest_drain_ms;
 
 /* ---- a run ---- */
@@ -102,19 +106,26 @@ static uint64_t run_seed(uint64_t seed, uint64_t ms) {
     uint64_t hash;
 
     CHECK(world != NULL);
-    sim_run_begin(&(struct sim_run){.program = has_past ? "sim_world --past" : "sim_world",
+    sim_run_begin(&(struct sim_run){.program = has_groups ? "sim_world --groups"
+                                               : has_past ? "sim_world --past"
+                                                          : "sim_world",
                                     .seed = seed,
                                     .ms = ms,
                                     .now_us = &world->now_us,
                                     .tell = tell_last,
                                     .arg = world});
-    world_init(world, seed, has_past);
+    world_init(world, seed, has_past, has_groups);
     world->is_told = is_told;
     world_run(world, world->now_us + ms * MS);
     world_heal(world);
-    run_until_quiet(world);
-    retry_failed(world);
-    world_judge(world);
+    if (has_groups) {
+        group_clients_settle(world);
+        group_watch_judge(world);
+    } else {
+        run_until_quiet(world);
+        retry_failed(world);
+        world_judge(world);
+    }
     hash = world->trace.hash;
     for (unsigned i = 0; i < world->n_regions; i++) {
         add_group(&world->counts, &world->regions[i].group.counts);
@@ -151,6 +162,7 @@ static void print_totals(uint64_t seeds, uint64_t hash) {
 #define X(name) printf(#name " %" PRIu64 " ", total.name);
     WORLD_COUNTS(X)
     CLOUD_COUNTS(X)
+    GROUP_COUNTS(X)
 #undef X
     printf("returns %" PRIu64 " sure %" PRIu64, total.returns, total.sure);
     print_verdicts("\nverdicts:", total.verdicts);
@@ -189,6 +201,13 @@ static void check_past_coverage(void) {
     must_have("links in sync after that", total.sure);
 }
 
+static void check_group_coverage(void) {
+#define X(name) must_have(#name, total.name);
+    GROUP_COUNTS(X)
+#undef X
+    must_have("regions that go back in time", total.returns);
+}
+
 static void run_seeds(uint64_t from, uint64_t to, uint64_t ms) {
     uint64_t hash = 0;
 
@@ -199,7 +218,11 @@ static void run_seeds(uint64_t from, uint64_t to, uint64_t ms) {
         }
     }
     print_totals(to - from + 1, hash);
-    if (has_past && to - from + 1 >= PAST_SEEDS) {
+    if (has_groups) {
+        if (to - from + 1 >= GROUP_SEEDS) {
+            check_group_coverage();
+        }
+    } else if (has_past && to - from + 1 >= PAST_SEEDS) {
         check_past_coverage();
     } else if (!has_past && to - from + 1 >= COVERING_SEEDS) {
         check_coverage();
@@ -223,6 +246,10 @@ static const struct {
 static void run_list(void) {
     uint32_t fresh;
 
+    if (has_groups) {
+        run_seeds(1, GROUP_SEEDS, GROUP_MS);
+        return;
+    }
     if (has_past) {
         run_seeds(1, PAST_SEEDS, DEFAULT_MS);
         return;
@@ -249,10 +276,13 @@ int main(int argc, char **argv) {
     (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024 * 1024);
     log_setup((enum log_level)(LOG_LEVEL_ERROR + 1), "sim"); /* nothing */
     has_past = argc > 1 && strcmp(argv[1], "--past") == 0;
-    if (!seeds_parse(argc - has_past, argv + has_past, &seeds, &is_told)) {
-        (void)fprintf(
-            stderr,
-            "usage: sim_world [--past] [--seed N | --from N --to N] [--steps MS] [--trace]\n");
+    has_groups = argc > 1 && strcmp(argv[1], "--groups") == 0;
+    seeds.ms = has_groups ? GROUP_MS : DEFAULT_MS;
+    const int modes = has_past || has_groups;
+
+    if (!seeds_parse(argc - modes, argv + modes, &seeds, &is_told)) {
+        (void)fprintf(stderr, "usage: sim_world [--past | --groups] [--seed N | --from N --to N] "
+                              "[--steps MS] [--trace]\n");
         return 2;
     }
     if (seeds.from == 0 && seeds.to == 0) {

@@ -105,6 +105,34 @@ MUTANTS = {
         writing->verdict = REDOUBT__VERDICT__VERDICT_CHANGED_THERE;
 """,
         "changed .* in the service, and nobody has"),
+    "group_no_fence": (
+        "storage/group_role.c",
+        "(group->handover == NULL || !group->handover->is_fenced)",
+        "true",
+        "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
+    "group_no_rewind": (
+        "state/commands/group_epochs.c",
+        "FIELD_SET(group, rewind_to, common);",
+        "(void)common;",
+        "has destroyed|differs from the primary|has not caught up", "--groups"),
+    "group_no_conflict": (
+        "state/commands/group_items.c",
+        "if (is_conflict(arrival, secret)) {",
+        "if (is_conflict(arrival, secret) && false) {",
+        "has destroyed", "--groups"),
+    "group_no_round": (
+        "state/commands/group_epochs.c",
+        """        seek_next_round(work);
+        reset_cursors(work);
+""",
+        """        reset_cursors(work);
+""",
+        "is a second writer", "--groups"),
+    "group_restart_lifts_fence": (
+        "state/commands/group_epochs.c",
+        "if (group->handover != NULL && !group->handover->is_fenced) {",
+        "if (group->handover != NULL) {",
+        "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
     "lagging_value": (
         "transfer/aws/service_secret.c",
         """    if (version->n_labels == 0 ||

@@ -127,6 +127,7 @@ static void go_back(struct region *region) {
     forget_since(past, region, copy->taken_us);
     past->back_us[region->id] = world->now_us;
     cloud_watch_went_back(region);
+    group_watch_went_back(region);
     for (unsigned i = 0; i < world->n_regions; i++) {
         world->regions[i].ledger.is_loose = true;
     }
@@ -161,8 +162,14 @@ bool past_fault(struct sim_world *world) {
     }
     region = &world->regions[dice_roll(&world->dice, 0, world->n_regions - 1)];
     copy = &world->past->copies[region->id];
+    /* A primary that is restored to a time before its group cannot lead it again by itself. */
+    if (world->groups != NULL &&
+        (group_watch_group(region) == NULL || !group_watch_group(region)->has_copy)) {
+        return false;
+    }
     if (copy->taken_us != 0 &&
-        (has_moved_on(region, &copy->mark) || dice_chance(&world->dice, BACK_PER_MILLE))) {
+        (has_moved_on(region, &copy->mark) ||
+         dice_chance(&world->dice, world->groups != NULL ? PER_MILLE : BACK_PER_MILLE))) {
         go_back(region);
     } else {
         take_copy(region);

@@ -219,6 +219,7 @@ static void inbound_context(const struct delivery *delivery, struct inbound_cont
                                     .peer_region = delivery->from->group.name,
                                     .engine = region->group.nodes[delivery->node].engine,
                                     .keyring = region->keyring,
+                                    .is_trusted = true,
                                     .world = &region->servers[delivery->node].clock};
 }
 

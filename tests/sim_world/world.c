@@ -54,7 +54,7 @@ static void region_begin(struct sim_world *world, unsigned id) {
 
     region->world = world;
     region->id = id;
-    region->is_new = dice_chance(&world->dice, 750) || world->past != NULL;
+    region->is_new = dice_chance(&world->dice, 750) || world->past != NULL || world->groups != NULL;
     ledger_init(&region->ledger);
     dice_init(&group->dice, dice_next(&world->dice));
     group->name = region_names[id];
@@ -90,13 +90,17 @@ static void fault_later(struct sim_world *world) {
                               .kind = EVENT_FAULT});
 }
 
-void world_init(struct sim_world *world, uint64_t seed, bool has_past) {
+void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_groups) {
     static const unsigned regions[] = {3, 2, 3, 2, 3, 4};
     static const unsigned paces_ms[] = {30, 50, 100, 200};
 
     memset(world, 0, sizeof(*world));
     world->seed = seed;
     world->now_us = MS;
+    if (has_groups) {
+        world->groups = group_watch_new((enum group_run)(seed % GROUP_RUNS));
+        has_past = group_watch_run(world->groups) == RUN_RESTORES;
+    }
     world->past = has_past ? past_new() : NULL;
     dice_init(&world->dice, seed);
     trace_init(&world->trace);
@@ -106,7 +110,8 @@ void world_init(struct sim_world *world, uint64_t seed, bool has_past) {
     world->keeps_time = dice_chance(&world->dice, 500) || has_past;
     world->wan.loss_per_mille = (unsigned)dice_roll(&world->dice, 0, 120);
     world->wan.double_per_mille = (unsigned)dice_roll(&world->dice, 0, 200);
-    world->cloud = seed % CLOUD_EVERY == CLOUD_EVERY - 1 ? cloud_side_new(world) : NULL;
+    world->cloud =
+        seed % CLOUD_EVERY == CLOUD_EVERY - 1 && !has_groups ? cloud_side_new(world) : NULL;
     for (unsigned i = 0; i < world->n_regions; i++) {
         region_begin(world, i);
     }
@@ -135,6 +140,7 @@ void world_fini(struct sim_world *world) {
     }
     wan_fini(&world->wan);
     past_free(world->past);
+    group_watch_free(world->groups);
     cloud_side_free(world->cloud);
     queue_fini(&world->queue);
 }

@@ -8,6 +8,7 @@
 
 #include "client.h"
 #include "cloud_calls.h"
+#include "groups.h"
 #include "ledger.h"
 #include "sim_server.h"
 #include "tests/sim_kit/group.h"
@@ -64,6 +65,7 @@ struct world_counts {
 #define X(name) uint64_t name;
     WORLD_COUNTS(X)
     CLOUD_COUNTS(X)
+    GROUP_COUNTS(X)
 #undef X
     uint64_t returns;            /* of regions to a copy, in runs that have a past */
     uint64_t sure;               /* states with a link in sync after one */
@@ -94,9 +96,10 @@ struct sim_world {
     unsigned n_regions;
     struct region regions[WORLD_REGIONS];
     struct wan wan;
-    struct past *past;        /* owned; NULL: no region goes back in time */
-    struct cloud_side *cloud; /* owned; NULL: no peer is AWS's service */
-    uint64_t next_id;         /* of proposals, calls and deliveries */
+    struct past *past;          /* owned; NULL: no region goes back in time */
+    struct cloud_side *cloud;   /* owned; NULL: no peer is AWS's service */
+    struct group_watch *groups; /* owned; NULL: there is no failover group */
+    uint64_t next_id;           /* of proposals, calls and deliveries */
     uint64_t next_token;
     unsigned pace_ms; /* clients rest so long at most */
     bool keeps_time;  /* all wall clocks of the world agree */
@@ -110,8 +113,8 @@ extern const char *const region_names[WORLD_REGIONS + 2];
 unsigned region_of_name(const char *name);
 struct region *region_of(struct sim_group *group);
 
-/* `has_past`: regions go back in time, too. */
-void world_init(struct sim_world *world, uint64_t seed, bool has_past);
+/* `has_past`: regions go back in time, too. With `has_groups` the seed decides that. */
+void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_groups);
 void world_fini(struct sim_world *world);
 /* The lines of the trace from this number on, to stderr. */
 void world_tell(const struct sim_world *world, uint64_t from);

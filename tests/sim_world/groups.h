@@ -1,0 +1,59 @@
+/* Runs with a failover group (--groups): its clients and administrators, and the claims that must
+ * hold. README.md lists them. One thread. */
+#ifndef TESTS_SIM_WORLD_GROUPS_H
+#define TESTS_SIM_WORLD_GROUPS_H
+
+#include "client.h"
+#include "cluster/raft/node.h"
+#include "storage/group_role.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct region;
+struct sim_node;
+struct sim_world;
+
+enum { GROUP_ID = 1 };
+
+/* Each kind of run adds to the one before it. */
+enum group_run {
+    RUN_SWITCHOVERS, /* nothing may be lost */
+    RUN_FAILOVERS,   /* and changes of members */
+    RUN_RESTORES,
+    GROUP_RUNS,
+};
+
+#define GROUP_COUNTS(X)                                                                            \
+    X(group_writes)                                                                                \
+    X(switchovers)                                                                                 \
+    X(failovers)                                                                                   \
+    X(rounds)    /* takeovers after a restart */                                                   \
+    X(conflicts) /* values that were replaced and kept */                                          \
+    X(departures)
+
+struct group_watch;
+
+/* --- group_watch.c --- */
+
+struct group_watch *group_watch_new(enum group_run run);
+void group_watch_free(struct group_watch *watch);
+enum group_run group_watch_run(const struct group_watch *watch);
+/* Returns the group in the region's newest state, or NULL. */
+const Redoubt__Group *group_watch_group(const struct region *region);
+/* Checks a new state of the region. `type` is the command that has led to it, or 0. */
+void group_watch_see(struct region *region, const struct view *view, uint16_t type);
+void group_watch_went_back(struct region *region);
+/* Returns NULL if one primary writes and all members equal it, and otherwise what is missing. */
+const char *group_watch_unrest(const struct sim_world *world);
+/* Checks the claims about the final state. */
+void group_watch_judge(const struct sim_world *world);
+
+/* --- group_clients.c --- */
+
+/* Returns a client's or an administrator's next command, or NULL. The caller owns it. */
+struct proposal *group_client_next(struct region *region, struct sim_node *node);
+/* Waits after the healing until the group is at rest. */
+void group_clients_settle(struct sim_world *world);
+
+#endif
