@@ -302,7 +302,7 @@ static uint64_t news_of(const struct group_message *message) {
 static bool plan_as_primary(const struct lane *lane, struct group_message *message) {
     const Redoubt__Group *group = message->group;
     const Redoubt__GroupPeer *to = message->to;
-    const Redoubt__GroupMember *member = group_member(group->config, to->region);
+    const Redoubt__GroupMember *member = group_find_member(group->config, to->region);
     const bool agrees = group_peer_agrees(group, to);
 
     /* Only a region that is known to be a member gets values. A first copy waits for the adoption,

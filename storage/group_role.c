@@ -63,7 +63,7 @@ Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
     return groups_find_name(groups, config->name);
 }
 
-Redoubt__GroupMember *group_member(const Redoubt__GroupConfig *config, const char *region) {
+Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region) {
     for (size_t i = 0; i < config->n_members; i++) {
         if (strcmp(config->members[i]->region, region) == 0) {
             return config->members[i];
@@ -124,7 +124,8 @@ static bool is_to_be_adopted(const Redoubt__Group *group, bool is_primary,
     }
     return secret->replica_of == NULL
                ? is_primary
-               : !is_primary && group_member(group->config, secret->replica_of->region) != NULL;
+               : !is_primary &&
+                     group_find_member(group->config, secret->replica_of->region) != NULL;
 }
 
 enum group_role group_role(const Redoubt__Group *group, const char *region,

@@ -32,11 +32,11 @@ static bool review_replicas(struct txn *txn, const struct apply_context *context
 
     for (size_t i = 0; i < secret->group->n_replicas; i++) {
         Redoubt__GroupReplica *replica = secret->group->replicas[i];
-        if (replica->via != NULL && group_member(config, replica->region) != NULL) {
+        if (replica->via != NULL && group_find_member(config, replica->region) != NULL) {
             text_set(&replica->via, NULL);
             change->replicated_to[change->n_replicated_to++] = replica->region;
             is_changed = true;
-        } else if (replica->via != NULL && group_member(config, replica->via) == NULL) {
+        } else if (replica->via != NULL && group_find_member(config, replica->via) == NULL) {
             text_set(&replica->via, context->region);
             group_create_link(txn, context, config->account, secret, replica->region,
                               replica->kms_key_id);
@@ -61,7 +61,7 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
         note_links(context, secret, &links);
     }
     for (size_t i = 0; i < links.n; i++) {
-        if (group_member(config, links.items[i]->region) != NULL) {
+        if (group_find_member(config, links.items[i]->region) != NULL) {
             group_drop_link(txn, config->account, secret, links.items[i]);
         }
     }

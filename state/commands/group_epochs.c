@@ -208,7 +208,7 @@ void group_leave(struct group_work *work) {
 }
 
 static bool peer_votes(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
-    const Redoubt__GroupMember *member = group_member(group->config, peer->region);
+    const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
 
     return member != NULL && !member->is_joining && peer->has_copy && !peer->has_left;
 }
@@ -225,7 +225,7 @@ static bool is_majority(const Redoubt__GroupConfig *config, size_t votes) {
 
 static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                              const Redoubt__GroupPeer *peer, int64_t now_ms) {
-    if (peer->is_pulled || group_member(group->config, peer->region) == NULL ||
+    if (peer->is_pulled || group_find_member(group->config, peer->region) == NULL ||
         (peer->has_answered && (peer->has_left || peer->refusal != NULL))) {
         return false;
     }

@@ -44,7 +44,8 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     if (group_epoch_compare(report->declined, work->log->declined) > 0) {
         group_epoch_set(&work->log->declined, report->declined);
     }
-    if (group->config->is_deleted || group_member(group->config, work->context->region) == NULL) {
+    if (group->config->is_deleted ||
+        group_find_member(group->config, work->context->region) == NULL) {
         group_leave(work);
     }
 }
@@ -91,7 +92,7 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
     const Redoubt__GroupConfig *config = report->config;
 
     if (config == NULL || config->is_deleted || sender->refusal != NULL || sender->has_left ||
-        group_member(config, work->context->region) == NULL ||
+        group_find_member(config, work->context->region) == NULL ||
         strcmp(sender->epoch->region, sender->region) != 0 ||
         group_epoch_compare(sender->epoch, sender->promised) != 0) {
         return "The region does not know the group.";
@@ -295,7 +296,7 @@ static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer,
 static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
                         const Redoubt__GroupAnswered *answered) {
     Redoubt__GroupConfig *config = work->group->config;
-    Redoubt__GroupMember *member = group_member(config, peer->region);
+    Redoubt__GroupMember *member = group_find_member(config, peer->region);
 
     peer_update(peer, answered->report->self);
     FIELD_SET(peer, heard_ms, work->context->now_ms);

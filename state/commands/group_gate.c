@@ -77,8 +77,8 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
                                                                             whole);
     }
     if (role == GROUP_PRIMARY) {
-        const bool is_member =
-            ref->signed_region != NULL && group_member(group->config, ref->signed_region) != NULL;
+        const bool is_member = ref->signed_region != NULL &&
+                               group_find_member(group->config, ref->signed_region) != NULL;
         context->group = group;
         context->signed_region = is_member ? ref->signed_region : context->region;
     }

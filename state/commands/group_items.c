@@ -40,7 +40,7 @@ static bool is_foreign(const struct arrival *arrival) {
 
     return local != NULL && local->group == NULL &&
            (local->replica_of == NULL ||
-            group_member(arrival->work->group->config, local->replica_of->region) == NULL);
+            group_find_member(arrival->work->group->config, local->replica_of->region) == NULL);
 }
 
 /* Returns true if this region already has the value of `theirs`, under the right key. Two histories

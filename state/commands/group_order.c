@@ -74,7 +74,7 @@ static size_t count_missing(const Redoubt__GroupConfig *config, const Redoubt__G
     size_t n = 0;
 
     for (size_t i = 0; i < config->n_members; i++) {
-        n += group_member(other, config->members[i]->region) == NULL ? 1 : 0;
+        n += group_find_member(other, config->members[i]->region) == NULL ? 1 : 0;
     }
     return n;
 }
@@ -93,7 +93,7 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
     } else if (changes > 1) {
         refuse(result, ERR_INVALID_REQUEST, "Add or remove one member of %s at a time.",
                config->name);
-    } else if (group_member(wanted, work->context->region) == NULL) {
+    } else if (group_find_member(wanted, work->context->region) == NULL) {
         refuse(result, ERR_INVALID_REQUEST,
                "%s is the primary of %s. Switch over to another member before you remove it.",
                work->context->region, config->name);
@@ -102,7 +102,8 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
         FIELD_SET(next, version, config->version + 1);
         FIELD_SET(next, created_ms, config->created_ms);
         for (size_t i = 0; i < next->n_members; i++) {
-            const Redoubt__GroupMember *member = group_member(config, next->members[i]->region);
+            const Redoubt__GroupMember *member =
+                group_find_member(config, next->members[i]->region);
             FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
         }
         group_config_set(work, next);
@@ -130,7 +131,7 @@ static void refuse_joining(const Redoubt__Group *group, const char *region,
 
 static void group_switchover(struct group_work *work, const char *region, Redoubt__Result *result) {
     Redoubt__Group *group = work->group;
-    const Redoubt__GroupMember *member = group_member(group->config, region);
+    const Redoubt__GroupMember *member = group_find_member(group->config, region);
 
     if (member == NULL) {
         refuse(result, ERR_INVALID_PARAMETER, "%s is not a member of %s.", region,

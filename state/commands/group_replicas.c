@@ -67,7 +67,8 @@ bool group_add_replicas(const struct apply_context *context, Redoubt__Secret *se
         Redoubt__GroupReplica *replica = grouped_replica_put(secret, targets[i]->region);
         text_set(&replica->kms_key_id, kms_key_or_default(targets[i]->kms_key_id));
         FIELD_SET(replica, requests, replica->requests + 1);
-        if (group_member(context->group->config, replica->region) == NULL && replica->via == NULL) {
+        if (group_find_member(context->group->config, replica->region) == NULL &&
+            replica->via == NULL) {
             text_set(&replica->via, context->region);
         }
         if (strcmp(replica->region, context->region) == 0 && replica->kms_key_id != NULL) {
@@ -102,7 +103,7 @@ bool group_serves_region(const struct apply_context *context, const Redoubt__Sec
     const Redoubt__GroupReplica *replica = grouped_replica(secret->group, region);
 
     return context->group != NULL &&
-           (group_member(context->group->config, region) != NULL ||
+           (group_find_member(context->group->config, region) != NULL ||
             (replica != NULL && !texts_are_equal(replica->via, context->region)));
 }
 
@@ -135,7 +136,7 @@ void group_create_link(struct txn *txn, const struct apply_context *context, con
 static void end_link(struct txn *txn, const struct apply_context *context,
                      const Redoubt__Group *group, const Redoubt__Secret *secret,
                      const Redoubt__Link *link) {
-    if (group_member(group->config, link->region) != NULL) {
+    if (group_find_member(group->config, link->region) != NULL) {
         group_drop_link(txn, group->config->account, secret, link);
     } else {
         link_bury(txn, context, group->config->account, secret, link);

@@ -25,7 +25,8 @@ static void add_others(struct group_report *report, const Redoubt__Group *group,
     message->others = report->other_ptrs;
     for (size_t i = 0; i < log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = log->peers[i];
-        if (strcmp(peer->region, to) != 0 && group_member(group->config, peer->region) != NULL) {
+        if (strcmp(peer->region, to) != 0 &&
+            group_find_member(group->config, peer->region) != NULL) {
             Redoubt__GroupPeer *other = &report->others[message->n_others];
             *other = *peer;
             other->n_names = 0;

@@ -49,7 +49,7 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
 
     for (size_t i = 0; is_valid && i < config->n_members; i++) {
         is_valid = region_name_is_valid(config->members[i]->region) &&
-                   group_member(config, config->members[i]->region) == config->members[i];
+                   group_find_member(config, config->members[i]->region) == config->members[i];
     }
     return is_valid;
 }

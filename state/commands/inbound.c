@@ -299,7 +299,7 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
         const Redoubt__Group *group = groups_find_secret(groups, item->account, item->name);
         /* A member sends such an item while the group is being created or deleted. */
         if (group != NULL) {
-            return group_member(group->config, in->from) != NULL
+            return group_find_member(group->config, in->from) != NULL
                        ? REDOUBT__VERDICT__VERDICT_LATER
                        : REDOUBT__VERDICT__VERDICT_NAME_TAKEN;
         }

@@ -84,8 +84,8 @@ static uint64_t digest_of(const Redoubt__Secret *secret) {
             hash = hash_text(hash, version->stages[k]);
         }
     }
-    return hash_number(hash, (uint64_t)(secret->rotation_work != NULL &&
-                                        secret->rotation_work->run != NULL));
+    return hash_number(
+        hash, (uint64_t)(secret->rotation_work != NULL && secret->rotation_work->run != NULL));
 }
 
 struct group_watch *group_watch_new(enum group_run run) {
@@ -218,9 +218,9 @@ static void check_write(struct region *region, const struct member *was, const s
 
     region->world->counts.group_writes++;
     if (strcmp(epoch->region, region->group.name) != 0 ||
-        !facts_add(&watch->writes,
-                   hash_number(hash_number(hash_number(command, epoch->round), epoch->life),
-                               now->head))) {
+        !facts_add(
+            &watch->writes,
+            hash_number(hash_number(hash_number(command, epoch->round), epoch->life), now->head))) {
         sim_fail("%s is a second writer of stamp %" PRIu64 " in epoch %" PRIu64, region->group.name,
                  now->head, epoch->number);
     }
@@ -262,7 +262,8 @@ static void count_transitions(struct region *region, const Redoubt__Group *was,
     if (group_is_led_by(now, region->group.name)) {
         counts->rounds += now->epoch->round > 0;
         counts->failovers += now->epoch->round == 0 && group_is_sought_by(was, region->group.name);
-        counts->switchovers += now->epoch->round == 0 && !group_is_sought_by(was, region->group.name);
+        counts->switchovers +=
+            now->epoch->round == 0 && !group_is_sought_by(was, region->group.name);
     }
 }
 
@@ -283,8 +284,8 @@ void group_watch_see(struct region *region, const struct view *view, uint16_t ty
     struct group_watch *watch = region->world->groups;
     struct member *now = &watch->members[region->id];
     AUTO(member_fini) struct member was = *now;
-    const bool is_by_client = type != COMMAND_INBOUND_BATCH &&
-                              (type < COMMAND_GROUP_ORDER || type > COMMAND_GROUP_STEP);
+    const bool is_by_client =
+        type != COMMAND_INBOUND_BATCH && (type < COMMAND_GROUP_ORDER || type > COMMAND_GROUP_STEP);
 
     *now = member_read(view);
     if (was.went_back) {
@@ -334,7 +335,7 @@ const char *group_watch_unrest(const struct sim_world *world) {
     for (unsigned i = 0; i < world->n_regions; i++) {
         const struct member *member = &world->groups->members[i];
         const Redoubt__Group *group = group_of(member);
-        const bool is_member = group_member(leading->config, region_names[i]) != NULL;
+        const bool is_member = group_find_member(leading->config, region_names[i]) != NULL;
         if (is_member != (group != NULL) || member->went_back) {
             return "a region has not joined or left";
         }
