@@ -46,7 +46,7 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     dev_moves dev_nodes directory faults_page helm help history_kept history_machines history_members history_regions identities_regions import_vault
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
-    database_mariadb database_postgres sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
+    database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
@@ -62,6 +62,7 @@ function(needs packages)
 endfunction()
 needs(chromium console)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases rotation_databases rotation_page sandbox)
+needs(postgresql group_rotation)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)

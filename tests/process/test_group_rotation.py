@@ -1,0 +1,256 @@
+"""Rotation and copies in other accounts for the secrets of a failover group."""
+import concurrent.futures
+import json
+import random
+import threading
+import time
+
+import pytest
+
+import account_copies as copies
+import databases
+import groups
+from clients import Caller, Sdk
+from cluster import ACCOUNT, REGIONS, Cluster, eventually
+from functions import Functions, JsonTemplate, Template
+from seed import SEED
+
+EAST, WEST, EUROPE = REGIONS
+STEPS = ["createSecret", "setSecret", "testSecret", "finishSecret"]
+RULES = {"AutomaticallyAfterDays": 30}
+
+
+class Deployment:
+    """Three regions. Each knows its rotation function only by the ARN in that region, and has a Lambda endpoint of its own."""
+
+    def __init__(self, cluster, functions):
+        self.cluster, self.functions = cluster, functions
+        self.clients = {region: cluster.client(region, retries=5) for region in REGIONS}
+
+    def redoubt(self, region, *words):
+        done = groups.run(self.cluster, region, *words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def create_group(self, name, regions=REGIONS):
+        groups.create(self.cluster, name, f"{name}/", regions)
+
+    def switchover(self, group, to):
+        groups.switchover(self.cluster, to, group)
+
+    def failover(self, group, to):
+        groups.failover(self.cluster, to, group)
+
+    def begin(self, name, value="first", region=EAST, function=None):
+        """Creates a secret and begins its rotation. Returns the rotation's token."""
+        self.clients[region].create_secret(Name=name, SecretString=value)
+        return self.rotate(name, region, function)
+
+    def rotate(self, name, region, function=None):
+        return self.clients[region].rotate_secret(SecretId=name, RotationLambdaARN=function or self.functions[region].arn("rotate", region),
+                                                  RotationRules=RULES)["VersionId"]
+
+    def rotation(self, region, name):
+        return self.redoubt(region, "rotation", "history", name)
+
+    def wait_rotated(self, region, name, token):
+        eventually(lambda: "AWSCURRENT" in self.clients[region].describe_secret(SecretId=name)["VersionIdsToStages"].get(token, []),
+                   what=f"the rotation of {name} in {region}")
+
+    def value(self, region, name, **more):
+        return self.clients[region].get_secret_value(SecretId=name, **more)["SecretString"]
+
+
+@pytest.fixture(scope="module")
+def deployment():
+    with Functions() as east, Functions() as west, Functions() as europe, Cluster() as cluster:
+        functions = dict(zip(REGIONS, (east, west, europe)))
+        for region, served in functions.items():
+            listed = cluster.folder / f"functions-{region}"
+            listed.write_text(f"[{served.arn('rotate', region)}]\nlambda = {served.url}\n")
+            with open(cluster.config(region), "a", encoding="ascii") as conf:
+                conf.write(f"\n[rotation]\nfunctions = {listed}\nretry = 1\n")
+        yield Deployment(cluster.start(), functions)
+
+
+@pytest.fixture
+def regions(deployment):
+    for region, served in deployment.functions.items():
+        served["rotate"] = Template(deployment.clients[region])
+        served.trouble = None
+    return deployment
+
+
+def test_a_switchover_waits_for_the_attempt_and_moves_the_function(regions):
+    regions.create_group("moved")
+    may_go_on = threading.Event()
+    regions.functions[EAST].trouble = lambda _, event: may_go_on.wait if event["Step"] == "setSecret" else None
+    first = regions.begin("moved/key")
+    eventually(lambda: "setSecret" in regions.functions[EAST].steps(first), what="setSecret")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        try:
+            switchover = pool.submit(regions.switchover, "moved", WEST)
+            assert not concurrent.futures.wait([switchover], timeout=1).done
+        finally:
+            may_go_on.set()
+        switchover.result()
+    assert regions.functions[EAST].steps(first) == STEPS
+    assert "succeeded" in regions.rotation(WEST, "moved/key")
+
+    # The request is signed for the former primary, and names that region's function.
+    second = regions.rotate("moved/key", EAST)
+    regions.wait_rotated(EUROPE, "moved/key", second)
+    assert [regions.functions[region].steps(second) for region in REGIONS] == [[], STEPS, []]
+    assert regions.clients[WEST].describe_secret(SecretId="moved/key")["RotationLambdaARN"] == regions.functions[EAST].arn("rotate", EAST)
+    refused = groups.run(regions.cluster, EAST, "rotation", "run", "moved/key")
+    assert refused.returncode != 0 and f"Run this command in {WEST}" in refused.stderr
+
+
+def test_the_rotation_token_holds_for_a_function_that_signs_for_another_member(regions):
+    regions.create_group("token", (WEST, EAST))
+    sdk = Sdk(regions.cluster)
+    caller = Caller(sdk, {"AccessKeyId": regions.cluster.access_key, "SecretAccessKey": regions.cluster.secret_key}, EAST)
+    template = Template(regions.clients[EAST])
+
+    def function(event, context):
+        if event["Step"] != "createSecret":
+            return template(event, context)
+        return caller.secretsmanager("PutSecretValue", SecretId=event["SecretId"].split(":")[-1][:-7], ClientRequestToken=event["ClientRequestToken"],
+                                     SecretString="second", VersionStages=["AWSPENDING"], RotationToken=event["RotationToken"])
+    regions.functions[WEST]["rotate"] = function
+    try:
+        regions.wait_rotated(EAST, "token/key", regions.begin("token/key", region=WEST))
+    finally:
+        sdk.close()
+    assert regions.value(EAST, "token/key") == "second"
+
+
+def test_no_password_is_set_before_a_second_region_has_it(regions):
+    regions.create_group("alone", (EAST, EUROPE))
+    regions.clients[EAST].create_secret(Name="alone/key", SecretString="first")
+    regions.cluster.pause(EUROPE)
+    try:
+        token = regions.rotate("alone/key", EAST)
+        eventually(lambda: "no second region has confirmed" in regions.rotation(EAST, "alone/key"), every=0.2, what="a failed attempt")
+        assert set(regions.functions[EAST].steps(token)) == {"createSecret"}
+    finally:
+        regions.cluster.resume(EUROPE)
+    regions.wait_rotated(EUROPE, "alone/key", token)
+
+
+def test_a_copy_in_another_account_follows_another_primary_only_with_a_role(regions):
+    for region in (EAST, WEST):
+        kms = regions.cluster.client(region, service="kms")
+        kms.create_alias(AliasName="alias/copied", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
+    regions.create_group("copied", (EAST, WEST))
+    sdk = Sdk(regions.cluster)
+    try:
+        here, there = copies.owners(regions.cluster, sdk)
+        primary = here.secretsmanager("CreateSecret", Name="copied/key", SecretString="one", KmsKeyId="alias/copied")["ARN"]
+        copy = there.secretsmanager("CreateSecret", Name="copy", CrossAccountPrimaryARN=primary, KmsKeyId=copies.shared_key(there))["ARN"]
+        copies.associate(here, primary, copy)
+        copies.settled(here, there, primary, copy)
+        regions.switchover("copied", WEST)
+
+        here.secretsmanager("PutSecretValue", SecretId=primary, SecretString="two")
+        assert "ReplicationRoleARN" in copies.settled(here, there, primary, copy, "Failed")
+        assert copies.value(there, copy) == "one"
+
+        trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "secretsmanager.amazonaws.com"}}
+        here.iam("CreateRole", RoleName="copies", AssumeRolePolicyDocument=copies.policy(trust))
+        here.iam("PutRolePolicy", RoleName="copies", PolicyName="keys", PolicyDocument=copies.policy(copies.may(["kms:Decrypt", "kms:Encrypt"])))
+        copies.associate(here, primary, copy, ReplicationRoleARN=f"arn:aws:iam::{ACCOUNT}:role/copies")
+        copies.settled(here, there, primary, copy)
+        regions.clients[WEST].put_secret_value(SecretId="copied/key", SecretString="three")
+        eventually(lambda: copies.value(there, copy) == "three", what="the copy of a value that was written in the new primary")
+    finally:
+        sdk.close()
+
+
+def test_the_only_other_member_resumes_a_rotation_after_a_failover(regions):
+    regions.create_group("lost", (EUROPE, WEST))
+    passwords = []
+    regions.functions[EUROPE]["rotate"] = Template(regions.clients[EUROPE], set_service=lambda _, new: passwords.append(new))
+    regions.functions[EUROPE].trouble = lambda _, event: (lambda: regions.cluster.kill(EUROPE)) if event["Step"] == "setSecret" else None
+    token = regions.begin("lost/key", region=EUROPE)
+    eventually(lambda: EUROPE not in regions.cluster.processes, what="the end of the primary")
+    try:
+        assert regions.functions[WEST].steps(token) == []
+        regions.failover("lost", WEST)
+        regions.wait_rotated(WEST, "lost/key", token)
+        assert [regions.value(WEST, "lost/key")] == passwords
+    finally:
+        regions.cluster.start(EUROPE)
+    regions.wait_rotated(EUROPE, "lost/key", token)
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    with databases.Postgres() as server:
+        yield server
+
+
+def logs_in(server, text):
+    value = json.loads(text)
+    return server.can_log_in(value["username"], value["password"])
+
+
+def recover(regions, server, group, name, lost):
+    """Fails over from the killed region, checks that the rotation ends with a working login, and returns the new primary."""
+    primary = REGIONS[(REGIONS.index(lost) + 1) % len(REGIONS)]
+    regions.failover(group, primary)
+    eventually(lambda: json.loads(regions.redoubt(primary, "rotation", "status", name, "--json"))["secrets"][0]["state"] == "scheduled", every=0.1,
+               what=f"the end of the rotation of {name}")
+    assert logs_in(server, regions.value(primary, name))
+    regions.cluster.start(lost)
+    groups.wait_settled(regions.cluster, primary, group)
+    return primary
+
+
+@pytest.mark.tier_all
+def test_a_postgres_user_survives_the_loss_of_the_primary_at_each_step(regions, postgres):
+    def set_password(_, new):
+        postgres.run(f"ALTER ROLE stepped PASSWORD '{json.loads(new)['password']}'")
+
+    def test_password(new):
+        assert logs_in(postgres, new)
+    postgres.run("CREATE ROLE stepped LOGIN PASSWORD 'first'")
+    regions.create_group("stepped")
+    regions.clients[EAST].create_secret(Name="stepped/db", SecretString=json.dumps(postgres.secret("stepped", "first")))
+    groups.wait_settled(regions.cluster, EAST, "stepped")
+    for region, served in regions.functions.items():
+        served["rotate"] = JsonTemplate(regions.clients[region], set_password, test_password)
+    primary = EAST
+    for step in STEPS:
+        def kill_after_step(_, event, step=step, region=primary):
+            return (lambda: regions.cluster.kill(region)) if event["Step"] == step else None
+        regions.functions[primary].trouble = kill_after_step
+        token = regions.rotate("stepped/db", primary)
+        eventually(lambda region=primary: region not in regions.cluster.processes, what=f"the end of the primary after {step}")
+        regions.functions[primary].trouble = None
+        primary = recover(regions, postgres, "stepped", "stepped/db", primary)
+        if step != "createSecret":
+            regions.wait_rotated(primary, "stepped/db", token)
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("way", ["single-user", "alternating-users"])
+def test_a_built_in_rotation_survives_the_loss_of_the_primary(regions, postgres, way):
+    print(f"seed {SEED}")
+    dice, client, group = random.Random(SEED), regions.clients[EAST], way.split("-")[0]
+    name = f"{group}/db"
+    postgres.run(f"CREATE ROLE {group} LOGIN PASSWORD 'first'")
+    regions.create_group(group)
+    master = client.create_secret(Name=f"{group}/master", SecretString=json.dumps(postgres.secret(databases.ADMIN, databases.ADMIN_PASSWORD)))["ARN"]
+    arn = client.create_secret(Name=name, SecretString=json.dumps(postgres.secret(group, "first", masterarn=master)))["ARN"]
+    client.put_resource_policy(SecretId=master, ResourcePolicy=copies.policy(
+        copies.allow("secretsmanager:GetSecretValue", {"Service": "secretsmanager.amazonaws.com"}, ArnEquals={"aws:SourceArn": arn})))
+    primary = EAST
+    for _ in range(6):
+        began = time.monotonic()
+        regions.wait_rotated(primary, name, regions.rotate(name, primary, f"redoubt-{way}"))
+        took = time.monotonic() - began
+        regions.rotate(name, primary, f"redoubt-{way}")
+        time.sleep(dice.uniform(0, took))
+        regions.cluster.kill(primary)
+        primary = recover(regions, postgres, group, name, primary)
