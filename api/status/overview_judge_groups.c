@@ -128,6 +128,12 @@ static bool is_silence_explained(const struct judge *judge, const struct group_s
                                  const struct group_member_summary *member) {
     const struct overview_region *region = judge_find_region(judge->overview, member->region);
 
+    for (size_t i = 0; i < judge->region->n_others; i++) {
+        const struct replication_region *link = &judge->region->others[i];
+        if (link->is_paused && strcmp(link->region, member->region) == 0) {
+            return true;
+        }
+    }
     return judge_is_out_of_service(region) || disagrees(report_by(region, group), group);
 }
 

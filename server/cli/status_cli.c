@@ -160,7 +160,9 @@ static void print_unreplicated(const struct overview *overview, FILE *out) {
     for (size_t i = 0; overview->n_regions > 1 && i < overview->n_regions; i++) {
         const struct overview_region *region = &overview->regions[i];
         if (region->checks.unreplicated > 0) {
-            print(out, "%s%" PRIu64 " in %s", n++ == 0 ? "\nSecrets without a replica: " : ", ",
+            print(out,
+                  n++ == 0 ? "\nSecrets without a replica: %" PRIu64 " in %s"
+                           : ", %" PRIu64 " in %s",
                   region->checks.unreplicated, region->region);
         }
     }

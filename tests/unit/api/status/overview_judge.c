@@ -429,6 +429,7 @@ static void test_members_of_failover_groups(void **state) {
           west_group.is_writable = false);
     FINDS("group_member_refusing", add_group(), SAY(member->refusal, "No."),
           member->is_silent = true);
+    FINDS("replication_paused", add_group(), member->is_silent = true, other.is_paused = true);
     FINDS("group_secrets_failed", add_group(), member->failed = 1);
     FINDS("region_down", add_group(), member->is_silent = true, lose(&west));
     FINDS("group_conflicts", add_group(), west_group.conflicts = 1);
