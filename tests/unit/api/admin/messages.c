@@ -329,7 +329,7 @@ static void test_answers_keep_their_members(void **state) {
          "{next:s,past:[{began_ms:n,ended_ms:n,failures:n,outcome:s,reason:s,test:b,token:s}],"
          "region:s,secrets:[{account:s,due_ms:n,function:s,last_ms:n,left_pending:s,name:s,next_ms:"
          "n,promoted_in:s,run:{began_ms:n,ended_ms:n,failures:n,outcome:s,reason:s,test:b,token:s},"
-         "state:s}]}",
+         "runs_in:s,state:s}]}",
          "{past:[{failures:n,test:b,token:s}],secrets:[{name:s,state:s}]}"},
     };
 
