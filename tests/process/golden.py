@@ -14,6 +14,7 @@ import time
 import golden_access
 import golden_level_7
 import golden_level_8
+import golden_level_9
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -112,6 +113,7 @@ def make(level):
         kept = golden_access.fill(folder)
         golden_level_7.fill(folder, kept)
         golden_level_8.fill(folder, kept)
+        golden_level_9.fill(folder)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.
@@ -122,6 +124,7 @@ def make(level):
         golden_access.rotate_root(folder, WEST)
         folder.kill(WEST)
         folder.client(EAST, via=folder.wait_leader(EAST)).put_secret_value(SecretId="golden/late", SecretString="second, not shipped")
+        golden_level_9.write_unshipped(folder)
         folder.kill(EAST)
         (folder.data / "made").write_text(f"{int(time.time())}\n")
         (folder.data / "kept").write_text(json.dumps(kept))

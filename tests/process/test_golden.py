@@ -15,6 +15,7 @@ import golden_access
 import golden_backup
 import golden_level_7
 import golden_level_8
+import golden_level_9
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -79,7 +80,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7, 8])
+@pytest.mark.parametrize("level", [6, 7, 8, 9])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -127,12 +128,14 @@ def test_two_regions_of_a_former_release(level):
             golden_level_7.look(folder, json.loads((folder.data / "kept").read_text()))
         if level >= 8:
             golden_level_8.look(folder, json.loads((folder.data / "kept").read_text()), is_young)
+        if level >= 9:
+            golden_level_9.look(folder)
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-@pytest.mark.parametrize("level", [6, 7, 8])
+@pytest.mark.parametrize("level", [6, 7, 8, 9])
 def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
     archive = GOLDEN / f"level_{level}" / "dev.tar.xz"
