@@ -32,8 +32,8 @@ class Deployment:
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 
-    def create_group(self, name, regions=REGIONS):
-        groups.create(self.cluster, name, f"{name}/", regions)
+    def create_group(self, name, regions=REGIONS, options=()):
+        groups.create(self.cluster, name, f"{name}/", regions, options)
 
     def switchover(self, group, to):
         groups.switchover(self.cluster, to, group)
@@ -106,8 +106,8 @@ def test_a_switchover_waits_for_the_attempt_and_moves_the_function(regions):
     assert refused.returncode != 0 and f"Run this command in {WEST}" in refused.stderr
 
 
-def test_the_rotation_token_holds_for_a_function_that_signs_for_another_member(regions):
-    regions.create_group("token", (WEST, EAST))
+def test_a_mapped_function_may_send_its_rotation_token_to_another_member(regions):
+    regions.create_group("token", (WEST, EAST), ("--map-function", f"{EAST}=eastern,{WEST}=rotate"))
     sdk = Sdk(regions.cluster)
     caller = Caller(sdk, {"AccessKeyId": regions.cluster.access_key, "SecretAccessKey": regions.cluster.secret_key}, EAST)
     template = Template(regions.clients[EAST])
@@ -119,7 +119,7 @@ def test_the_rotation_token_holds_for_a_function_that_signs_for_another_member(r
                                      SecretString="second", VersionStages=["AWSPENDING"], RotationToken=event["RotationToken"])
     regions.functions[WEST]["rotate"] = function
     try:
-        regions.wait_rotated(EAST, "token/key", regions.begin("token/key", region=WEST))
+        regions.wait_rotated(EAST, "token/key", regions.begin("token/key", function=regions.functions[EAST].arn("eastern", EAST)))
     finally:
         sdk.close()
     assert regions.value(EAST, "token/key") == "second"
