@@ -136,6 +136,17 @@ static bool has_status(const struct buf *response, const char *status) {
            memcmp(response->data + strlen(version), status, strlen(status)) == 0;
 }
 
+/* PLACE runs before the read barrier. A node that lags behind its leader may therefore have asked
+ * the signed region for a secret that a client has just created through this region. */
+static bool may_be_found_here(const struct request *request) {
+    const char *not_found = errc_name(ERR_RESOURCE_NOT_FOUND);
+    size_t len = 0;
+    const char *error = response_header(&request->call->response, "x-amzn-ErrorType", &len);
+
+    return error != NULL && len == strlen(not_found) && memcmp(error, not_found, len) == 0 &&
+           !node_is_leader(request->service->node);
+}
+
 /* A request that this region has refused gets that refusal if the signed region is down. */
 bool request_member_is_silent(const struct request *request) {
     const struct peer_call *call = request->call;
@@ -144,7 +155,8 @@ bool request_member_is_silent(const struct request *request) {
         return false;
     }
     if (request->has_fallback) {
-        return call->code != OK || call->status != 200 || has_status(&call->response, "503");
+        return call->code != OK || call->status != 200 || has_status(&call->response, "503") ||
+               may_be_found_here(request);
     }
     return !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
 }

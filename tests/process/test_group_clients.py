@@ -3,21 +3,14 @@
 The tests share one deployment, and the last one destroys its primary region."""
 import concurrent.futures
 import json
-import subprocess
 import threading
 
 import botocore.exceptions
 import pytest
 
-from cluster import ACCOUNT, BINARY, REGIONS, Cluster, eventually
-
-EAST, WEST, EUROPE = REGIONS
-
-
-def redoubt(cluster, node, *arguments):
-    done = subprocess.run([BINARY, *arguments, "--config", str(cluster.config(node))], text=True, capture_output=True, timeout=90)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+import groups
+from cluster import ACCOUNT, REGIONS, eventually
+from groups import EAST, EUROPE, WEST
 
 
 def outcome(call, **members):
@@ -56,9 +49,7 @@ def statement(effect, region, pattern, element="Resource"):
 
 @pytest.fixture(scope="module")
 def cluster():
-    with Cluster() as regions:
-        regions.start()
-        redoubt(regions, EAST, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+    with groups.deployment() as regions:
         regions.client(EAST).create_secret(Name="app/db", SecretString="first")
         wait_everywhere(regions, "app/db")
         yield regions
@@ -93,7 +84,7 @@ def test_both_audit_trails_name_the_caller_of_a_forwarded_write(cluster):
     request_id = client.tag_resource(SecretId="app/db", Tags=[{"Key": "k", "Value": "v"}])["ResponseMetadata"]["RequestId"]
     assert outcome(client.tag_resource, SecretId="app/other", Tags=[{"Key": "k", "Value": "v"}]) == "AccessDeniedException"
     for region in (WEST, EAST):
-        done, refused = [json.loads(line) for line in redoubt(cluster, region, "audit", "search", "--event", "TagResource").splitlines()]
+        done, refused = map(json.loads, groups.run(cluster, region, "audit", "search", "--event", "TagResource").stdout.splitlines())
         assert done["requestID"] == request_id and "errorCode" not in done and refused["errorCode"] == "AccessDenied"
         assert done["userIdentity"]["arn"] == refused["userIdentity"]["arn"] == f"arn:aws:iam::{ACCOUNT}:user/writer"
         assert done.get("additionalEventData") == ({"forwardedToRegion": EAST} if region == WEST else None)
@@ -138,9 +129,9 @@ def test_no_call_fails_during_switchovers(cluster):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         writers = [pool.submit(write, cluster.client(EAST, via=via), f"app/writer/{via}") for via in REGIONS]
         try:
-            redoubt(cluster, EAST, "switchover", "--group", "apps", "--to", WEST)
+            groups.switchover(cluster, WEST)
             assert answered_by(cluster.client(EUROPE).put_secret_value(SecretId="app/db", SecretString="second")) == WEST
-            redoubt(cluster, EAST, "switchover", "--group", "apps", "--to", EAST)
+            groups.switchover(cluster, EAST)
         finally:
             is_over.set()
         assert [writer.result()[-1] for writer in writers] == [EAST] * len(REGIONS)
@@ -166,6 +157,6 @@ def test_a_member_answers_for_a_dead_member(cluster):
     assert outcome(client.batch_get_secret_value, SecretIdList=[arn, "local/own"]) == "ServiceUnavailable"
     assert outcome(client.list_secrets) == outcome(client.list_secrets, Filters=[{"Key": "name", "Values": ["ap"]}]) == "ServiceUnavailable"
 
-    redoubt(cluster, EUROPE, "failover", "--group", "apps", "--to", EUROPE, "--accept-data-loss")
+    groups.failover(cluster, EUROPE)
     assert answered_by(client.put_secret_value(SecretId=arn, SecretString="after")) == EUROPE
     assert client.get_secret_value(SecretId=arn)["SecretString"] == "after"
