@@ -166,7 +166,7 @@ enum errc request_coverage(const struct request *request, const struct view *vie
     if (filters != NULL) {
         return cover_list(request, view, filters, ret);
     }
-    if (ids == NULL) { /* the request is about no secret, like all calls of STS */
+    if (ids == NULL) { /* the request is about no secret, like GetRandomPassword */
         *ret = request->op->class == OP_READ ? COVERAGE_FALLBACK : COVERAGE_NONE;
         return OK;
     }

@@ -65,6 +65,10 @@ enum errc request_find_member(struct request *request, const char *region) {
     view_free(view);
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
         if (group_member(groups->items[i]->config, region) != NULL) {
+            if (service == AWS_STS) { /* every region serves STS, whichever region is signed for */
+                request->is_in_group = true;
+                return OK;
+            }
             request->signed_region = arena_strdup(&request->arena, region);
             return request->signed_region != NULL ? OK : ERR_NO_MEMORY;
         }

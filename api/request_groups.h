@@ -11,7 +11,7 @@
 
 #include "api/request_state.h"
 
-/* Sets request->signed_region if this region may have to answer for `region`. */
+/* Sets request->signed_region if this region may have to answer for the secrets of `region`. */
 MUSTCHECK enum errc request_find_member(struct request *request, const char *region);
 /* Continues a request for another member after its authentication has returned `code`. */
 enum step_result request_member_authenticated(struct request *request, enum errc code);

@@ -150,7 +150,8 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
                                        .forward = service->forward && request->from == FROM_CLIENT};
     enum errc code = request_find_member(request, claim->region);
 
-    if (code != OK || request->signed_region != NULL) {
+    if (code != OK || request->signed_region != NULL ||
+        !aws_services[request->wire.service].is_regional) {
         return code;
     }
     code = authenticate_region(&rules, claim, ret_forward, &request->err);
@@ -182,7 +183,7 @@ enum step_result step_authenticate(struct request *request) {
         return request_fail(request, code);
     }
     request_audit_claim(request, claim.access_key_id);
-    if (aws_services[request->wire.service].is_regional && !is_sent_home(request, &claim)) {
+    if (!is_sent_home(request, &claim)) {
         code = check_region(request, &claim, &forward);
     }
     if (code != OK) {

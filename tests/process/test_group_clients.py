@@ -9,6 +9,7 @@ import botocore.exceptions
 import pytest
 
 import groups
+import wire
 from cluster import ACCOUNT, REGIONS, eventually
 from groups import EAST, EUROPE, WEST
 
@@ -24,6 +25,12 @@ def outcome(call, **members):
 
 def answered_by(response):
     return response["ResponseMetadata"]["HTTPHeaders"].get("x-redoubt-region")
+
+
+def batch_get(cluster, signed, via, ids, **signer):
+    """Debian's boto3 is older than BatchGetSecretValue."""
+    signer = wire.Signer(cluster, region=signed, host="%s:%d" % wire.address(cluster, via), **signer)
+    return wire.call(cluster, "BatchGetSecretValue", {"SecretIdList": ids}, signer=signer, region=via)
 
 
 def wait_everywhere(cluster, name):
@@ -106,9 +113,28 @@ def test_a_deny_in_one_member_holds_in_all(cluster):
         assert outcome(client.get_secret_value, SecretId="app/db") == "AccessDeniedException"
         assert outcome(client.put_secret_value, SecretId="app/db", SecretString="x") == "AccessDeniedException"
         assert outcome(client.create_secret, Name="app/denied") == "AccessDeniedException"
-        assert [error["ErrorCode"] for error in client.batch_get_secret_value(SecretIdList=["app/db"])["Errors"]] == ["AccessDeniedException"]
+        assert [error["ErrorCode"] for error in batch_get(cluster, region, region, ["app/db"], **signer).json["Errors"]] == ["AccessDeniedException"]
     west = cluster.client(WEST, **signer)
     assert outcome(west.create_secret, Name="app/allowed") == outcome(west.create_secret, Name="local/west") == "ok"
+
+
+def test_a_member_does_not_deny_a_secret_that_it_could_not_store(cluster):
+    keys = {}
+    for region in REGIONS:
+        kms = cluster.client(region, service="kms")
+        keys[region] = kms.create_key()["KeyMetadata"]["KeyId"]
+        kms.create_alias(AliasName="alias/apps", TargetKeyId=keys[region])
+    west, west_kms = cluster.client(WEST), cluster.client(WEST, service="kms")
+    west_kms.disable_key(KeyId=keys[WEST])
+    created = cluster.client(EAST, via=WEST).create_secret(Name="app/keyed", SecretString="x", KmsKeyId="alias/apps")
+    assert created["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-replica"] == "behind"
+
+    assert outcome(west.get_secret_value, SecretId="app/keyed") == outcome(west.list_secrets) == "ServiceUnavailable"
+    assert [secret["Name"] for secret in west.list_secrets(Filters=[{"Key": "name", "Values": ["app/db"]}])["SecretList"]] == ["app/db"]
+    assert answered_by(cluster.client(EAST, via=WEST).get_secret_value(SecretId="app/keyed")) == EAST
+    west_kms.enable_key(KeyId=keys[WEST])
+    wait_everywhere(cluster, "app/keyed")
+    groups.wait_settled(cluster, EAST)
 
 
 def test_no_call_fails_during_switchovers(cluster):
@@ -144,7 +170,7 @@ def test_a_member_answers_for_a_dead_member(cluster):
     cluster.kill(EAST)
 
     assert client.get_secret_value(SecretId=arn)["SecretString"] == "before"
-    assert [value["ARN"] for value in client.batch_get_secret_value(SecretIdList=[arn])["SecretValues"]] == [arn]
+    assert [value["ARN"] for value in batch_get(cluster, EAST, WEST, [arn]).json["SecretValues"]] == [arn]
     listed = client.list_secrets(Filters=[{"Key": "name", "Values": ["app/surv"]}])
     assert [secret["ARN"] for secret in listed["SecretList"]] == [arn] and answered_by(listed) == WEST
     assert outcome(client.get_secret_value, SecretId="app/missing") == "ResourceNotFoundException"
@@ -154,9 +180,10 @@ def test_a_member_answers_for_a_dead_member(cluster):
     # The group does not cover these calls, although the receiving region has a secret named local/own.
     cluster.client(WEST).create_secret(Name="local/own", SecretString="x")
     assert outcome(client.get_secret_value, SecretId="local/own") == "ServiceUnavailable"
-    assert outcome(client.batch_get_secret_value, SecretIdList=[arn, "local/own"]) == "ServiceUnavailable"
+    assert batch_get(cluster, EAST, WEST, [arn, "local/own"]).code == "ServiceUnavailable"
     assert outcome(client.list_secrets) == outcome(client.list_secrets, Filters=[{"Key": "name", "Values": ["ap"]}]) == "ServiceUnavailable"
 
     groups.failover(cluster, EUROPE)
+    groups.wait_settled(cluster, EUROPE, without=[EAST])
     assert answered_by(client.put_secret_value(SecretId=arn, SecretString="after")) == EUROPE
     assert client.get_secret_value(SecretId=arn)["SecretString"] == "after"
