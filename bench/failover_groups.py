@@ -159,7 +159,7 @@ def measure_loss(cluster: Deployment, lost: str, target: str, arns: list[str], i
     eventually(lambda: value_of(client, arns[0]) == f"without {lost}", what=f"{lost} catches up")
     groups.wait_settled(cluster, target)
     row("return: from the start to in sync, without a command", f"{time.monotonic() - began:.2f} s", f"the start took {started - began:.2f} s")
-    conflicts = groups.command(cluster, lost, "failover-group", "conflicts")["conflicts"]
+    conflicts = [one for one in groups.command(cluster, lost, "failover-group", "conflicts")["conflicts"] if one["region"] == lost]
     row("return: conflicts kept", str(len(conflicts)), "writes that only the lost region had: 1")
 
 

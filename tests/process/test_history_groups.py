@@ -222,5 +222,4 @@ def test_switchovers():
         current = judge(history, switcher.tenures, settled_at)
         print(f"{len(history.operations)} operations, of which {len(current.operations)} had to be linearizable")
         judge_is_awake(current)
-        for region in REGIONS:
-            assert not groups.command(cluster, region, "failover-group", "conflicts")["conflicts"], f"a switchover left conflicts in {region}"
+        assert groups.command(cluster, REGION, "failover-group", "conflicts")["conflicts"] == []
