@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures a failover group of three regions whose round trips take 80 ms: its cost for a write, switchovers, failovers and a region's return.
 
-    bench/failover_groups.py [--secrets 10000] [--seconds 1] [--turns 3]
+    bench/failover_groups.py [--secrets 10000] [--seconds 0.5] [--turns 3]
 
 Each region is one node on this machine. The first region has the disk to itself, and the other two run at a lower priority with their files in
 memory, because real regions share neither. REDOUBT_BINARY names another program than build/redoubt."""
@@ -39,6 +39,10 @@ def row(what: str, measured: str, reference: str) -> None:
 
 
 def wait_idle(cluster: Deployment, primary: str = PRIMARY) -> None:
+    """Waits until everything is replicated, so that one measurement does not pay for the one before it."""
+    for region in set(REGIONS) - {primary}:
+        eventually(lambda: not cluster.metric(primary, f'redoubt_replication_waiting_entries{{region="{region}"}}'), 600, every=0.1,
+                   what=f"the ordinary replicas in {region}")
     groups.wait_settled(cluster, primary)
     cluster.settle()
 
@@ -166,7 +170,7 @@ def measure_loss(cluster: Deployment, lost: str, target: str, arns: list[str], i
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--secrets", type=int, default=10000, help="in the group, and of each kind beside it")
-    parser.add_argument("--seconds", type=float, default=1, help="of one measurement of the cost")
+    parser.add_argument("--seconds", type=float, default=0.5, help="of one measurement of the cost")
     parser.add_argument("--turns", type=int, default=3, help="of the measurements of the cost")
     options = parser.parse_args()
     begin("load")

@@ -37,13 +37,13 @@ endif()
 
 # A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
-set(ALL backup_drill cut_off helm history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
+set(ALL backup_drill cut_off helm history_groups history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
     tools_sdks tools_tofu tools_vault)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
 set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults
-    dev_moves dev_nodes directory faults_page helm help history_kept history_machines history_members history_regions identities_regions import_vault
+    dev_moves dev_nodes directory faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
@@ -75,11 +75,12 @@ needs(mount audit authorities proxies backup_targets databases full_disk monitor
 needs("mount;e2fsprogs" backup_target_faults)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_vault)
 needs(g++ tools_sdks)
+needs(nginx-light history_groups)
 needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
+set(COSTS packages=400 history_groups=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
     history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
     backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
     budget=50 cloud_lag=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
@@ -124,7 +125,7 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what STREQUAL "packages") # it has a build of its own, and downloads
+  if(what MATCHES "^(packages|history_groups)$") # the first builds and downloads, and the second runs 200 switchovers
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
