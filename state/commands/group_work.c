@@ -129,7 +129,8 @@ void group_pending_put(struct group_work *work, const char *name, uint32_t failu
         pending = message_new(&redoubt__group_pending__descriptor);
         text_set(&pending->name, name);
     }
-    FIELD_SET(pending, failure, failure);
+    pending->has_failure = failure != 0;
+    pending->failure = failure;
     FIELD_SET(pending, stamp, stamp);
     FIELD_SET(pending, branch, log->branch);
     FIELD_SET(pending, is_suspect, is_suspect);

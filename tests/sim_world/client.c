@@ -130,6 +130,10 @@ void client_turn(struct client *client) {
     if (node != NULL && region->world->now_us >= node->paused_until_us &&
         !sim_node_is_full(&region->group, node)) {
         if (region->world->groups != NULL) {
+            const Redoubt__Group *group = group_watch_group(region);
+            /* A handover is short, so the clients hurry in order to meet the fence. */
+            client->has_regrets = group != NULL && group->handover != NULL &&
+                                  dice_chance(&region->group.dice, STRANGE_PER_MILLE);
             proposal = group_client_next(region, node);
         } else {
             kind = next_wish(client);

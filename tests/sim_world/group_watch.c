@@ -216,14 +216,17 @@ static void check_write(struct region *region, const struct member *was, const s
     const Redoubt__GroupEpoch *epoch = group->epoch;
     const uint64_t command = hash_command(epoch);
 
-    region->world->counts.group_writes++;
+    const uint64_t stamp =
+        hash_number(hash_number(hash_number(command, epoch->round), epoch->life), now->head);
+    /* A restored region applies again the commands that were in its log when it was copied. */
+    const bool is_replay = !facts_add(&watch->writes, hash_number(stamp, watch->latest[name]));
+
     if (strcmp(epoch->region, region->group.name) != 0 ||
-        !facts_add(
-            &watch->writes,
-            hash_number(hash_number(hash_number(command, epoch->round), epoch->life), now->head))) {
+        (!facts_add(&watch->writes, stamp) && !is_replay)) {
         sim_fail("%s is a second writer of stamp %" PRIu64 " in epoch %" PRIu64, region->group.name,
                  now->head, epoch->number);
     }
+    region->world->counts.group_writes++;
     if (now->secrets[name] == NULL && watch->run != RUN_RESTORES) {
         (void)facts_add(&watch->deleted, hash_text(command, was->secrets[name]->suffix));
     }
