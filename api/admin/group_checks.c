@@ -63,7 +63,7 @@ static bool is_primary(const struct task *task) {
     return strcmp(((const struct group_checks *)task->work)->primary, task->service->region) == 0;
 }
 
-/* --- What the primary's secrets need in the other members --- */
+/* --- The keys and functions that the other members need --- */
 
 static void need_add_name(struct arena *arena, Redoubt__GroupMapping *need, const char *region,
                           const char *name) {

@@ -23,7 +23,7 @@ struct group_checks {
     const char *primary;
     const char *newcomer; /* the member that is added to a group; NULL for a new group */
 
-    struct shape_list obstacles; /* of struct group_obstacle; a member lists only its first ones */
+    struct shape_list obstacles; /* Each member contributes only its first obstacles. */
     int64_t n_obstacles;
     int64_t n_secrets; /* under the prefix, in the primary */
 

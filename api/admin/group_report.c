@@ -75,13 +75,9 @@ static enum errc list_groups(struct task *task) {
     if (task->via != VIA_PEER && !admin_filter_matches(region, task->service->region)) {
         const struct task_call spec = {
             .region = region, .op = &op_admin_list_failover_groups, .timeout_ms = GROUP_PATIENT_MS};
+        const enum errc code = group_require_trust(task, region);
 
-        return group_trusts(task->service, region)
-                   ? task_call(task, &spec, group_relay_answer)
-                   : err_set(task->err, ERR_INVALID_PARAMETER,
-                             "%s is not a peer of %s that runs Redoubt and shares its identities. "
-                             "See `redoubt region list`.",
-                             region, task->service->region);
+        return code == OK ? task_call(task, &spec, group_relay_answer) : code;
     }
     enum errc code = group_read_all(task, &groups);
     code = code == OK ? admin_list_new(task, &out->groups, &summary_shape, LIMIT_GROUPS) : code;

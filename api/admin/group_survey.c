@@ -28,6 +28,26 @@ bool group_trusts(const struct service *service, const char *region) {
            !peer_regions_have_cloud(service->regions, region);
 }
 
+enum errc group_require_trust(struct task *task, const char *region) {
+    return group_trusts(task->service, region)
+               ? OK
+               : err_set(task->err, ERR_INVALID_PARAMETER,
+                         "%s is not a peer of %s that runs Redoubt and shares its identities. See "
+                         "`redoubt region list`.",
+                         region, task->service->region);
+}
+
+enum errc group_call_once(struct task *task, const char *region, const struct op *op,
+                          const void *in, task_fn *then) {
+    const struct task_call spec = {.region = region, .op = op, .in = in};
+
+    task->call = task->arena->failed ? NULL : task_call_new(task, &spec);
+    if (task->call != NULL) {
+        task->call->send_once = true;
+    }
+    return task_call_all(task, &task->call, 1, then);
+}
+
 const char *group_caller(struct task *task) {
     AUTO(json_text_release) json_t *signer = NULL;
     const char *text =
@@ -417,14 +437,9 @@ enum errc group_order_send(struct task *task, const char *region, const Redoubt_
                           .how = order_word(order),
                           .document = group_pack(task, &order->base),
                           .caller = group_caller(task)};
-    const struct task_call spec = {.region = region, .op = &op_admin_order_group, .in = &in};
 
-    task->call = task->arena->failed ? NULL : task_call_new(task, &spec);
-    if (task->call != NULL) {
-        task->call->send_once = true;
-    }
     survey->then = then;
-    return task_call_all(task, &task->call, 1, order_answered);
+    return group_call_once(task, region, &op_admin_order_group, &in, order_answered);
 }
 
 static enum errc order_group(struct task *task) {

@@ -65,6 +65,12 @@ MUSTCHECK enum errc group_order_send(struct task *task, const char *region,
 
 /* Returns true for a peer that may be a member of this region's groups. */
 bool group_trusts(const struct service *service, const char *region);
+/* Returns an error unless group_trusts the region. */
+MUSTCHECK enum errc group_require_trust(struct task *task, const char *region);
+/* Sends a change to another region, and never repeats it. `then` finds the outcome in task->call.
+ */
+MUSTCHECK enum errc group_call_once(struct task *task, const char *region, const struct op *op,
+                                    const void *in, task_fn *then);
 /* Returns the ARN of a signed caller, or the user at the socket. */
 const char *group_caller(struct task *task);
 /* Makes the audit record of a peer's request name that region and the administrator. */

@@ -88,6 +88,9 @@ static bool list_entry(void *arg, const Redoubt__Overwritten *entry) {
     const struct in *in = listing->task->in;
     struct out *out = listing->task->out;
 
+    if (entry->group != NULL) { /* the conflicts of failover groups follow all other entries */
+        return false;
+    }
     if (admin_filter_matches(in->account, entry->account) &&
         admin_filter_matches(in->secret, entry->secret->name)) {
         listing->code =

@@ -160,6 +160,11 @@ static void move_home(struct cli *cli, struct moves *moves) {
         answer = refusal_of(NULL, &err);
     } else if (!cli->is_json) {
         cli_sentence(cli, home_sentence(cli, answer), answer);
+        if (member_get(answer, "left_behind") != NULL) {
+            cli_sentence(cli,
+                         "  These regions are below level 9, and do not follow: {left_behind}.",
+                         answer);
+        }
         if (member_bool(answer, "may_lose_changes")) {
             cli_sentence(cli, "  {missing}", answer);
         }

@@ -26,7 +26,7 @@ API = pathlib.Path(__file__).resolve().parents[2] / "api"
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 
 # These changes are refused in the test's regions, with this message. The refusal must be recorded like a success.
-REFUSED = {"InjectFault": "not run by redoubt dev"}
+REFUSED = {"InjectFault": "not run by redoubt dev", "RestoreGroupConflict": "keeps no conflict", "DiscardGroupConflict": "keeps no conflict"}
 # These changes are refused to every signed request.
 SOCKET_ONLY = {"AddRegion": "refused for all signed requests"}
 # These changes run after the others and in this order, because they disturb the region or remove what others need.

@@ -415,6 +415,9 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
     "obstacle:s,may_lose_changes:b,missing:s,unreachable:s}"
+#define GROUP_CONFLICT                                                                             \
+    "{id:s,region:s,group:s,account:s,name:s,kind:s,changed_ms:n,kept_ms:n,version_id:s,values:n," \
+    "missing:n}"
 
 /* Programs and former releases rely on these routes and members. `reply` is NULL if the operation
  * answers with a report, with {"done": true}, or with a body that no shape describes. */
@@ -493,6 +496,14 @@ static const struct pinned_op {
     {"SwitchoverGroup", "POST /v1/groups/switchover", "{group:s!,region:s!,how:s}", GROUP_MOVED},
     {"FailoverGroup", "POST /v1/groups/failover", "{group:s!,region:s!,how:s,unreachable:s}",
      GROUP_MOVED},
+    {"ListGroupConflicts", "POST /v1/groups/conflicts", "{region:s,group:s,after:s}",
+     "{next:s,conflicts:[" GROUP_CONFLICT "]}"},
+    {"RestoreGroupConflict", "POST /v1/groups/restore", "{region:s,id:s!}", GROUP_CONFLICT},
+    {"DiscardGroupConflict", "POST /v1/groups/discard", "{region:s,id:s!}", GROUP_CONFLICT},
+    {"ResolveGroupConflict", "POST /v1/groups/resolve", "{id:s!,how:s,caller:s,principal:s}",
+     GROUP_CONFLICT},
+    {"RestoreGroupValue", "POST /v1/groups/value",
+     "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}", "{group:s,log:s,own:s,now_ms:n}"},
     {"OrderGroup", "POST /v1/groups/order", "{group:s!,how:s,document:s!,caller:s,principal:s}",
      NULL},

@@ -149,6 +149,9 @@ static const struct expected {
     {"POST", "/v1/groups/state", true, false, false},
     {"POST", "/v1/groups/check", true, false, false},
     {"POST", "/v1/groups/order", true, false, false},
+    {"POST", "/v1/groups/conflicts", true, false, false},
+    {"POST", "/v1/groups/resolve", true, false, false},
+    {"POST", "/v1/groups/value", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */
     {"POST", "/v1/identities/secrets", true, false, false},
     /* How it stands with the region and its nodes, for whoever may read the status there:
