@@ -1,5 +1,5 @@
-"""What region level 9 added, for golden.py: a failover group that has had a failover and a switchover. It has an adopted replica, a deleted secret
-and a conflict. `fill` creates the data; `look` checks it."""
+"""The data of region level 9, for golden.py: a failover group that has had a failover and a switchover. The group has an adopted replica, a deleted
+secret and a conflict. `fill` creates the data; `look` checks it."""
 import groups
 from cluster import Cluster, eventually, wait_in_sync
 from golden_access import EAST, WEST, refusal
