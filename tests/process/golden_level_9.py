@@ -20,7 +20,7 @@ def write(folder: Cluster, region: str, name: str, text: str) -> None:
 
 
 def conflicts(folder: Cluster) -> list[str]:
-    return [row["name"] for row in groups.command(folder, EAST, "overwritten", "list")["secrets"]]
+    return [row["name"] for row in groups.command(folder, EAST, "failover-group", "conflicts", GROUP)["conflicts"]]
 
 
 def fill(folder: Cluster) -> None:
