@@ -1,5 +1,6 @@
 """Real faults for the alerts of packaging/monitoring. Each story has regions of its own, which are one job of the shared Prometheus. A story says
 exactly which alerts fire, for which region, peer and node; then it mends the fault and waits until they are resolved."""
+import concurrent.futures
 import contextlib
 import http.server
 import json
@@ -14,6 +15,7 @@ import time
 import account_copies
 import backups
 import cloud_service
+import groups
 import test_audit
 import wire
 from clients import Sdk
@@ -23,6 +25,7 @@ from functions import Functions, Template
 from releases import release_binary
 from runbook import region_command
 from test_compare import restore_an_old_copy, set_interval
+from test_group_status import CUT
 from test_metrics import get
 from test_root_key import key
 from test_runbooks_machines import RESERVE_MIB, Disks
@@ -242,6 +245,40 @@ def replicas_need_a_decision(watch):
         region_command(cluster, EAST, "remove", WEST, "--force")  # nothing of a former peer stays behind
         cluster.stop(WEST)
         watch.expect(f"NodeDown {WEST}", f"RegionDown {WEST}")
+
+
+@story
+def a_failover_group_is_split(watch):
+    """The second member cannot join at first, and then lacks a key. Later it is cut off, and takes over while the primary still writes."""
+    with Cluster([EAST, WEST]) as cluster:
+        for config in map(cluster.config, cluster.regions):
+            config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
+        cluster.start().spoil({})
+        watch.begin(cluster)
+        east = cluster.client(EAST, retries=3)
+        region_command(cluster, EAST, "pause", WEST)
+        with concurrent.futures.ThreadPoolExecutor() as pool:  # the command waits for the first copy
+            pool.submit(groups.run, cluster, EAST, "failover-group", "create", groups.GROUP, "--prefix", groups.PREFIX, "--regions", f"{EAST},{WEST}")
+            watch.expect(f"ReplicationPaused {EAST}>{WEST}", f"GroupMemberJoining {EAST}", f"GroupMemberAbsent {EAST}")
+            region_command(cluster, EAST, "resume", WEST)
+        groups.wait_settled(cluster, EAST)
+        east.create_secret(Name="app/db", SecretString="first")
+        east.create_secret(Name="app/keyed", SecretString="value", KmsKeyId=cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"])
+        watch.expect(f"GroupSecretsFailed {EAST}")
+        east.delete_secret(SecretId="app/keyed", ForceDeleteWithoutRecovery=True)
+        watch.expect()
+        cluster.spoil(CUT)
+        east.put_secret_value(SecretId="app/db", SecretString="lost")
+        cut = (f"PeerUnreachable {EAST}>{WEST}", f"PeerUnreachable {WEST}>{EAST}", f"IdentitiesStale {WEST}", f"GroupMemberAbsent {EAST}",
+               f"GroupLag {EAST}")
+        watch.expect(*cut, f"GroupWithoutPrimary {WEST}")
+        groups.failover(cluster, WEST)
+        watch.expect(*cut, f"GroupMemberAbsent {WEST}", f"GroupPrimariesDisagree {EAST}", f"GroupPrimariesDisagree {WEST}")
+        cluster.spoil({})
+        watch.expect(f"GroupConflicts {EAST}")
+        for entry in groups.command(cluster, EAST, "overwritten", "list")["secrets"]:
+            groups.command(cluster, EAST, "overwritten", "discard", entry["id"])
+        watch.expect()
 
 
 @story
