@@ -75,6 +75,9 @@ needs(mount audit authorities proxies backup_targets databases full_disk monitor
 needs("mount;e2fsprogs" backup_target_faults)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_vault)
 needs(g++ tools_sdks)
+needs(iproute2 tools_tofu_groups)
+list(APPEND ALL tools_tofu_groups)
+list(APPEND WITHOUT_SANITIZERS tools_tofu_groups)
 needs(nginx-light history_groups)
 needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
 

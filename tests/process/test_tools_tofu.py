@@ -14,9 +14,9 @@ EMPTY, CHANGES = 0, 2  # what `plan -detailed-exitcode` ends with
 class Tofu:
     """The configuration of tools/tofu, with the provider of the folder where its package has put it: no registry is asked."""
 
-    def __init__(self, program, place, function):
+    def __init__(self, program, place, function, configuration="tofu"):
         self.program, self.place, self.folder, self.function = program, place, place.home / "shop", function
-        shutil.copytree(HERE / "tofu", self.folder)
+        shutil.copytree(HERE / configuration, self.folder)
         plugins = program.parents[1] / "plugins"
         source = "/".join(next(plugins.glob("*/hashicorp/aws")).relative_to(plugins).parts)
         (self.folder / "provider.tf").write_text(

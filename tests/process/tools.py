@@ -39,9 +39,9 @@ def find_tool(what, name, *packages):
 class Place(Dev):
     """Two regions, and a folder that is the tool's home."""
 
-    def __init__(self, *options):
+    def __init__(self, *options, regions=REGIONS[:2]):
         leave_the_network()
-        super().__init__(regions=REGIONS[:2])
+        super().__init__(regions=regions)
         self.options, self.home = options, self.folder.parent / "home"
         self.home.mkdir()
 

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "storage/groups.h"
 #include "tests/unit/storage/index.h"
 #include "tests/unit/storage/raw_rows.h"
 
@@ -208,6 +209,48 @@ static void test_primary_region_follows_links(void **state) {
     assert_value(FILTER_PRIMARY_REGION, "eu-n", "c");
     assert_value(FILTER_PRIMARY_REGION, "us-west", "");
     assert_index_is_true(engine);
+}
+
+static void put_grouped(uint64_t seq, const char *name, bool is_suspect) {
+    Redoubt__Secret secret = REDOUBT__SECRET__INIT;
+    Redoubt__Grouped grouped = REDOUBT__GROUPED__INIT;
+
+    FIELD_SET(&grouped, stamp, seq);
+    FIELD_SET(&grouped, is_suspect, is_suspect);
+    secret.name = (char *)(uintptr_t)name;
+    secret.group = &grouped;
+    FIELD_SET(&secret, created_seq, seq);
+    FIELD_SET(&secret, changed_ms, (int64_t)seq);
+    txn_put_secret(txn, index_accounts[0], &secret);
+}
+
+/* Suspect secrets are not listed. A standalone secret under the prefix is not part of the group. */
+static void test_group_decides_primary_region(void **state) {
+    Redoubt__GroupConfig config = REDOUBT__GROUP_CONFIG__INIT;
+    Redoubt__GroupEpoch epoch = REDOUBT__GROUP_EPOCH__INIT;
+    Redoubt__Group group = REDOUBT__GROUP__INIT;
+    Redoubt__Groups groups = REDOUBT__GROUPS__INIT;
+
+    config.name = (char[]){"apps"};
+    config.account = (char *)(uintptr_t)index_accounts[0];
+    config.prefix = (char[]){"g/"};
+    epoch.region = (char[]){"us-west-2"};
+    group.config = &config;
+    group.epoch = group.promised = &epoch;
+    groups.region = (char[]){HERE};
+    groups.items = (Redoubt__Group *[]){&group};
+    groups.n_items = 1;
+    txn_put_groups(txn, &groups);
+    put_grouped(1, "g/a", false);
+    put(2, "g/b", NULL, NULL, NULL);
+    put_grouped(3, "g/c", true);
+    put_grouped(4, "g/d", false);
+    assert_filters(NULL, 0, "g/a g/b g/d");
+    assert_value(FILTER_PRIMARY_REGION, "us-west", "g/a g/d");
+    assert_value(FILTER_PRIMARY_REGION, "!us-west", "g/b");
+    FIELD_SET(&group, rewind_to, 3);
+    txn_put_groups(txn, &groups);
+    assert_value(FILTER_NAME, "g/", "g/a g/b");
 }
 
 /* What says nothing is left out; a filter that nothing can satisfy leaves nothing. */
@@ -434,6 +477,7 @@ int main(void) {
         TEST(test_every_length),
         TEST(test_shared_beginnings),
         TEST(test_primary_region_follows_links),
+        TEST(test_group_decides_primary_region),
         TEST(test_empty_filters),
         TEST(test_many_filters),
         TEST(test_a_fruitless_list_ends_early),
