@@ -14,7 +14,7 @@ from cluster import ACCOUNT, BINARY, Cluster, eventually
 EAST, WEST = "us-east-1", "eu-west-1"
 STRANGER = "210987654321"
 # What a request says where it must say something.
-MEMBERS = {"id": "00000000000000ab", "region": WEST, "secret": "app/db", "secrets": f"{ACCOUNT}:nothing-abcdef",
+MEMBERS = {"id": "00000000000000ab", "region": WEST, "secret": "app/db", "secrets": f"{ACCOUNT}:nothing-abcdef", "group": "absent", "regions": EAST,
            "document": "{}", "backup": "00000000000000ab", "principal": f"arn:aws:iam::{ACCOUNT}:user/nobody", "action": "secretsmanager:ListSecrets"}
 LAST = ("EndSessions", "RemoveRegion", "SealNode")  # nothing is as before behind them
 
@@ -150,6 +150,8 @@ def test_each_operation(running, root):
     said = {**MEMBERS, "addresses": running.endpoint(WEST).replace("http://", "").replace(str(running.port + 10), str(running.port + 1010))}
     for name in sorted(needed, key=lambda name: (name in LAST, name)):
         members = {member: said[member] for member in needed[name]}
+        if name == "MoveIdentityHome":  # the later changes of identities are expected in EAST's audit trail
+            members["region"] = EAST
         status, answer = ask(follower, name, nobody, **members)
         assert (status, answer["__type"]) == (400, "AccessDeniedException"), f"{name}: {answer}"
         assert f"is not authorized to perform: redoubt:{name} on resource: arn:aws:redoubt:{EAST}:{ACCOUNT}:" in answer["message"]
