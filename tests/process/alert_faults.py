@@ -25,7 +25,7 @@ from functions import Functions, Template
 from releases import release_binary
 from runbook import region_command
 from test_compare import restore_an_old_copy, set_interval
-from test_group_status import CUT
+from test_group_status import CUT, discard_conflicts
 from test_metrics import get
 from test_root_key import key
 from test_runbooks_machines import RESERVE_MIB, Disks
@@ -276,8 +276,7 @@ def a_failover_group_is_split(watch):
         watch.expect(*cut, f"GroupMemberAbsent {WEST}", f"GroupPrimariesDisagree {EAST}", f"GroupPrimariesDisagree {WEST}")
         cluster.spoil({})
         watch.expect(f"GroupConflicts {EAST}")
-        for entry in groups.command(cluster, EAST, "overwritten", "list")["secrets"]:
-            groups.command(cluster, EAST, "overwritten", "discard", entry["id"])
+        discard_conflicts(cluster, EAST)
         watch.expect()
 
 

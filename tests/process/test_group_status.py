@@ -33,6 +33,11 @@ def row(cluster, region):
     return re.split(r"  +", re.search(r"(?m)^apps +(.*)$", status(cluster, region).stdout)[1].strip())
 
 
+def discard_conflicts(cluster, region):
+    for conflict in groups.command(cluster, region, "failover-group", "conflicts", groups.GROUP)["conflicts"]:
+        groups.command(cluster, region, "failover-group", "conflicts", "--discard", conflict["id"])
+
+
 def wait_in_sync(cluster, primary=EAST):
     eventually(lambda: row(cluster, primary)[4] == "in sync", every=0.1)
     expect(cluster, node=primary)
@@ -124,3 +129,5 @@ def test_a_write_that_a_failover_loses(healthy):
     healthy.spoil({})
     expect(healthy, (EAST, "group_conflicts"))
     assert metric(healthy, EAST, "conflicts") == 1 and row(healthy, EAST)[:4] == [WEST, "2", "yes", EAST]
+    discard_conflicts(healthy, EAST)
+    wait_in_sync(healthy, WEST)
