@@ -83,7 +83,7 @@ enum errc request_group_of_write(struct request *request, const struct view *vie
 
 static bool is_shared(const struct request *request, const Redoubt__Group *group) {
     return group != NULL && !group->is_leaving &&
-           group_member(group->config, request->signed_region) != NULL;
+           group_find_member(group->config, request->signed_region) != NULL;
 }
 
 /* If this region has neither the secret nor its deletion, the signed region may have received the

@@ -64,7 +64,7 @@ enum errc request_find_member(struct request *request, const char *region) {
     const enum errc code = view_groups(view, &groups);
     view_free(view);
     for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
-        if (group_member(groups->items[i]->config, region) != NULL) {
+        if (group_find_member(groups->items[i]->config, region) != NULL) {
             if (service == AWS_STS) { /* every region serves STS, whichever region is signed for */
                 request->is_in_group = true;
                 return OK;

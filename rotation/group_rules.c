@@ -45,7 +45,7 @@ static bool is_inherited(const Redoubt__Group *group, const Redoubt__GroupLog *l
                          const char *self, uint64_t stamp) {
     for (size_t i = log->n_history; i > 1 && stamp <= log->history[i - 1]->fork; i--) {
         const char *former = log->history[i - 2]->epoch->region;
-        if (strcmp(former, self) != 0 && group_member(group->config, former) != NULL) {
+        if (strcmp(former, self) != 0 && group_find_member(group->config, former) != NULL) {
             return true;
         }
     }
@@ -171,7 +171,7 @@ const char *group_function_in(const Redoubt__GroupConfig *config, const char *fu
             return write_arn(&mapped, or_else(mapped.region, region), config->account, room);
         }
     }
-    return group_member(config, parts.region) != NULL
+    return group_find_member(config, parts.region) != NULL
                ? write_arn(&parts, region, config->account, room)
                : function;
 }

@@ -190,7 +190,8 @@ static bool is_kept_in(const Redoubt__Groups *groups, const char *account,
                        const Redoubt__Secret *secret, const char *region) {
     const Redoubt__Group *group = groups_find_secret(groups, account, secret->name);
 
-    return secret->group != NULL && group != NULL && group_member(group->config, region) != NULL;
+    return secret->group != NULL && group != NULL &&
+           group_find_member(group->config, region) != NULL;
 }
 
 /* If both secrets belong to failover groups, the policy may name them in any member that has both.

@@ -23,8 +23,6 @@ Redoubt__Group *groups_find_overlap(const Redoubt__Groups *groups,
                                     const Redoubt__GroupConfig *config);
 Redoubt__GroupMember *group_find_member(const Redoubt__GroupConfig *config, const char *region);
 Redoubt__GroupPeer *group_peer(const Redoubt__GroupLog *log, const char *region);
-#include <unistd.h>
-#define group_member group_find_member
 /* `grouped` may be NULL. */
 Redoubt__GroupReplica *grouped_replica(const Redoubt__Grouped *grouped, const char *region);
 

@@ -142,7 +142,7 @@ static enum errc check_name(struct op_context *context, const char *account, con
     const bool is_inside = group_role(group, context->region, secret) != GROUP_OUTSIDE;
 
     if (!is_signed_here(context) &&
-        (!is_inside || group_member(group->config, context->signed_region) == NULL)) {
+        (!is_inside || group_find_member(group->config, context->signed_region) == NULL)) {
         return err_default(context->err, ERR_REGION_UNREACHABLE);
     }
     if (group_suspects(group, secret)) {

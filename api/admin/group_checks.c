@@ -504,7 +504,7 @@ static void add_call(struct task *task, const char *region) {
 
     if (group_trusts(task->service, region)) {
         checks->survey.calls[checks->survey.n_calls++] = task_call_new(task, &spec);
-    } else if (group_member(checks->config, task->service->region) == NULL ||
+    } else if (group_find_member(checks->config, task->service->region) == NULL ||
                (!is_primary(task) && !is_checked(checks, task->service->region))) {
         /* Otherwise check_region reports this obstacle. */
         collect_failure(task, region,
@@ -542,7 +542,7 @@ static enum errc primary_checked(struct task *task) {
     const char *here = task->service->region;
 
     collect_calls(task);
-    return group_member(checks->config, here) != NULL && is_checked(checks, here)
+    return group_find_member(checks->config, here) != NULL && is_checked(checks, here)
                ? check_here(task, check_others)
                : check_others(task);
 }

@@ -77,7 +77,7 @@ static enum errc add_member(struct task *task, Redoubt__GroupConfig *config, con
     if (member == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (!region_name_is_valid(region) || group_member(config, region) != NULL) {
+    if (!region_name_is_valid(region) || group_find_member(config, region) != NULL) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "\"%s\" is not the name of a region, or is named twice. List the members "
                        "as in us-east-1,eu-west-1.",
@@ -121,7 +121,7 @@ static enum errc read_mapping(struct task *task, const Redoubt__GroupConfig *con
         char *region = strsep(&name, "=");
 
         if (name == NULL || name[0] == '\0' || strlen(name) > LIMIT_GROUP_MAPPED_NAME ||
-            group_member(config, region) == NULL || name_in(&room->mapping, region) != NULL) {
+            group_find_member(config, region) == NULL || name_in(&room->mapping, region) != NULL) {
             return err_set(task->err, ERR_INVALID_PARAMETER,
                            "A mapping is invalid at \"%s\". Write it as REGION=NAME,REGION=NAME, "
                            "and name each member of the group at most once.",
@@ -344,7 +344,7 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
     const struct group_checks *checks = task->work;
     size_t n = 0;
 
-    if (group_member(config, region) == NULL) {
+    if (group_find_member(config, region) == NULL) {
         return err_set(task->err, ERR_INVALID_PARAMETER, "%s is not a member of the group %s.",
                        region, config->name);
     }
@@ -389,7 +389,7 @@ static enum errc update_surveyed(struct task *task) {
     if (checks->config == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (in->add_region[0] != '\0' && group_member(group->config, in->add_region) != NULL) {
+    if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) != NULL) {
         return err_set(task->err, ERR_RESOURCE_EXISTS, "%s is a member of the group %s already.",
                        in->add_region, in->group);
     }

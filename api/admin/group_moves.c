@@ -121,7 +121,7 @@ static const char *target_obstacle(struct task *task, const struct member_state 
     if (survey->newest->config->is_deleted) {
         return "The group has been deleted.";
     }
-    if (group_member(survey->newest->config, in->region) == NULL) {
+    if (group_find_member(survey->newest->config, in->region) == NULL) {
         return arena_printf(task->arena, "%s is not a member of the group.", in->region);
     }
     if (!target->answers) {

@@ -146,7 +146,7 @@ static const char *member_state_word(const struct member_state *state,
     if (primary == NULL) {
         return "no-primary";
     }
-    const Redoubt__GroupMember *member = group_member(primary->group->config, state->region);
+    const Redoubt__GroupMember *member = group_find_member(primary->group->config, state->region);
     if (!group->has_copy || member == NULL || member->is_joining) {
         return "joining";
     }

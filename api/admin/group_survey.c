@@ -347,7 +347,7 @@ enum errc group_survey_run(struct task *task, task_fn *then) {
          code == OK && peer[0] != '\0' && survey->n_calls < LIMIT_PEERS;
          peer_regions_next(task->service->regions, after, peer)) {
         const bool is_awaited = survey->awaited != NULL && strcmp(peer, survey->awaited) == 0;
-        const bool is_wanted = (own == NULL || group_member(own->config, peer) != NULL) &&
+        const bool is_wanted = (own == NULL || group_find_member(own->config, peer) != NULL) &&
                                (survey->skipped == NULL || !admin_how_has(survey->skipped, peer));
         const struct task_call spec = {.region = peer,
                                        .op = &op_admin_read_group_state,

@@ -363,7 +363,7 @@ static enum errc check_no_group(struct task *task, const char *region) {
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
         const Redoubt__GroupConfig *config = groups->items[i]->config;
 
-        if (!groups->items[i]->is_leaving && group_member(config, region) != NULL) {
+        if (!groups->items[i]->is_leaving && group_find_member(config, region) != NULL) {
             return err_set(task->err, ERR_INVALID_REQUEST,
                            "%s is a member of the failover group %s. Remove it from the group "
                            "first: redoubt failover-group update %s --remove-region %s",

@@ -150,7 +150,7 @@ bool plan_group_serves(const struct plan *plan, const char *region) {
         grouped_replica(plan->now != NULL ? plan->now->group : NULL, region);
 
     return plan->group.group != NULL &&
-           (group_member(plan->group.group->config, region) != NULL ||
+           (group_find_member(plan->group.group->config, region) != NULL ||
             (replica != NULL && !texts_are_equal(replica->via, plan->context->region)));
 }
 

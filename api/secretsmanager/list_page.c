@@ -49,7 +49,7 @@ static bool signing_region_has(const struct walk *walk, const Redoubt__Secret *s
         return true;
     }
     const Redoubt__Group *group = op_group_in(context, walk->groups, secret->name, secret);
-    return group != NULL && group_member(group->config, context->signed_region) != NULL;
+    return group != NULL && group_find_member(group->config, context->signed_region) != NULL;
 }
 
 /* Adds a secret to the page. The scan stops only at the first secret that does not fit, so that a

@@ -60,10 +60,10 @@ enum errc op_group_check_id(struct op_context *context, const struct secret_id *
     }
     const Redoubt__Group *group = op_group_in(context, groups, id->name, secret);
     if (is_for_other &&
-        (group == NULL || group_member(group->config, context->signed_region) == NULL)) {
+        (group == NULL || group_find_member(group->config, context->signed_region) == NULL)) {
         return err_default(context->err, ERR_REGION_UNREACHABLE);
     }
-    if (names_other && (group == NULL || group_member(group->config, id->region) == NULL)) {
+    if (names_other && (group == NULL || group_find_member(group->config, id->region) == NULL)) {
         return err_default(context->err, ERR_RESOURCE_NOT_FOUND);
     }
     return OK;
@@ -334,7 +334,7 @@ static struct shape_list list_statuses(struct listing *listing, char *const *rem
             is_among(removed, n_removed, replica->region)) {
             continue;
         }
-        if (group_member(listing->group->config, replica->region) != NULL) {
+        if (group_find_member(listing->group->config, replica->region) != NULL) {
             out[n++] = member_status(listing, replica->region);
         } else if (replica->via != NULL && outsider_status(listing, replica, &out[n])) {
             n++;

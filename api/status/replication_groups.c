@@ -174,7 +174,7 @@ static enum errc add_group(struct walk *walk, bool has_secret) {
     walk->log = log;
     for (size_t i = 0; code == OK && log != NULL && i < walk->report->n_regions; i++) {
         const Redoubt__GroupMember *member =
-            group_member(walk->group->config, walk->report->regions[i].region);
+            group_find_member(walk->group->config, walk->report->regions[i].region);
         if (member == NULL) {
             continue;
         }
