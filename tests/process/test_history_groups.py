@@ -78,6 +78,8 @@ class Application(Client):
             arguments["SecretId"] = self.arns.get(arguments["SecretId"], arguments["SecretId"])
         self.node = "balancer"
         outcome, answer, _ = super().call(operation, **arguments)
+        if operation == "put_secret_value" and arguments["SecretId"].startswith("arn:"):
+            assert outcome != REFUSED, f"{self.node} refused a write to the existing secret {arguments['SecretId']}: {answer}"
         if outcome == OK:
             assert answer["ARN"].split(":")[3] == REGION and self.arns.setdefault(answer["Name"], answer["ARN"]) == answer["ARN"], answer["ARN"]
         return outcome, answer, self.node
