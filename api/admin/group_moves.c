@@ -125,7 +125,8 @@ static const char *target_obstacle(struct task *task, const struct member_state 
         return arena_printf(task->arena, "%s is not a member of the group.", in->region);
     }
     if (!target->answers) {
-        return arena_printf(task->arena, "%s does not answer. Choose another member.", in->region);
+        return arena_printf(task->arena, "%s does not answer. Try again, or choose another member.",
+                            in->region);
     }
     if (target->group == NULL || !target->group->has_copy || target->group->is_leaving) {
         return arena_printf(task->arena,
