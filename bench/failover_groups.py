@@ -29,7 +29,7 @@ FAILURES = (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError)
 def set_links(cluster: Deployment, lost: str = "") -> None:
     """Delays the messages between all regions, and drops those from and to the region `lost`."""
     def link(region: str, other: str) -> dict[str, Any]:
-        fault = {"cut": True} if lost in (region, other) else {"delay_ms": ROUND_TRIP_MS // 2}
+        fault: dict[str, Any] = {"cut": True} if lost in (region, other) else {"delay_ms": ROUND_TRIP_MS // 2}
         return {"region": other, "to": fault, "from": fault}
     cluster.spoil({region: [link(region, other) for other in REGIONS if other != region] for region in REGIONS})
 

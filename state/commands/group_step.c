@@ -4,6 +4,7 @@
 #include "state/commands/group_adoption.h"
 #include "state/commands/group_changes.h"
 #include "state/commands/group_epochs.h"
+#include "state/commands/overwritten.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
@@ -106,6 +107,24 @@ static void keep_suspect(struct group_work *work, const char *name) {
     }
 }
 
+/* The name may belong to a secret that this region had before it joined, and that the group could
+ * not replace. A standalone secret joins the group. A member's former replica may be of a secret
+ * that was deleted long ago, so it becomes a conflict. */
+static void settle_survey(struct group_work *work, const char *name, size_t place) {
+    AUTO(secret_release) Redoubt__Secret *secret = secret_named(work, name);
+    const Redoubt__Group *group = work->group;
+
+    if (secret == NULL || secret->group != NULL || secret->account_origin != NULL) {
+        return;
+    }
+    if (secret->replica_of == NULL) {
+        group_adopt_secret(work->txn, work->context, group, secret);
+    } else if (group_find_member(group->config, secret->replica_of->region) != NULL) {
+        (void)conflict_keep(work->txn, work->context, group, secret, place);
+        txn_delete_secret(work->txn, group->config->account, secret);
+    }
+}
+
 /* Ends a chunk of the pending names. */
 static void group_settle(struct group_work *work) {
     AUTO(chunk_fini) struct chunk chunk = {.n = 0};
@@ -117,6 +136,8 @@ static void group_settle(struct group_work *work) {
         Redoubt__GroupPending *pending = group_pending_get(work, chunk.rows[i].name);
         if (pending->is_suspect && work->group->is_settling) {
             keep_suspect(work, pending->name);
+        } else if (work->group->is_settling) {
+            settle_survey(work, pending->name, i);
         }
         group_pending_end(work, pending);
     }
