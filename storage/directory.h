@@ -70,7 +70,8 @@ view_each_directory_change(const struct view *view, uint64_t after, bool is_dele
 enum {
     /* The first region level with moves of the home by command, and with deactivation records. */
     LEVEL_OF_HOME_MOVES = 9,
-    /* The records are one row of about 40 bytes each, which regions exchange as a whole. */
+    /* All records of deactivated access keys share one row, which regions exchange as a whole. Each
+       record takes about 40 bytes. */
     DEACTIVATIONS_MAX = 4096,
 };
 

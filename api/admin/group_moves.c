@@ -190,7 +190,8 @@ static int64_t best_complete_ms(const struct group_survey *survey) {
     return best;
 }
 
-/* Says what a failover to `target` may lose. Returns "" if it can lose nothing. */
+/* Returns a message that describes the changes that a failover to `target` may lose. The message is
+ * empty if the failover cannot lose any. */
 static const char *describe_loss(struct task *task, const struct member_state *target) {
     const struct move *move = task->work;
     const struct out *out = task->out;

@@ -14,7 +14,7 @@
 
 #include <string.h>
 
-/* One item, and what this region has under its name. */
+/* An item of a page, together with this region's records for the secret that the item names. */
 struct arrival {
     struct group_work *work;
     const char *account;

@@ -91,7 +91,8 @@ static void group_rewind(struct group_work *work) {
     }
 }
 
-/* No member had another state of this suspect name, so its own state becomes the group's. */
+/* This region's copy of the secret comes from a history that a failover has discarded. No other
+ * member has sent a replacement, so the new primary logs that copy as a new change. */
 static void keep_suspect(struct group_work *work, const char *name) {
     AUTO(secret_release) Redoubt__Secret *secret = secret_named(work, name);
     const bool is_deleted = secret == NULL || secret->group == NULL;
