@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 /* These label slots follow the slots of all AWS operations. */
-enum { OPERATION_ADMINISTRATION = 222, OPERATION_NONE = 223 };
+enum { OPERATION_ADMINISTRATION = METRIC_PLACES_OPERATION - 2, OPERATION_NONE };
 
 /* Services share operation names, so every service but Secrets Manager gets a prefix. */
 static void operation_label(const struct op *op, char label[LIMIT_METRIC_LABEL + 1]) {

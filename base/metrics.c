@@ -15,14 +15,6 @@
  * are as many as cores. */
 enum { METRIC_SHARES = 16, METRIC_CACHE_LINE = 64 };
 
-/* OK is at place 0, the error of row i of err.def at i + 1. */
-enum {
-    METRIC_ERRORS = 1
-#define X(symbol, number, name, status, sentence) +1
-#include "base/err.def"
-#undef X
-};
-
 struct error_row {
     enum errc code;
     const char *symbol;
@@ -62,22 +54,21 @@ enum {
     CELLS_SIZES = ARRAY_LEN(sizes_bounds) + 2,
 };
 enum {
-#define D(symbol, label, size) PLACES_##symbol = (size),
-#include "base/metrics.def"
-};
-enum {
     PLACES_MOST = 224,
 };
 #define D(symbol, label, size)                                                                     \
     _Static_assert((int)(size) <= (int)PLACES_MOST,                                                \
                    "a metric dimension has more values than there are label slots");
+#define V(dimension, symbol, place, text)                                                          \
+    _Static_assert((place) < METRIC_PLACES_##dimension,                                            \
+                   "the dimension " #dimension " is too small for " text);
 #include "base/metrics.def"
 
 typedef _Atomic uint64_t cell;
 
 struct share {
 #define X(kind, symbol, name, dimension, second, sentence)                                         \
-    cell symbol[PLACES_##dimension * PLACES_##second * CELLS_##kind];
+    cell symbol[METRIC_PLACES_##dimension * METRIC_PLACES_##second * CELLS_##kind];
 #include "base/metrics.def"
 } __attribute__((aligned(METRIC_CACHE_LINE)));
 

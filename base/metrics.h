@@ -27,6 +27,21 @@ enum metric_dimension {
     METRIC_DIMENSIONS
 };
 
+/* OK is at place 0, the error of row i of err.def at i + 1. */
+enum {
+    METRIC_ERRORS = 1
+#define X(symbol, number, name, status, sentence) +1
+#include "base/err.def"
+#undef X
+};
+
+/* The size of each dimension. A place outside of it is silently not counted, so code that fills a
+ * dimension from a table asserts that the table fits. */
+enum {
+#define D(symbol, label, size) METRIC_PLACES_##symbol = (size),
+#include "base/metrics.def"
+};
+
 /* Places in dimensions whose values are known here. */
 enum metric_value {
 #define V(dimension, symbol, place, text) METRIC_##dimension##_##symbol = (place),

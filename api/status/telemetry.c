@@ -5,6 +5,7 @@
 #include "api/response.h"
 #include "api/status/backup_report.h"
 #include "api/status/census.h"
+#include "api/status/group_summary.h"
 #include "base/log.h"
 #include "base/node_id.h"
 #include "crypto/tls/tls.h"
@@ -225,6 +226,14 @@ void telemetry_reload(struct telemetry *telemetry) {
         atomic_store(&telemetry->expiry[i], expiry);
     }
 }
+
+#define X(number, symbol, message, level, type)                                                    \
+    _Static_assert((number) < METRIC_PLACES_COMMAND,                                               \
+                   "raise the size of COMMAND in base/metrics.def to count " #symbol);
+#include "state/commands/command.def"
+#undef X
+_Static_assert((int)GROUP_SUMMARIES <= (int)METRIC_PLACES_GROUP,
+               "raise the size of GROUP in base/metrics.def");
 
 static void name_labels(const struct service *service) {
     request_metrics_init();

@@ -346,13 +346,13 @@ static void test_places_outside(void **state) {
     struct text *before = scrape();
     struct text *after;
 
-    metric_add_at(METRIC_FSM_COMMANDS, 48, 1000);
+    metric_add_at(METRIC_FSM_COMMANDS, METRIC_PLACES_COMMAND, 1000);
     metric_add_at(METRIC_SHIP_ITEMS, UINT32_MAX, 1000);
     metric_add_at2(METRIC_REQUESTS, 0, UINT32_MAX, 1000);
     metric_add_at2(METRIC_REQUESTS, UINT32_MAX, 0, 1000);
-    metric_observe_us_at(METRIC_REQUEST_SECONDS, 48, 1000);
-    metric_set_at(METRIC_MEMBER_MATCH, 64, 1000);
-    metrics_label(METRIC_BY_MEMBER, 64, "far out");
+    metric_observe_us_at(METRIC_REQUEST_SECONDS, METRIC_PLACES_OPERATION, 1000);
+    metric_set_at(METRIC_MEMBER_MATCH, METRIC_PLACES_MEMBER, 1000);
+    metrics_label(METRIC_BY_MEMBER, METRIC_PLACES_MEMBER, "far out");
     after = scrape();
     assert_int_equal(before->n, after->n);
     for (size_t i = 0; i < before->n; i++) {
