@@ -232,13 +232,14 @@ static void apply_commands(struct fsm *fsm, uint64_t index, const struct core_en
  * yet begins, and another region of its name may have been there before. */
 static void open_term(struct fsm *fsm, uint64_t index, const struct core_entry *entry) {
     struct core_life life;
+    const bool is_new_life = core_entry_life(entry, &life) &&
+                             (!fsm_has_region(fsm) || region_level(fsm) >= LEVEL_OF_LIVES);
 
-    if (core_entry_life(entry, &life) &&
-        (!fsm_has_region(fsm) || region_level(fsm) >= LEVEL_OF_LIVES)) {
+    if (is_new_life) {
         life_begin(fsm->txn, index, &life);
         CHECK(learn_life(fsm) == OK);
-        groups_restart(fsm->txn, fsm->revisions);
     }
+    groups_begin_term(fsm->txn, entry->term, fsm->revisions, is_new_life);
 }
 
 /* The region's name is a constant of the state once its first command was applied; its level

@@ -19,10 +19,8 @@
  *   CONVERGENCE  After the network heals, one member writes and all have its states. These states cover
  *                every write that counts, so no deleted secret returns with an older primary.
  *
- * The state of a region survives a crash, so a change of leader is only a lost message. A page
- * starts at the receiver's true position, and a delayed page stands for a sender with old knowledge.
- * Any member may report to any other at any time, and a candidate may give up a member at any time.
- * The model leaves out changes of members, versions of secrets, rotation and clock skew.
+ * Each inline has the name of the function that it models, unless its name begins with spec_.
+ * The section "The model" of GROUPS.md lists what the model simplifies and leaves out.
  */
 
 /* ---- Bounds. Each one counts events in all regions together. ---- */
@@ -42,6 +40,9 @@
 #ifndef RESTARTS
 #define RESTARTS 0
 #endif
+#ifndef ELECTIONS
+#define ELECTIONS 0 /* changes of the Raft leader; at most 3 */
+#endif
 #ifndef RESTORES
 #define RESTORES 0 /* at most 1 */
 #endif
@@ -60,13 +61,16 @@
 /* ---- State ---- */
 
 /* An epoch is one number, so that `<` compares epochs. `began` counts the commands. */
-#define EPOCH(began, primary) ((began) << 7 | (primary) << 5)
-#define PRIMARY(e) ((e) >> 5 & 3)
-#define COMMAND(e) ((e) >> 7 & 7)
-#define NEXT_ROUND(e, life) (((e) & ~3) + 4 | (life))
-#define AGE(e) ((e) & 1023)
+#define EPOCH(began, primary) ((began) << 9 | (primary) << 7)
+#define PRIMARY(e) ((e) >> 7 & 3)
+#define COMMAND(e) ((e) >> 9 & 7)
+#define LIFE(e) ((e) >> 2 & 3)
+#define WITHOUT_TERM(e) ((e) & ~3)
+#define LIFE_AND_TERM(r) (life[r] << 2 | R(r).term)
+#define NEXT_ROUND(e) (((e) & ~15) + 16)
+#define AGE(e) ((e) & 4095)
 #ifdef PLANT_NUMBER_FIRST
-#define NEW_EPOCH(r, primary) (((R(r).promised >> 10) + 1) << 10 | EPOCH(commands, primary))
+#define NEW_EPOCH(r, primary) (((R(r).promised >> 12) + 1) << 12 | EPOCH(commands, primary))
 #else
 #define NEW_EPOCH(r, primary) EPOCH(commands, primary)
 #endif
@@ -82,6 +86,7 @@ typedef Member {
     short promised;
     short offer; /* nonzero while the group is fenced */
     short declined;
+    byte term;
     byte branch;
     byte cursor;
     byte complete;
@@ -93,7 +98,8 @@ typedef Member {
     byte is_recovering; /* MAJORITY: this region may have forgotten promises and acknowledged writes */
     byte unanswered;
     byte needs_majority;
-    byte received[3];
+    byte received[3];  /* a candidate's cursor in each member's log */
+    byte received_in[3]; /* between two pages: one more than the life in which the member sent the first */
     byte value[NAMES];
     byte stamp[NAMES];
     byte wanted[NAMES] /* GroupPending.stamp */
@@ -106,6 +112,7 @@ typedef Message {
     byte from;
     byte to;
     byte branch;
+    byte life;
     byte is_response;
     byte is_recovering;
     byte has_page;
@@ -125,7 +132,9 @@ Member member[4];
 Message delayed;
 byte life[3];
 byte backup_of = 3;
-byte writes, commands, switchovers, restarts, restores, delays, failures;
+byte writes, commands, switchovers, restarts, elections, restores, delays, failures;
+bool has_tail;     /* the backup is of a leader's disk, and may hold entries that were never committed */
+bool is_replaying; /* the restored region is applying these entries */
 
 /* These variables exist only for the claims. */
 byte ancestors[WRITES + 1]; /* a bit for each write */
@@ -165,44 +174,64 @@ SCRATCH short before;
 
 /* ---- Transitions of one member ---- */
 
-inline restart_pull(r) {
-    R(r).pulled = 0;
-    R(r).voters = 0;
-    for (i : 0 .. 2) { R(r).received[i] = 0 }
-}
-
-/* Positions above `whole` have a meaning only while the same primary fills the gaps below them. */
-inline fall_back(r, limit) {
-#ifdef PLANT_CURSOR_KEPT
-    R(r).cursor = MIN(R(r).cursor, limit);
-#endif
-    x = WHOLE(r);
-    R(r).complete = MIN(x, limit);
+/* Positions above `complete` have a meaning only while the same sender fills the gaps below them. */
+inline reset_cursors(r) {
 #ifndef PLANT_CURSOR_KEPT
     R(r).cursor = R(r).complete;
 #endif
-    R(r).floor = (R(r).pending -> R(r).complete : 0);
-    EACH_NAME { R(r).wanted[n] = 0 }
+    R(r).pulled = 0;
+    R(r).voters = 0;
+    for (i : 0 .. 2) {
+        R(r).received[i] = (IS_CANDIDATE(r) && i != r -> WHOLE(r) : 0);
+        R(r).received_in[i] = 0
+    }
 }
 
-inline promise(r, epoch) {
+inline group_promise(r, epoch) {
     if
     :: COMMAND(epoch) != COMMAND(R(r).promised) -> R(r).offer = 0
     :: else
     fi;
     R(r).promised = epoch;
     R(r).needs_majority = 0;
-    restart_pull(r)
+    reset_cursors(r)
 }
 
-inline run_for_next_round(r) {
-    R(r).promised = NEXT_ROUND(R(r).promised, life[r]);
+inline seek_next_round(r) {
+    R(r).promised = NEXT_ROUND(R(r).promised) | LIFE_AND_TERM(r);
     R(r).needs_majority = 1;
-    restart_pull(r);
-    fall_back(r, 255)
+    reset_cursors(r)
 }
 
-inline begin_life(r) {
+inline branch_off(r, at) {
+    for (i : 0 .. branches - 1) { assert(taken[i] != R(r).promised) } /* ONE_WRITER */
+    taken[branches] = R(r).promised;
+    parent[branches] = R(r).branch;
+    fork[branches] = at
+}
+
+inline change_leader(r) {
+    elections++;
+    R(r).term++;
+    if
+#ifndef PLANT_PRIMARY_KEEPS_TERM
+    :: IS_PRIMARY(r) ->
+        R(r).promised = WITHOUT_TERM(R(r).promised) | R(r).term;
+        branch_off(r, R(r).complete);
+        newest = (newest == R(r).branch -> branches : newest);
+        R(r).branch = branches;
+        branches++
+#endif
+#ifndef PLANT_CANDIDATE_KEEPS_TERM
+    :: IS_CANDIDATE(r) ->
+        R(r).promised = WITHOUT_TERM(R(r).promised) | R(r).term;
+        reset_cursors(r)
+#endif
+    :: else
+    fi
+}
+
+inline restart(r) {
     life[r]++;
 #ifndef PLANT_RESTORED_MEMBER_VOTES
     R(r).is_recovering = MAJORITY;
@@ -213,7 +242,7 @@ inline begin_life(r) {
 #endif
 #ifndef PLANT_RESTORED_PRIMARY_WRITES
     if
-    :: PRIMARY(R(r).promised) == r -> run_for_next_round(r)
+    :: PRIMARY(R(r).promised) == r -> seek_next_round(r)
     :: else
     fi;
 #endif
@@ -224,7 +253,7 @@ inline begin_life(r) {
     fi
 }
 
-inline adopt_history(r, other) {
+inline group_adopt_history(r, other) {
     point = 255;
     i = R(r).branch;
     j = other;
@@ -233,7 +262,15 @@ inline adopt_history(r, other) {
     :: j > i -> point = MIN(point, fork[j]); j = parent[j]
     :: else -> break
     od;
+    x = (WITHOUT_TERM(taken[other]) == WITHOUT_TERM(FOLLOWS(r)) && R(r).promised == FOLLOWS(r) && R(r).cursor <= point -> R(r).cursor : 0);
+    if
+    :: taken[other] > R(r).promised -> group_promise(r, taken[other])
+    :: else
+    fi;
     R(r).branch = other;
+    R(r).complete = MIN(R(r).complete, point);
+    R(r).floor = MIN(R(r).floor, point);
+    EACH_NAME { R(r).wanted[n] = 0 }
 #ifndef PLANT_NO_REWIND
     EACH_NAME {
         if
@@ -246,20 +283,19 @@ inline adopt_history(r, other) {
         fi
     }
 #endif
-    fall_back(r, point);
-    restart_pull(r)
+    R(r).cursor = MIN(R(r).cursor, point);
+    reset_cursors(r);
+    R(r).cursor = (x -> x : R(r).cursor)
 }
 
-inline take_over(r) {
-    for (i : 0 .. branches - 1) { assert(taken[i] != R(r).promised) } /* ONE_WRITER */
-    taken[branches] = R(r).promised;
-    parent[branches] = R(r).branch;
+inline group_take_over(r) {
 #ifdef PLANT_FORK_FROM_LAST_ROW
-    fork[branches] = R(r).complete;
-    EACH_NAME { fork[branches] = (R(r).stamp[n] > fork[branches] -> R(r).stamp[n] : fork[branches]) }
+    x = R(r).complete;
+    EACH_NAME { x = (R(r).stamp[n] > x -> R(r).stamp[n] : x) }
 #else
-    fork[branches] = WHOLE(r);
+    x = WHOLE(r);
 #endif
+    branch_off(r, x);
 
     /* NO_LOSS */
     if
@@ -294,11 +330,11 @@ inline take_over(r) {
     R(r).is_recovering = 0;
     R(r).branch = branches;
     branches++;
-    restart_pull(r)
+    reset_cursors(r)
 }
 
-inline write_secret(r, name) {
-    assert((FOLLOWS(r) & 3) == life[r]); /* ONE_WRITER */
+inline secret_store(r, name) {
+    assert(LIFE(FOLLOWS(r)) == life[r] || is_replaying); /* ONE_WRITER */
     writes++;
     ancestors[writes] = ancestors[R(r).value[name]] | BIT(writes);
     writes_of[name] = writes_of[name] | BIT(writes);
@@ -311,7 +347,8 @@ inline write_secret(r, name) {
     written_at[writes] = R(r).complete
 #else
     if
-    :: R(r).branch == newest -> counted = counted | BIT(writes)
+    :: is_replaying /* the write was never acknowledged */
+    :: !is_replaying && R(r).branch == newest -> counted = counted | BIT(writes)
     :: else -> assert(HAS(apart, r) || restores && apart) /* ONE_WRITER */
     fi
 #endif
@@ -336,9 +373,10 @@ inline write_secret(r, name) {
 #define HAS_NEWS(a, b) \
     (R(a).promised != R(b).promised || R(a).branch != R(b).branch || HAS(R(a).unanswered, b) || HAS_ROWS(a, b))
 
-inline build_message(a, b, response) {
+inline group_message_write(a, b, response) {
     m.from = a;
     m.to = b;
+    m.life = (NAMES > 1 -> life[a] : 0); /* it matters only between two pages */
     m.is_response = response;
     m.is_recovering = R(a).is_recovering;
     m.promised = R(a).promised;
@@ -349,8 +387,7 @@ inline build_message(a, b, response) {
     EACH_NAME { m.value[n] = 0; m.stamp[n] = 0 }
     if
     :: m.has_page ->
-        x = WHOLE(b);
-        m.after = (IS_PRIMARY(a) -> R(b).cursor : (R(b).received[a] > x -> R(b).received[a] : x));
+        m.after = (IS_PRIMARY(a) -> R(b).cursor : R(b).received[a]);
         m.is_last = 1;
         m.through = R(a).complete;
         EACH_NAME { m.through = (R(a).stamp[n] > m.through -> R(a).stamp[n] : m.through) }
@@ -364,11 +401,12 @@ inline build_message(a, b, response) {
         }
         m.whole = WHOLE(a);
         m.pending = R(a).pending;
-        m.suspect = R(a).suspect;
+        m.suspect = (MAJORITY -> R(a).suspect : 0);
         m.offer = (m.is_last && IS_PRIMARY(a) && PRIMARY(R(a).offer) == b -> R(a).offer : 0);
         EACH_NAME {
             if
-            :: R(a).stamp[n] > m.after && R(a).stamp[n] <= m.through || HAS(R(b).pending, n) || HAS(m.suspect, n) ->
+            :: R(a).stamp[n] > m.after && R(a).stamp[n] <= m.through || HAS(m.suspect, n) ||
+               IS_PRIMARY(a) && m.is_last && HAS(R(b).pending, n) ->
                 m.items = m.items | BIT(n);
                 m.value[n] = R(a).value[n];
                 m.stamp[n] = R(a).stamp[n]
@@ -379,36 +417,43 @@ inline build_message(a, b, response) {
     fi
 }
 
-inline copy_message(target, source) {
+inline spec_copy_message(target, source) {
     target.promised = source.promised; target.offer = source.offer; target.declined = source.declined;
     target.from = source.from; target.to = source.to; target.branch = source.branch;
     target.is_response = source.is_response; target.has_page = source.has_page; target.is_last = source.is_last;
-    target.is_recovering = source.is_recovering;
+    target.is_recovering = source.is_recovering; target.life = source.life;
     target.after = source.after; target.through = source.through; target.whole = source.whole;
     target.pending = source.pending; target.suspect = source.suspect; target.items = source.items;
     EACH_NAME { target.value[n] = source.value[n]; target.stamp[n] = source.stamp[n] }
 }
 
-inline merge_report() {
+inline group_merge() {
     before = R(me).promised;
     if
-    :: taken[m.branch] > FOLLOWS(me) -> adopt_history(me, m.branch)
+    :: taken[m.branch] > FOLLOWS(me) -> group_adopt_history(me, m.branch)
     :: else
     fi;
     if
-    :: m.promised > before ->
-        promise(me, m.promised);
+    :: m.promised > R(me).promised -> group_promise(me, m.promised)
+    :: else
+    fi;
 #ifndef PLANT_OWN_EPOCH_RESUMED
-        /* An earlier incarnation of this region has made that promise. */
-        if
-        :: PRIMARY(m.promised) == me -> run_for_next_round(me)
-        :: else
-        fi
-#endif
+    /* An earlier incarnation of this region has made that promise. */
+    if
+    :: R(me).promised != before && PRIMARY(R(me).promised) == me -> seek_next_round(me)
     :: else
     fi;
+#endif
+#ifndef PLANT_CURSOR_SURVIVES_RESTORE
     if
-    :: R(me).offer && m.from == PRIMARY(R(me).offer) && m.declined >= R(me).offer -> R(me).offer = 0
+    :: R(me).received_in[m.from] && R(me).received_in[m.from] != m.life + 1 ->
+        R(me).received[m.from] = WHOLE(me);
+        R(me).received_in[m.from] = 0
+    :: else
+    fi;
+#endif
+    if
+    :: R(me).offer && m.from == PRIMARY(R(me).offer) && m.branch == R(me).branch && m.declined >= R(me).offer -> R(me).offer = 0
     :: else
     fi;
 #if RESTORES
@@ -420,41 +465,47 @@ inline merge_report() {
     fi
 }
 
-inline replace_state() {
+inline group_upsert() {
     /* CONFLICT: only a suspect state is kept, and it is never needed if nothing went wrong. */
     assert(!(ancestors[R(me).value[n]] & ~ancestors[m.value[n]]) || HAS(R(me).suspect, n) && !IS_UNDISTURBED);
     R(me).value[n] = m.value[n];
     R(me).stamp[n] = m.stamp[n];
-    R(me).wanted[n] = 0;
-    R(me).pending = R(me).pending & ~BIT(n);
     R(me).suspect = R(me).suspect & ~BIT(n)
 }
 
+/* Another member than the primary may have an older state than the one that is missing. */
 #ifdef PLANT_ANY_ITEM_ENDS_WAIT
 #define MAY_END_WAIT 1
 #else
-#define MAY_END_WAIT (!IS_CANDIDATE(me) || m.stamp[n] > point || m.whole >= point)
+#define MAY_END_WAIT (!IS_CANDIDATE(me))
 #endif
 
-inline apply_items() {
+inline group_apply_items() {
     point = WHOLE(me);
     EACH_NAME {
         if
-        :: HAS(m.items & ~m.suspect, n) &&
-           (HAS(R(me).pending, n) -> m.stamp[n] >= R(me).wanted[n] && m.stamp[n] >= R(me).stamp[n] && MAY_END_WAIT
-                                   : m.stamp[n] > R(me).stamp[n]) ->
+        :: HAS(m.items & ~m.suspect, n) && m.stamp[n] >= R(me).stamp[n] && (IS_CANDIDATE(me) || m.stamp[n] >= R(me).wanted[n]) ->
+            x = (R(me).stamp[n] == 0 || m.stamp[n] > R(me).stamp[n]);
             if
-            :: step == ITEM_FAILS + n ->
+            :: x && step == ITEM_FAILS + n ->
                 failures++;
                 R(me).floor = point;
                 R(me).pending = R(me).pending | BIT(n);
-                R(me).wanted[n] = m.stamp[n]
-            :: else -> replace_state()
+                R(me).wanted[n] = (m.stamp[n] > R(me).wanted[n] -> m.stamp[n] : R(me).wanted[n])
+            :: else ->
+                if
+                :: x -> group_upsert()
+                :: else
+                fi;
+                if
+                :: MAY_END_WAIT -> R(me).pending = R(me).pending & ~BIT(n); R(me).wanted[n] = 0
+                :: else
+                fi
             fi
 #if MAJORITY && !defined(PLANT_SUSPECTS_NOT_PULLED)
         /* A suspect state descends from every acknowledged write of its name up to the sender's `whole`. */
         :: HAS(m.suspect, n) && m.is_last && m.whole > point && R(me).stamp[n] <= m.whole ->
-            replace_state();
+            group_upsert();
             R(me).pending = R(me).pending | BIT(n);
             R(me).suspect = R(me).suspect | BIT(n)
 #endif
@@ -463,15 +514,16 @@ inline apply_items() {
     }
 }
 
-inline apply_page() {
+inline group_apply_page() {
 #ifdef PLANT_NO_PULL
     m.items = (IS_CANDIDATE(me) -> 0 : m.items);
     m.whole = (IS_CANDIDATE(me) -> 0 : m.whole);
 #endif
-    apply_items();
+    group_apply_items();
     if
     :: IS_CANDIDATE(me) ->
-        R(me).received[m.from] = (m.is_last -> 0 : m.through);
+        R(me).received[m.from] = (m.through > R(me).received[m.from] -> m.through : R(me).received[m.from]);
+        R(me).received_in[m.from] = (m.is_last -> 0 : m.life + 1);
         if
         :: m.is_last ->
             R(me).pulled = R(me).pulled | BIT(m.from);
@@ -505,30 +557,30 @@ inline apply_page() {
 #define MAY_DECLINE (!R(me).unanswered)
 #endif
 
-inline answer_offer() {
+inline group_take_offer() {
     if
     :: IS_OFFER_OPEN && !HAS(R(me).unanswered, m.from) ->
         if
         :: R(me).pending -> R(me).declined = (MAY_DECLINE -> m.offer : R(me).declined)
         :: else ->
-            promise(me, m.offer | life[me]);
+            before = m.offer | LIFE_AND_TERM(me);
+            group_promise(me, before);
 #if !MAJORITY || defined(PLANT_OFFER_WITHOUT_MAJORITY)
-            take_over(me)
+            group_take_over(me)
 #endif
         fi
     :: else
     fi
 }
 
-inline receive_message() {
+inline group_receive() {
     me = m.to;
-    merge_report();
-    x = WHOLE(me);
+    group_merge();
     if
     :: m.has_page && m.branch == R(me).branch && m.promised == R(me).promised && !IS_PRIMARY(me) &&
-       (IS_CANDIDATE(me) -> m.after <= x || m.after <= R(me).received[m.from] : m.after <= R(me).cursor) ->
-        apply_page();
-        answer_offer()
+       m.after <= (IS_CANDIDATE(me) -> R(me).received[m.from] : R(me).cursor) ->
+        group_apply_page();
+        group_take_offer()
     :: else
     fi;
 #if MAJORITY
@@ -545,35 +597,35 @@ inline receive_message() {
 }
 
 /* The actor sends a request to the peer, and the peer responds. `step` says what goes wrong. */
-inline exchange() {
+inline spec_exchange() {
     if
-    :: step == LATE_ARRIVAL -> copy_message(m, delayed)
-    :: else -> build_message(actor, peer, 0)
+    :: step == LATE_ARRIVAL -> spec_copy_message(m, delayed)
+    :: else -> group_message_write(actor, peer, 0)
     fi;
     do
-    :: step == (m.is_response -> RESPONSE_DELAYED : REQUEST_DELAYED) -> copy_message(delayed, m); delays++; break
+    :: step == (m.is_response -> RESPONSE_DELAYED : REQUEST_DELAYED) -> spec_copy_message(delayed, m); delays++; break
     :: else ->
-        receive_message();
+        group_receive();
         if
         :: m.is_response || step == RESPONSE_LOST || step == LATE_ARRIVAL -> break
-        :: else -> build_message(peer, actor, 1)
+        :: else -> group_message_write(peer, actor, 1)
         fi
     od
 }
 
 /* ---- Claims ---- */
 
-inline check_in_sync() {
+inline spec_check_in_sync() {
     for (i : 0 .. 2) {
         j = PRIMARY(FOLLOWS(i));
         EACH_NAME {
-            assert(!FEEDS(j, i) || IS_CANDIDATE(i) || R(j).stamp[n] > R(i).cursor || HAS(R(i).pending, n) ||
+            assert(is_replaying || !FEEDS(j, i) || IS_CANDIDATE(i) || R(j).stamp[n] > R(i).cursor || HAS(R(i).pending, n) ||
                    R(i).value[n] == R(j).value[n])
         }
     }
 }
 
-inline check_convergence() {
+inline spec_check_convergence() {
     j = PRIMARY(R(0).promised);
     assert(IS_PRIMARY(j) && !R(j).offer);
     for (i : 0 .. 2) {
@@ -593,12 +645,16 @@ inline check_convergence() {
 #define RESTORE 17
 #define LIFT_FENCE 18
 #define HEAL 19
+#define ELECTION 20
+#define SNAPSHOT 21 /* a backup of the leader's disk, just before another leader replaces its tail */
 
-inline copy_member(target, source) {
+inline spec_copy_member(target, source) {
     R(target).promised = R(source).promised; R(target).offer = R(source).offer;
     R(target).declined = R(source).declined; R(target).branch = R(source).branch;
     R(target).cursor = R(source).cursor; R(target).complete = R(source).complete; R(target).floor = R(source).floor;
-    R(target).pending = R(source).pending; R(target).suspect = R(source).suspect;
+    R(target).pending = R(source).pending; R(target).suspect = R(source).suspect; R(target).term = R(source).term;
+    R(target).pulled = (has_tail -> R(source).pulled : 0);
+    R(target).needs_majority = (has_tail -> R(source).needs_majority : 0);
     EACH_NAME {
         R(target).value[n] = R(source).value[n];
         R(target).stamp[n] = R(source).stamp[n];
@@ -606,27 +662,38 @@ inline copy_member(target, source) {
     }
 }
 
-inline take_step() {
+inline spec_take_step() {
     if
-    :: step < WRITE -> exchange()
-    :: step == WRITE || step == WRITE + 1 -> write_secret(actor, step - WRITE)
+    :: step < WRITE -> spec_exchange()
+    :: step == WRITE || step == WRITE + 1 -> secret_store(actor, step - WRITE)
     :: step == SWITCHOVER -> commands++; switchovers++; R(actor).offer = NEW_EPOCH(actor, peer)
-    :: step == FAILOVER -> commands++; before = NEW_EPOCH(actor, actor) | life[actor]; promise(actor, before); fall_back(actor, 255)
+    :: step == FAILOVER -> commands++; before = NEW_EPOCH(actor, actor) | LIFE_AND_TERM(actor); group_promise(actor, before)
     :: step == TAKE_OVER ->
         if
         :: R(actor).pulled != OTHERS(actor) && (restores || COMMAND(R(actor).promised) != COMMAND(FOLLOWS(actor))) ->
             apart = apart | 7 & ~R(actor).pulled
         :: else
         fi;
-        take_over(actor)
-    :: step == BACK_UP -> backup_of = actor; copy_member(BACKUP, actor)
+        group_take_over(actor)
+    :: step == BACK_UP || step == SNAPSHOT || step == ELECTION ->
+        if
+        :: step != ELECTION -> backup_of = actor; has_tail = (step == SNAPSHOT); spec_copy_member(BACKUP, actor)
+        :: else
+        fi;
+#if ELECTIONS
+        if
+        :: step != BACK_UP -> change_leader(actor)
+        :: else
+        fi
+#endif
     :: step == RESTART || step == RESTORE ->
         if
         :: step == RESTORE ->
             restores++;
-            copy_member(actor, BACKUP);
-            restart_pull(actor);
-            R(actor).needs_majority = 0;
+            spec_copy_member(actor, BACKUP);
+            R(actor).voters = 0;
+            for (i : 0 .. 2) { R(actor).received[i] = 0; R(actor).received_in[i] = 0 }
+            is_replaying = has_tail;
 #if !MAJORITY
             /* No protocol can keep a write whose only copy the restore has destroyed. */
             lost = counted;
@@ -636,15 +703,18 @@ inline take_step() {
             newest = R(0).branch;
             for (i : 1 .. 2) { newest = (AGE(FOLLOWS(i)) > AGE(taken[newest]) -> R(i).branch : newest) }
 #endif
-        :: else -> restarts++
+        :: else -> restarts = restarts + !is_replaying; is_replaying = 0
         fi;
-        begin_life(actor)
+        if
+        :: !is_replaying -> restart(actor)
+        :: else
+        fi
     :: step == LIFT_FENCE -> R(actor).offer = 0
     fi
 }
 
 #ifdef TELL
-inline tell() {
+inline spec_tell() {
     printf("step %d of member %d with member %d\n", step, actor, peer);
     for (i : 0 .. 2) {
         printf("    %d: epoch %d promised %d offer %d fork %d cursor %d complete %d floor %d pending %d suspect %d pulled %d:", i, FOLLOWS(i),
@@ -654,7 +724,7 @@ inline tell() {
     }
 }
 #else
-#define tell() skip
+#define spec_tell() skip
 #endif
 
 #if defined(PLANT_MINORITY_TAKES_OVER) || !MAJORITY
@@ -664,58 +734,73 @@ inline tell() {
 #endif
 #define MAY_WRITE (IS_PRIMARY(actor) && !R(actor).offer)
 
+inline spec_choose_step() {
+    if
+    :: actor = 0
+    :: actor = 1
+    :: actor = 2
+    fi;
+    if
+    :: if
+       :: peer = (actor + 1) % 3
+       :: peer = (actor + 2) % 3
+       fi;
+       if
+       :: HAS_NEWS(actor, peer) ->
+           if
+           :: step = WHOLE_PAGE
+           :: step = RESPONSE_LOST
+           :: delays < DELAYS -> step = REQUEST_DELAYED
+           :: delays < DELAYS -> step = RESPONSE_DELAYED
+           fi
+       :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
+       :: failures < FAILURES && HAS_ROWS(actor, peer) && !(MAJORITY && IS_CANDIDATE(peer)) ->
+           if
+           :: step = ITEM_FAILS
+           :: NAMES > 1 -> step = ITEM_FAILS + 1
+           fi
+       :: MAY_WRITE && switchovers < SWITCHOVERS -> step = SWITCHOVER
+       :: else
+       fi
+    :: MAY_WRITE && writes < WRITES -> step = WRITE
+    :: MAY_WRITE && writes < WRITES && NAMES > 1 && writes > 0 -> step = WRITE + 1
+    :: !MAY_WRITE && commands - switchovers < FAILOVERS -> step = FAILOVER
+    :: MAY_TAKE_OVER -> step = TAKE_OVER
+    :: restarts < RESTARTS -> step = RESTART
+    :: RESTORES && backup_of == 3 -> step = BACK_UP
+    :: elections < ELECTIONS && PRIMARY(R(actor).promised) == actor -> step = ELECTION
+    :: elections < ELECTIONS && RESTORES && backup_of == 3 && PRIMARY(R(actor).promised) == actor -> step = SNAPSHOT
+    :: restores < RESTORES && backup_of == actor -> step = RESTORE
+    :: delays && delayed.to == actor -> step = LATE_ARRIVAL
+#ifdef PLANT_TIMEOUT_LIFTS_FENCE
+    :: R(actor).offer -> step = LIFT_FENCE
+#endif
+    :: actor == 0 -> step = HEAL
+    fi
+}
+
 active proctype Group() {
 end:
     do
     :: atomic {
         !is_over;
         if
-        :: actor = 0
-        :: actor = 1
-        :: actor = 2
-        fi;
-        if
-        :: if
-           :: peer = (actor + 1) % 3
-           :: peer = (actor + 2) % 3
-           fi;
-           if
-           :: HAS_NEWS(actor, peer) ->
-               if
-               :: step = WHOLE_PAGE
-               :: step = RESPONSE_LOST
-               :: delays < DELAYS -> step = REQUEST_DELAYED
-               :: delays < DELAYS -> step = RESPONSE_DELAYED
-               fi
-           :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
-           :: failures < FAILURES && HAS_ROWS(actor, peer) && !(MAJORITY && IS_CANDIDATE(peer)) ->
-               if
-               :: step = ITEM_FAILS
-               :: NAMES > 1 -> step = ITEM_FAILS + 1
-               fi
-           :: MAY_WRITE && switchovers < SWITCHOVERS -> step = SWITCHOVER
-           :: else
-           fi
-        :: MAY_WRITE && writes < WRITES -> step = WRITE
-        :: MAY_WRITE && writes < WRITES && NAMES > 1 && writes > 0 -> step = WRITE + 1
-        :: !IS_PRIMARY(actor) && commands - switchovers < FAILOVERS -> step = FAILOVER
-        :: MAY_TAKE_OVER -> step = TAKE_OVER
-        :: restarts < RESTARTS -> step = RESTART
-        :: RESTORES && backup_of == 3 -> step = BACK_UP
-        :: restores < RESTORES && backup_of == actor -> step = RESTORE
-        :: delays && delayed.to == actor -> step = LATE_ARRIVAL
-#ifdef PLANT_TIMEOUT_LIFTS_FENCE
-        :: R(actor).offer -> step = LIFT_FENCE
-#endif
-        :: actor == 0 -> step = HEAL
+        :: is_replaying ->
+            actor = backup_of;
+            if
+            :: MAY_WRITE && writes < WRITES -> step = WRITE
+            :: MAY_TAKE_OVER -> step = TAKE_OVER
+            :: step = RESTART
+            fi
+        :: else -> spec_choose_step()
         fi;
         d_step {
             /* Healing is a fixed schedule of faultless steps. It shares this loop with the single steps
-             * because the verifier compiles much faster with one copy of take_step. */
+             * because the verifier compiles much faster with one copy of spec_take_step. */
             is_healing = (step == HEAL);
             turn = 0;
             do
-            :: is_healing && turn == 6 * HEALING_ROUNDS -> check_convergence(); is_over = 1; break
+            :: is_healing && turn == 6 * HEALING_ROUNDS -> spec_check_convergence(); is_over = 1; break
             :: else ->
                 if
                 :: is_healing ->
@@ -727,7 +812,7 @@ end:
                 :: else
                 fi;
                 if
-                :: step -> take_step(); tell(); check_in_sync()
+                :: step -> spec_take_step(); spec_tell(); spec_check_in_sync()
                 :: else
                 fi;
                 if
@@ -736,7 +821,7 @@ end:
                 fi
             od;
 #ifdef TELL
-            copy_message(m, delayed);
+            spec_copy_message(m, delayed);
             n = 0; i = 0; j = 0; x = 0; me = 0; point = 0; lost = 0; turn = 0; is_healing = 0; before = 0;
 #endif
             actor = 0;

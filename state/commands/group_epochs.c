@@ -58,6 +58,7 @@ static void seek_next_round(struct group_work *work) {
 
     FIELD_SET(promised, round, promised->round + 1);
     FIELD_SET(promised, life, work->context->revisions);
+    FIELD_SET(promised, term, work->log->term);
     FIELD_SET(work->log, needs_majority, true);
     FIELD_SET(work->log, waiting_ms, 0);
     for (size_t i = 0; i < work->log->n_peers; i++) {
@@ -68,6 +69,7 @@ static void seek_next_round(struct group_work *work) {
 static void restart(struct group_work *work) {
     stop_leading(work);
     FIELD_SET(work->group, is_confirmed, false);
+    FIELD_SET(work->log, life, work->context->revisions);
     FIELD_SET(work->log, waiting_ms, 0);
     for (size_t i = 0; i < work->log->n_peers; i++) {
         FIELD_SET(work->log->peers[i], has_answered, false);
@@ -76,18 +78,6 @@ static void restart(struct group_work *work) {
         strcmp(work->group->promised->region, work->context->region) == 0) {
         seek_next_round(work);
         reset_cursors(work);
-    }
-}
-
-void groups_restart(struct txn *txn, uint64_t life) {
-    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
-
-    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
-        const struct apply_context context = {.region = groups->region, .revisions = life};
-        AUTO(group_work_fini)
-        struct group_work work = group_work_open(txn, &context, groups->items[i]->id);
-        restart(&work);
-        group_work_save(&work);
     }
 }
 
@@ -102,6 +92,12 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
         seek_next_round(work);
     }
     reset_cursors(work);
+}
+
+void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch) {
+    FIELD_SET(&epoch, life, work->context->revisions);
+    FIELD_SET(&epoch, term, work->log->term);
+    group_promise(work, &epoch);
 }
 
 static uint64_t lowest_fork(Redoubt__GroupBranch *const *history, size_t from, size_t n) {
@@ -128,21 +124,56 @@ static uint64_t common_stamp(const Redoubt__GroupLog *log, Redoubt__GroupBranch 
     return 0;
 }
 
+static bool is_followed(const Redoubt__GroupLog *log, const Redoubt__GroupEpoch *epoch) {
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (group_epoch_compare(log->peers[i]->epoch, epoch) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Drops the oldest epoch that no member was last seen in, so that an absent member does not have to
+ * compare every secret. The next entry takes the lower fork, which can only lengthen a rewind. */
+static void history_shorten(Redoubt__GroupLog *log) {
+    Redoubt__GroupBranch **history = log->history;
+    size_t at = 0;
+
+    while (at + 2 < log->n_history && is_followed(log, history[at]->epoch)) {
+        at++;
+    }
+    FIELD_SET(history[at + 1], fork, lowest_fork(history, at, at + 2));
+    redoubt__group_branch__free_unpacked(history[at], NULL);
+    log->n_history--;
+    memmove(history + at, history + at + 1, (log->n_history - at) * sizeof(Redoubt__GroupBranch *));
+}
+
 /* Takes ownership of `branch`. */
 static void history_append(Redoubt__GroupLog *log, Redoubt__GroupBranch *branch) {
     if (log->n_history == LIMIT_GROUP_HISTORY) {
-        redoubt__group_branch__free_unpacked(log->history[0], NULL);
-        log->n_history--;
-        memmove(log->history, log->history + 1, log->n_history * sizeof(Redoubt__GroupBranch *));
+        history_shorten(log);
     }
     log->history = must_realloc(log->history, log->n_history + 1, sizeof(Redoubt__GroupBranch *));
     log->history[log->n_history++] = branch;
+}
+
+/* Returns true if `epoch` follows from the present one only by elections in the primary's region.
+ */
+static bool is_later_term(const Redoubt__Group *group, Redoubt__GroupEpoch epoch) {
+    epoch.term = group->epoch->term;
+    return group_epoch_compare(&epoch, group->epoch) == 0 &&
+           group_epoch_compare(&epoch, group->promised) == 0;
 }
 
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n) {
     Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
     const uint64_t common = common_stamp(log, history, n);
+    Redoubt__GroupPeer *primary = group_peer(log, group->epoch->region);
+    /* The primary's next leader sends from the same log, so a long copy need not begin again. */
+    const bool keeps_cursor = primary != NULL && primary->received <= common &&
+                              is_later_term(group, *history[n - 1]->epoch);
+    const uint64_t cursor = keeps_cursor ? primary->received : 0;
 
     group_promise(work, history[n - 1]->epoch);
     while (log->n_history > 0) {
@@ -161,6 +192,50 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
         FIELD_SET(group, rewind_to, common);
     }
     reset_cursors(work);
+    if (keeps_cursor) {
+        FIELD_SET(primary, received, cursor);
+    }
+}
+
+/* Begins the epoch that this region has promised. It inherits the changes up to `fork`. */
+static void branch_off(struct group_work *work, uint64_t fork) {
+    Redoubt__GroupBranch *branch = message_new(&redoubt__group_branch__descriptor);
+
+    group_epoch_set(&branch->epoch, work->group->promised);
+    FIELD_SET(branch, fork, fork);
+    history_append(work->log, branch);
+    set_epoch(work->group, work->group->promised);
+    FIELD_SET(work->log, branch, work->log->branch + 1);
+}
+
+/* The former leader's disk may hold entries that were never committed. A restore from that disk
+ * commits them, so the new leader must not use the former leader's epoch for other changes. */
+static void change_leader(struct group_work *work) {
+    Redoubt__Group *group = work->group;
+
+    if (group_is_led_by(group, work->context->region)) {
+        FIELD_SET(group->promised, term, work->log->term);
+        branch_off(work, state_group_head(work->txn, group->id));
+    } else if (group_is_sought_by(group, work->context->region)) {
+        FIELD_SET(group->promised, term, work->log->term);
+        FIELD_SET(work->log, waiting_ms, 0);
+        reset_cursors(work);
+    }
+}
+
+void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_new_life) {
+    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        const struct apply_context context = {.region = groups->region, .revisions = life};
+        AUTO(group_work_fini)
+        struct group_work work = group_work_open(txn, &context, groups->items[i]->id);
+        if (is_new_life || term > work.log->term) {
+            FIELD_SET(work.log, term, term);
+            (is_new_life ? restart : change_leader)(&work);
+            group_work_save(&work);
+        }
+    }
 }
 
 static void note_missed(struct group_work *work) {
@@ -178,14 +253,9 @@ static void note_missed(struct group_work *work) {
 void group_take_over(struct group_work *work) {
     Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
-    Redoubt__GroupBranch *branch = message_new(&redoubt__group_branch__descriptor);
     const uint64_t whole = group_whole(log);
 
-    group_epoch_set(&branch->epoch, group->promised);
-    FIELD_SET(branch, fork, whole);
-    history_append(log, branch);
-    set_epoch(group, group->promised);
-    FIELD_SET(log, branch, log->branch + 1);
+    branch_off(work, whole);
     FIELD_SET(log, complete, whole);
     FIELD_SET(group, is_settling, log->pending > 0);
     FIELD_SET(group, is_confirmed, true);

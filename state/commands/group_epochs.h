@@ -8,11 +8,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Makes this region unconfirmed in all groups, because the life `life` has begun. */
-void groups_restart(struct txn *txn, uint64_t life);
+/* Tells all groups that a Raft leader has begun `term` in the life `life`. A new life makes this
+ * region unconfirmed. */
+void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_new_life);
 
 /* Raises the promise to `epoch`, if that is higher. */
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
+/* Makes this region a candidate for `epoch`, in its present life and term. */
+void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch);
 /* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);
 /* Makes this region the primary in the epoch that it has promised. */

@@ -17,12 +17,6 @@
 _Static_assert(LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING <= 1 << CREATED_PLACE_BITS,
                "each item of a page needs a place in the order of creation");
 
-static bool is_newer(const Redoubt__GroupPeer *other, const Redoubt__Group *group) {
-    const int order = group_epoch_compare(other->epoch, group->epoch);
-
-    return order > 0 || (order == 0 && other->version > group->config->version);
-}
-
 /* Takes over whatever another member knows that is newer. */
 static void group_merge(struct group_work *work, const Redoubt__GroupReport *report) {
     Redoubt__Group *group = work->group;
@@ -31,7 +25,7 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     if (group->is_leaving || report->self->refusal != NULL) {
         return;
     }
-    if (config != NULL && is_newer(report->self, group) &&
+    if (config != NULL && group_is_older(group, report->self->epoch, report->self->version) &&
         strcmp(config->account, group->config->account) == 0 &&
         strcmp(config->prefix, group->config->prefix) == 0) {
         group_config_set(work, config);
@@ -51,7 +45,8 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
 }
 
 /* Replaces what is known about a member by `told`, except for this region's own notes. */
-static void peer_update(Redoubt__GroupPeer *peer, const Redoubt__GroupPeer *told) {
+static void peer_update(const struct group_work *work, Redoubt__GroupPeer *peer,
+                        const Redoubt__GroupPeer *told) {
     Redoubt__GroupPeer *copy = message_copy(&told->base);
     const Redoubt__GroupPeer former = *peer;
 
@@ -62,6 +57,10 @@ static void peer_update(Redoubt__GroupPeer *peer, const Redoubt__GroupPeer *told
     FIELD_SET(peer, received, former.received);
     FIELD_SET(peer, is_pulled, former.is_pulled);
     FIELD_SET(peer, is_skipped, former.is_skipped);
+    /* A restored member sends from an older log, in which the candidate's cursor is not valid. */
+    if (peer->life != former.life && group_is_sought_by(work->group, work->context->region)) {
+        FIELD_SET(peer, received, group_whole(work->log));
+    }
     redoubt__group_peer__free_unpacked(copy, NULL);
 }
 
@@ -105,6 +104,20 @@ static const char *join_refusal(const struct group_work *work, const Redoubt__Gr
                : NULL;
 }
 
+/* Returns true if the report is no reason to join again the group that this region has left. */
+static bool stays_out(const Redoubt__Group *left, const char *region,
+                      const Redoubt__GroupReport *report) {
+    const Redoubt__GroupMember *member =
+        report->config != NULL ? group_find_member(report->config, region) : NULL;
+    const bool has_left_alone =
+        !left->config->is_deleted && group_find_member(left->config, region) != NULL;
+    const bool is_added_again =
+        member != NULL && member->is_joining && report->config->version != left->config->version;
+
+    return !group_is_older(left, report->self->epoch, report->self->version) ||
+           (has_left_alone && !is_added_again);
+}
+
 /* Joins the sender's group, or puts the response of a non-member into `result`. */
 static void group_join(struct group_work *work, const Redoubt__GroupReport *report,
                        Redoubt__Result *result) {
@@ -112,7 +125,7 @@ static void group_join(struct group_work *work, const Redoubt__GroupReport *repo
     AUTO(group_release) Redoubt__Group *left = NULL;
 
     CHECK(view_left_group(txn_view(work->txn), report->id, &left) == OK);
-    if (left != NULL && !is_newer(report->self, left)) {
+    if (left != NULL && stays_out(left, work->context->region, report)) {
         AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
         struct group_report answer;
         CHECK(view_group_log(txn_view(work->txn), left->id, &log) == OK && log != NULL);
@@ -132,23 +145,22 @@ static void hear_message(struct group_work *work, Redoubt__GroupPeer *peer,
     const Redoubt__GroupPeer *told = report->self;
 
     /* A message may be older than the last response, and lists no pending names. The primary takes
-     * from it only the news that the member has less, as after a restore. */
-    if (!group_is_led_by(work->group, work->context->region) || told->cursor < peer->cursor ||
-        !group_peer_agrees(work->group, told)) {
-        peer_update(peer, told);
+     * from it only the news that the member has restarted, or has less. */
+    if (!group_is_led_by(work->group, work->context->region) || told->life > peer->life ||
+        told->cursor < peer->cursor || !group_peer_agrees(work->group, told)) {
+        peer_update(work, peer, told);
     }
     FIELD_SET(peer, heard_ms, work->context->now_ms);
     for (size_t i = 0; group_peer_agrees(work->group, told) && i < report->n_others; i++) {
         Redoubt__GroupPeer *other = group_peer(work->log, report->others[i]->region);
         if (other != NULL && other != peer) {
-            peer_update(other, report->others[i]);
+            peer_update(work, other, report->others[i]);
         }
     }
 }
 
 static void group_take_offer(struct group_work *work, const Redoubt__GroupEpoch *offer) {
     Redoubt__GroupLog *log = work->log;
-    Redoubt__GroupEpoch epoch = *offer;
 
     if (strcmp(offer->region, work->context->region) != 0 || !work->group->is_confirmed ||
         group_epoch_compare(offer, log->declined) <= 0 ||
@@ -159,8 +171,7 @@ static void group_take_offer(struct group_work *work, const Redoubt__GroupEpoch 
     if (log->failed > 0 && group_is_answered_by_all(log)) {
         group_epoch_set(&log->declined, offer);
     } else if (log->pending == 0) {
-        FIELD_SET(&epoch, life, work->context->revisions);
-        group_promise(work, &epoch);
+        group_seek(work, *offer);
         group_take_over(work);
         texts_free(&log->missed, &log->n_missed);
     }
@@ -179,7 +190,9 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
         (!is_from_primary && !group_is_sought_by(group, work->context->region))) {
         return false;
     }
-    group_apply_items(work, receive->items, receive->n_items, is_from_primary);
+    if (!group_apply_items(work, receive->items, receive->n_items, is_from_primary)) {
+        return false;
+    }
     FIELD_SET(peer, received, page->through > peer->received ? page->through : peer->received);
     if (!page->is_last) {
         return true;
@@ -229,6 +242,7 @@ static void ask_for_pending(struct group_work *work, Redoubt__GroupPeer *self) {
 static bool receive_is_valid(const struct apply_context *context,
                              const Redoubt__GroupReceive *receive) {
     return group_report_is_valid(receive->report) && receive->report->self->refusal == NULL &&
+           (receive->page == NULL || group_page_is_valid(receive->page)) &&
            texts_are_equal(receive->from_region, receive->report->self->region) &&
            strcmp(receive->from_region, context->region) != 0 &&
            receive->n_items <= LIMIT_GROUP_PAGE_CHANGES + LIMIT_GROUP_PAGE_PENDING &&
@@ -276,6 +290,7 @@ void group_receive_apply(struct txn *txn, const struct apply_context *context,
 
 /* --- GROUP_ANSWERED --- */
 
+/* The fence also waits for this region's scan, because the new primary would not continue it. */
 static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer, bool is_rotating) {
     Redoubt__GroupHandover *handover = work->group->handover;
 
@@ -286,7 +301,7 @@ static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer,
     if (peer->failed > 0) {
         group_end_handover(work, "The new primary cannot store some of the group's secrets.");
     } else if (!is_rotating && peer->pending == 0 && peer->has_copy && peer->is_confirmed &&
-               !peer->is_busy &&
+               !peer->is_busy && !work->log->has_scan &&
                state_group_head(work->txn, work->group->id) <=
                    peer->cursor + LIMIT_GROUP_PAGE_CHANGES) {
         FIELD_SET(handover, is_fenced, true);
@@ -298,7 +313,7 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
     Redoubt__GroupConfig *config = work->group->config;
     Redoubt__GroupMember *member = group_find_member(config, peer->region);
 
-    peer_update(peer, answered->report->self);
+    peer_update(work, peer, answered->report->self);
     FIELD_SET(peer, heard_ms, work->context->now_ms);
     FIELD_SET(peer, has_answered, true);
     hear_refusal(work, answered->report);

@@ -23,6 +23,7 @@ struct arrival {
     Redoubt__Secret *local;         /* owned; may be NULL */
     Redoubt__GroupPending *pending; /* owned; may be NULL */
     size_t *kept_bytes;             /* the size of this page's conflicts so far */
+    bool is_from_primary;           /* otherwise this region is a candidate */
 };
 
 static void arrival_fini(struct arrival *arrival) {
@@ -171,7 +172,8 @@ static Redoubt__Verdict keep_conflict(const struct arrival *arrival) {
     const struct group_work *work = arrival->work;
     Redoubt__Secret deleted = REDOUBT__SECRET__INIT;
 
-    if (!overwritten_has_room(work->txn, arrival->account)) {
+    /* The limit does not apply to a candidate, which would make the lost state current instead. */
+    if (arrival->is_from_primary && !overwritten_has_room(work->txn, arrival->account)) {
         return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
     }
     if (*arrival->kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES) {
@@ -281,7 +283,8 @@ static Redoubt__Verdict group_remove(const struct arrival *arrival) {
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
-static void group_apply_item(const struct arrival *arrival, bool is_from_primary) {
+static void group_apply_item(const struct arrival *arrival) {
+    const bool is_from_primary = arrival->is_from_primary;
     struct group_work *work = arrival->work;
     const Redoubt__InboundItem *item = arrival->item;
     const Redoubt__GroupPending *pending = arrival->pending;
@@ -310,7 +313,7 @@ static void group_apply_item(const struct arrival *arrival, bool is_from_primary
     }
 }
 
-void group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
+bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
                        bool is_from_primary) {
     const char *account = work->group->config->account;
     size_t kept_bytes = 0;
@@ -321,6 +324,10 @@ void group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
             groups_find_secret(work->groups, account, name) != work->group) {
             continue;
         }
+        /* A candidate cannot ask for a single name later, so it must not skip an item. */
+        if (!is_from_primary && kept_bytes >= LIMIT_OVERWRITTEN_BATCH_BYTES) {
+            return false;
+        }
         AUTO(arrival_fini)
         struct arrival arrival = {.work = work,
                                   .account = account,
@@ -328,7 +335,9 @@ void group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
                                   .place = i,
                                   .local = state_secret(work->txn, account, name),
                                   .pending = group_pending_get(work, name),
-                                  .kept_bytes = &kept_bytes};
-        group_apply_item(&arrival, is_from_primary);
+                                  .kept_bytes = &kept_bytes,
+                                  .is_from_primary = is_from_primary};
+        group_apply_item(&arrival);
     }
+    return true;
 }

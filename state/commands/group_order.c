@@ -165,8 +165,7 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
     }
     rise_above(&epoch, order->above);
     rise_above(&epoch, group->handover != NULL ? group->handover->epoch : NULL);
-    FIELD_SET(&epoch, life, work->context->revisions);
-    group_promise(work, &epoch);
+    group_seek(work, epoch);
     FIELD_SET(log, needs_majority, false);
     FIELD_SET(log, waiting_ms, order->now_ms);
     for (size_t i = 0; i < log->n_peers; i++) {

@@ -46,6 +46,7 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
     self->epoch = group->epoch;
     self->promised = group->promised;
     FIELD_SET(self, version, group->config->version);
+    FIELD_SET(self, life, log->life);
     FIELD_SET(self, cursor, peer != NULL ? peer->received : 0);
     FIELD_SET(self, has_pulled, peer != NULL && peer->is_pulled);
     FIELD_SET(self, complete, leads ? head : log->complete);

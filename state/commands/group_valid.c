@@ -71,7 +71,8 @@ bool group_report_is_valid(const Redoubt__GroupReport *report) {
     bool is_valid =
         report != NULL && report->has_id && peer_is_valid(report->self) &&
         (report->self->refusal != NULL ||
-         (report->self->epoch != NULL && report->self->promised != NULL)) &&
+         (report->self->epoch != NULL &&
+          group_epoch_compare(report->self->promised, report->self->epoch) >= 0)) &&
         epoch_is_absent_or_valid(report->offer) && epoch_is_absent_or_valid(report->declined) &&
         report->n_others <= LIMIT_GROUP_MEMBERS && report->n_history <= LIMIT_GROUP_HISTORY;
 
@@ -79,12 +80,19 @@ bool group_report_is_valid(const Redoubt__GroupReport *report) {
         is_valid = peer_is_valid(report->others[i]);
     }
     for (size_t i = 0; is_valid && i < report->n_history; i++) {
-        is_valid = group_epoch_is_valid(report->history[i]->epoch);
+        is_valid = group_epoch_is_valid(report->history[i]->epoch) &&
+                   (i == 0 || group_epoch_compare(report->history[i - 1]->epoch,
+                                                  report->history[i]->epoch) < 0);
     }
     return is_valid && (report->config == NULL ||
                         (group_config_is_valid(report->config) && report->n_history > 0 &&
                          group_epoch_compare(report->history[report->n_history - 1]->epoch,
                                              report->self->epoch) == 0));
+}
+
+/* The receiver may later give the stamps that follow `complete`, which must not overflow. */
+bool group_page_is_valid(const Redoubt__GroupPage *page) {
+    return page->through < INT64_MAX && page->complete < INT64_MAX;
 }
 
 bool grouped_is_valid(const Redoubt__Grouped *grouped) {
@@ -96,6 +104,7 @@ bool grouped_is_valid(const Redoubt__Grouped *grouped) {
     for (size_t i = 0; is_valid && i < grouped->n_replicas; i++) {
         const Redoubt__GroupReplica *replica = grouped->replicas[i];
         is_valid = region_name_is_valid(replica->region) &&
+                   grouped_replica(grouped, replica->region) == replica &&
                    text_is_at_most(replica->kms_key_id, LIMIT_KMS_KEY_ID) &&
                    (replica->via == NULL || (region_name_is_valid(replica->via) &&
                                              strcmp(replica->via, replica->region) != 0));

@@ -14,6 +14,7 @@ bool group_name_is_valid(const char *name);
 bool group_epoch_is_valid(const Redoubt__GroupEpoch *epoch);
 bool group_config_is_valid(const Redoubt__GroupConfig *config);
 bool group_report_is_valid(const Redoubt__GroupReport *report);
+bool group_page_is_valid(const Redoubt__GroupPage *page);
 /* Checks the state and the values of a secret in a page. */
 bool group_upsert_is_valid(const Redoubt__InboundItem *item);
 bool grouped_is_valid(const Redoubt__Grouped *grouped);

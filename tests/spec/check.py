@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Checks the models in replication/spec: replication.pml for links, and groups.pml for failover groups.
 
-    check.py names            every transition of replication.pml is a function of the code, every constant one of its enums
+    check.py names            every transition of both models is a function of the code, every constant one of its enums
     check.py WHAT CC          every state of the configuration WHAT, with the C compiler CC for the verifier that SPIN makes
     check.py planted CC       each planted bug of replication.pml is found
     check.py groups_planted CC  each planted bug of groups.pml is found
@@ -34,6 +34,7 @@ CONFIGURATIONS = {
     "groups_pages": dict(FAILOVERS=1, NAMES=2, WRITES=3),
     "groups_restore": dict(SWITCHOVERS=1, RESTORES=1, WRITES=2),
     "groups_majority": dict(MAJORITY=1, FAILOVERS=2, WRITES=2),
+    "groups_snapshot": dict(ELECTIONS=1, RESTORES=1, WRITES=2),
     # The remaining configurations are larger, and run only in the tier `all`.
     "groups_restart": dict(SWITCHOVERS=1, WRITES=1, RESTARTS=1, FAILURES=1, DELAYS=1),
     "groups_three_commands": dict(SWITCHOVERS=2, FAILOVERS=1, WRITES=2),
@@ -42,6 +43,9 @@ CONFIGURATIONS = {
     "groups_late_messages": dict(FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
     "groups_restore_decline": dict(SWITCHOVERS=1, RESTORES=1, WRITES=2, FAILURES=1),
     "groups_restore_failover": dict(FAILOVERS=1, RESTORES=1, WRITES=2),
+    "groups_restore_pages": dict(FAILOVERS=1, RESTORES=1, NAMES=2, WRITES=3),
+    "groups_elections": dict(SWITCHOVERS=1, ELECTIONS=1, NAMES=2, WRITES=3),
+    "groups_snapshot_failover": dict(FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
     "groups_majority_pages": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=3),
     "groups_majority_restore": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2),
     "groups_majority_switchover": dict(MAJORITY=1, FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
@@ -67,6 +71,9 @@ GROUPS_PLANTED = {
     "CURSOR_KEPT": "groups_pages",
     "NUMBER_FIRST": "groups_three_commands",
     "ANY_ITEM_ENDS_WAIT": "groups_rewinds",
+    "PRIMARY_KEEPS_TERM": "groups_snapshot",
+    "CANDIDATE_KEEPS_TERM": "groups_snapshot_failover",
+    "CURSOR_SURVIVES_RESTORE": "groups_restore_pages",
     "MINORITY_TAKES_OVER": "groups_majority",
     "SUSPECTS_NOT_PULLED": "groups_majority",
     "RESTORED_MEMBER_VOTES": "groups_majority_restore",
@@ -146,7 +153,7 @@ def check_planted(planted, compiler):
 
 def check_names():
     """`inline name(` and `#define name(` in lower case are functions; KINDS_ and VERDICTS_ have their enums' numbers."""
-    model = LINKS.read_text()
+    model = LINKS.read_text() + GROUPS.read_text()
     sources = "\n".join(p.read_text() for folder in ("state/commands", "replication", "storage") for p in sorted((ROOT / folder).rglob("*.c")))
     schema = (ROOT / "storage" / "record.proto").read_text() + (ROOT / "state" / "commands" / "command.proto").read_text()
     findings = []

@@ -57,8 +57,8 @@ static inline void pair_fini(struct pair *pair) {
     buf_fini(&pair->tapes[1]);
 }
 
-/* The region as it was when its tape had this length, in a life that it begins now. */
-static inline void go_back(struct pair *pair, struct region *r, size_t len) {
+/* Rebuilds the region as it was when its tape had this length. */
+static inline void replay(struct region *r, size_t len) {
     struct buf *tape = r->m.tape;
     int64_t now_ms = r->m.now_ms;
     char name[LIMIT_REGION_NAME + 1];
@@ -83,6 +83,11 @@ static inline void go_back(struct pair *pair, struct region *r, size_t len) {
     tape->len = len;
     r->m.tape = tape;
     r->m.now_ms = now_ms;
+}
+
+/* The region as it was when its tape had this length, in a life that it begins now. */
+static inline void go_back(struct pair *pair, struct region *r, size_t len) {
+    replay(r, len);
     begin_life(pair, r);
 }
 

@@ -21,8 +21,10 @@
 struct region {
     struct machine m;
     struct keyring *keyring;
-    bool keeps_names;  /* see inbound_context */
-    size_t part_bytes; /* 0: secrets go whole */
+    bool keeps_names;          /* see inbound_context */
+    bool is_trusting;          /* it accepts the messages of failover groups */
+    const struct world *world; /* gives the time of received batches */
+    size_t part_bytes;         /* 0: secrets go whole */
 };
 
 static inline void region_init(struct region *r, const char *name) {
@@ -30,6 +32,8 @@ static inline void region_init(struct region *r, const char *name) {
 
     machine_init(&r->m, name);
     r->keeps_names = false;
+    r->is_trusting = false;
+    r->world = world_system();
     r->part_bytes = 0;
     world_random(world_system(), root, sizeof(root));
     r->keyring = keyring_new(root, r->m.region, world_system());
@@ -220,8 +224,9 @@ static inline enum errc region_receive(struct region *r, const char *from, const
     const struct inbound_context context = {.region = r->m.region,
                                             .engine = r->m.engines[0],
                                             .keyring = r->keyring,
-                                            .world = world_system(),
-                                            .keeps_names = r->keeps_names};
+                                            .world = r->world,
+                                            .keeps_names = r->keeps_names,
+                                            .is_trusted = r->is_trusting};
     bool is_prerequisite = true;
     enum errc code = OK;
 
