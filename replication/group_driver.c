@@ -260,7 +260,8 @@ static uint64_t digest_of(const uint64_t *numbers, size_t n) {
 }
 
 static uint64_t epoch_digest(const Redoubt__GroupEpoch *epoch) {
-    return epoch != NULL ? (uint64_t)epoch->began_ms * 1021 + epoch->round : 0;
+    return epoch != NULL ? ((uint64_t)epoch->began_ms * 1021 + epoch->round) * 1021 + epoch->term
+                         : 0;
 }
 
 /* Changes whenever an exchange has made progress, or this region has something else to say. */

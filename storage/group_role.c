@@ -14,7 +14,15 @@ int group_epoch_compare(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch 
     order = order != 0 ? order : ORDER(a->number, b->number);
     order = order != 0 ? order : strcmp(a->region, b->region);
     order = order != 0 ? order : ORDER(a->round, b->round);
-    return order != 0 ? order : ORDER(a->life, b->life);
+    order = order != 0 ? order : ORDER(a->life, b->life);
+    return order != 0 ? order : ORDER(a->term, b->term);
+}
+
+bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
+                    uint64_t version) {
+    const int order = group_epoch_compare(group->epoch, epoch);
+
+    return order < 0 || (order == 0 && group->config->version < version);
 }
 
 static bool begins_with(const char *text, const char *prefix) {

@@ -12,6 +12,9 @@
 
 /* Compares like strcmp. NULL is lower than every epoch. */
 int group_epoch_compare(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch *b);
+/* Returns true if a record with this epoch and configuration version supersedes `group`. */
+bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
+                    uint64_t version);
 
 /* These functions return NULL if there is no match. `groups` may be NULL. */
 Redoubt__Group *groups_find_secret(const Redoubt__Groups *groups, const char *account,
