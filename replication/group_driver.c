@@ -10,6 +10,7 @@
 #include "storage/engine/key.h"
 
 #include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -44,7 +45,8 @@ struct lane {
     uint64_t pending_ms; /* when the member's pending names were last sent */
     unsigned backoff_ms;
     /* Digests of the state when the last message was sent. */
-    uint64_t situation, news;
+    uint64_t epoch, situation, news;
+    struct group_sent sent; /* valid in LANE_CALLING */
 };
 
 struct group_driver {
@@ -55,7 +57,10 @@ struct group_driver {
     struct lane *lanes[LANES_MAX];
     size_t n_lanes;
     bool has_no_groups; /* spares the ticks of most regions a read of the state */
+    /* Is false while a tick reads the state, so that no write falls between the two. */
+    atomic_bool ignores_writes;
     /* These members are valid during a tick. */
+    bool has_waiting_lane; /* a write would make an idle lane send earlier */
     struct node *leader;
     uint64_t now_ms;
     unsigned wait_ms;
@@ -216,6 +221,31 @@ static void call_done(struct peer_call *call) {
     lane->driver->wake(lane->driver->arg);
 }
 
+static uint64_t epoch_digest(const Redoubt__GroupEpoch *epoch) {
+    return epoch != NULL ? ((uint64_t)epoch->began_ms * 1021 + epoch->round) * 1021 + epoch->term
+                         : 0;
+}
+
+/* Writes the message into the lane's call. It may copy items from the calls of the group's other
+ * lanes, if they were sent in the same epoch. */
+static enum errc write_body(struct lane *lane, const struct group_message *message) {
+    const struct group_driver *driver = lane->driver;
+    struct group_sources sources = {.n = 0};
+
+    lane->epoch = epoch_digest(message->group->epoch);
+    for (size_t i = 0; i < driver->n_lanes && sources.n < ARRAY_LEN(sources.pages); i++) {
+        const struct lane *other = driver->lanes[i];
+        if (other->id == lane->id && other->state == LANE_CALLING && other->epoch == lane->epoch) {
+            sources.pages[sources.n++] = &other->sent;
+        }
+    }
+    buf_fini(&lane->call->body);
+    buf_init(&lane->call->body, LIMIT_PEER_BODY);
+    lane->sent.body = &lane->call->body;
+    lane->sent.n_items = 0;
+    return group_message_write(message, &sources, &lane->sent);
+}
+
 static void lane_send(struct lane *lane, const struct group_message *message) {
     const struct shipper_options *options = lane->driver->options;
     const Redoubt__Group *group = message->group;
@@ -230,11 +260,7 @@ static void lane_send(struct lane *lane, const struct group_message *message) {
                         (options->is_rotating != NULL &&
                          options->is_rotating(options->is_rotating_arg, group->config->account,
                                               group->config->prefix));
-    if (code == OK) {
-        buf_fini(&call->body);
-        buf_init(&call->body, LIMIT_PEER_BODY);
-        code = group_message_write(message, &call->body);
-    }
+    code = code == OK ? write_body(lane, message) : code;
     if (code == OK) {
         call->region = lane->region;
         call->path = WIRE_PATH;
@@ -257,11 +283,6 @@ static void lane_send(struct lane *lane, const struct group_message *message) {
 
 static uint64_t digest_of(const uint64_t *numbers, size_t n) {
     return key_hash(0, numbers, n * sizeof(*numbers));
-}
-
-static uint64_t epoch_digest(const Redoubt__GroupEpoch *epoch) {
-    return epoch != NULL ? ((uint64_t)epoch->began_ms * 1021 + epoch->round) * 1021 + epoch->term
-                         : 0;
 }
 
 /* Changes whenever an exchange has made progress, or this region has something else to say. */
@@ -359,6 +380,7 @@ static void drive_member(struct lane *lane, struct group_message *message) {
     const bool is_repeated = situation == lane->situation;
     uint64_t at_ms = lane->sent_ms + LIMIT_GROUP_HEARTBEAT_MS;
 
+    driver->has_waiting_lane = driver->has_waiting_lane || !is_urgent;
     if (is_urgent) {
         at_ms = is_repeated ? lane->ended_ms + lane->backoff_ms : lane->sent_ms + GAP_MS;
     } else if (news != lane->news) {
@@ -459,6 +481,7 @@ static void drop_unused_lanes(struct group_driver *driver) {
 }
 
 unsigned group_driver_tick(struct group_driver *driver, struct node *leader, bool has_changed) {
+    atomic_store(&driver->ignores_writes, false);
     driver->has_no_groups = driver->has_no_groups && leader != NULL && !has_changed;
     if (driver->n_lanes == 0 && (driver->has_no_groups || leader == NULL)) {
         return IDLE_MS;
@@ -466,6 +489,7 @@ unsigned group_driver_tick(struct group_driver *driver, struct node *leader, boo
     driver->leader = leader;
     driver->now_ms = world_mono_ms(driver->options->world);
     driver->wait_ms = IDLE_MS;
+    driver->has_waiting_lane = false;
     take_applied(driver);
     for (size_t i = 0; i < driver->n_lanes; i++) {
         if (driver->lanes[i]->state == LANE_ANSWERED) {
@@ -476,7 +500,12 @@ unsigned group_driver_tick(struct group_driver *driver, struct node *leader, boo
         drive_groups(driver);
     }
     drop_unused_lanes(driver);
+    atomic_store(&driver->ignores_writes, !driver->has_waiting_lane);
     return driver->wait_ms;
+}
+
+bool group_driver_awaits_writes(const struct group_driver *driver) {
+    return !atomic_load(&driver->ignores_writes);
 }
 
 void group_driver_free(struct group_driver *driver) {

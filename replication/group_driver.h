@@ -17,8 +17,11 @@ struct group_driver *group_driver_new(const struct shipper_options *options,
 /* Waits for the proposals that the node still has. All calls must be back. Accepts NULL. */
 void group_driver_free(struct group_driver *driver);
 
-/* `leader` is NULL unless this node leads. `has_changed` is true if GROUPS_CHANGED was announced
- * since the last tick. Returns the longest time until the next tick. */
+/* `leader` is NULL unless this node leads. `has_changed` is true if a change of a group was
+ * announced since the last tick. Returns the longest time until the next tick. */
 unsigned group_driver_tick(struct group_driver *driver, struct node *leader, bool has_changed);
+/* Returns false if a write to a group's secret needs no tick, because a response or a timer will
+ * cause one before the write can be sent to any member. May be called from any thread. */
+bool group_driver_awaits_writes(const struct group_driver *driver);
 
 #endif

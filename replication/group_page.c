@@ -11,7 +11,10 @@
 
 struct writer {
     const struct group_message *message;
-    struct buf *out;
+    const struct group_sources *sources;
+    struct group_sent *sent;
+    struct buf *out;             /* sent->body */
+    struct group_sent_item item; /* the item that is being written */
     bool is_primary;
     Redoubt__GroupPage page;
     size_t n_items;
@@ -112,6 +115,15 @@ static enum errc append_item(struct writer *writer, Redoubt__WireItem *item) {
     return wire_append(writer->out, &batch.base) ? OK : ERR_NO_MEMORY;
 }
 
+/* Records that the item has the value of this stamp only if the stamp is above `known`. */
+static void narrow_known(struct group_sent_item *item, uint64_t stamp, uint64_t known) {
+    if (stamp > known && stamp - 1 < item->known_max) {
+        item->known_max = stamp - 1;
+    } else if (stamp <= known && stamp > item->known_min) {
+        item->known_min = stamp;
+    }
+}
+
 /* Completes `item` with the secret's state, and with the values whose stamps are above `known`. */
 static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
                                const Redoubt__Secret *secret, uint64_t known) {
@@ -129,6 +141,9 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     for (size_t i = 0; code == OK && i < secret->n_versions; i++) {
         const Redoubt__Version *version = secret->versions[i];
         fields.versions[i].has_group_stamp = version->has_group_stamp;
+        if (version->has_kind) {
+            narrow_known(&writer->item, version->group_stamp, known);
+        }
         if (version->has_kind && version->group_stamp > known) {
             code = open_value(writer->message, secret, version, &values);
         }
@@ -195,14 +210,48 @@ static uint64_t known_stamp(const struct writer *writer, const Redoubt__GroupCha
     return writer->is_primary ? to->complete : 0;
 }
 
+static int compare_stamps(const void *key, const void *element) {
+    const uint64_t stamp = *(const uint64_t *)key;
+    const struct group_sent_item *item = element;
+
+    return (stamp > item->stamp) - (stamp < item->stamp);
+}
+
+/* Returns false if no page for another member has the item that this member needs. */
+static bool copy_item(struct writer *writer, uint64_t stamp, uint64_t known) {
+    for (size_t i = 0; i < writer->sources->n; i++) {
+        const struct group_sent *page = writer->sources->pages[i];
+        const struct group_sent_item *item =
+            bsearch(&stamp, page->items, page->n_items, sizeof(*item), compare_stamps);
+        if (item != NULL && item->known_min <= known && known <= item->known_max) {
+            buf_append(writer->out, page->body->data + item->offset, item->len);
+            writer->code = writer->out->failed ? ERR_NO_MEMORY : OK;
+            writer->item = *item;
+            writer->n_items++;
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *change) {
     struct writer *writer = arg;
+    const uint64_t known = known_stamp(writer, change);
+    const size_t offset = writer->out->len;
 
     if (writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer)) {
         writer->page.is_last = false;
         return false;
     }
-    writer->code = append_change(writer, stamp, change, known_stamp(writer, change));
+    writer->item = (struct group_sent_item){.stamp = stamp, .known_max = UINT64_MAX};
+    if (!writer->is_primary || !copy_item(writer, stamp, known)) {
+        writer->code = append_change(writer, stamp, change, known);
+    }
+    if (writer->is_primary) {
+        writer->item.offset = offset;
+        writer->item.len = writer->out->len - offset;
+        writer->sent->items[writer->sent->n_items++] = writer->item;
+    }
     writer->page.through = stamp;
     return writer->code == OK;
 }
@@ -266,9 +315,13 @@ static enum errc write_page(struct writer *writer) {
     return code;
 }
 
-enum errc group_message_write(const struct group_message *message, struct buf *out) {
+enum errc group_message_write(const struct group_message *message,
+                              const struct group_sources *sources, struct group_sent *sent) {
+    struct buf *out = sent->body;
     const struct wire_complete unsaid = {.complete_ms = 0};
     struct writer writer = {.message = message,
+                            .sources = sources,
+                            .sent = sent,
                             .out = out,
                             .is_primary = group_is_led_by(message->group, message->region),
                             .page = REDOUBT__GROUP_PAGE__INIT};

@@ -4,6 +4,7 @@
 #define REPLICATION_GROUP_PAGE_H
 
 #include "base/buf.h"
+#include "base/limits.h"
 #include "crypto/keyring.h"
 #include "storage/group_role.h"
 
@@ -24,7 +25,30 @@ struct group_message {
     bool sends_pending; /* a last page also has the names that the member has asked for */
 };
 
-/* Appends the encoded WireBatch to `out`. */
-MUSTCHECK enum errc group_message_write(const struct group_message *message, struct buf *out);
+/* An encoded item of a primary's page. It is the same for every member that has the secret's values
+ * up to a stamp from `known_min` to `known_max`. */
+struct group_sent_item {
+    uint64_t stamp, known_min, known_max;
+    size_t offset, len; /* in the body */
+};
+
+/* A message's body, and an index of its items in the order of their stamps. */
+struct group_sent {
+    struct buf *body;
+    struct group_sent_item items[LIMIT_GROUP_PAGE_CHANGES];
+    size_t n_items;
+};
+
+/* The pages of the same epoch that are on their way to other members. Copying their items saves
+ * reading and decrypting each secret once for every member. */
+struct group_sources {
+    const struct group_sent *pages[LIMIT_GROUP_MEMBERS];
+    size_t n;
+};
+
+/* Appends the encoded WireBatch to sent->body, and fills the index, which must be empty. */
+MUSTCHECK enum errc group_message_write(const struct group_message *message,
+                                        const struct group_sources *sources,
+                                        struct group_sent *sent);
 
 #endif

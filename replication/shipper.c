@@ -566,11 +566,15 @@ static void dirty_add(struct shipper *shipper, const char *region) {
 
 void shipper_dirty(void *arg, const char *region) {
     struct shipper *shipper = arg;
+    const bool is_group_write = region != NULL && strcmp(region, GROUPS_WRITTEN) == 0;
 
+    if (is_group_write && !group_driver_awaits_writes(shipper->groups)) {
+        return;
+    }
     CHECK(pthread_mutex_lock(&shipper->lock) == 0);
     if (region == NULL) {
         shipper->all_dirty = shipper->groups_dirty = true;
-    } else if (strcmp(region, GROUPS_CHANGED) == 0) {
+    } else if (is_group_write || strcmp(region, GROUPS_CHANGED) == 0) {
         shipper->groups_dirty = true;
     } else {
         dirty_add(shipper, region);

@@ -260,7 +260,7 @@ static void learn_region(struct fsm *fsm) {
 }
 
 static void commit(struct fsm *fsm, uint64_t index, const struct fsm_callbacks *callbacks) {
-    const bool has_group_changes = txn_has_group_changes(fsm->txn);
+    const char *group_changes = txn_group_changes(fsm->txn);
     size_t n_due = 0;
 
     if (callbacks->due == NULL || !txn_due_entries(fsm->txn, fsm->due, &n_due)) {
@@ -286,8 +286,8 @@ static void commit(struct fsm *fsm, uint64_t index, const struct fsm_callbacks *
     for (size_t i = 0; i < fsm->n_dirty; i++) {
         callbacks->dirty(callbacks->arg, fsm->dirty[i]);
     }
-    if (has_group_changes) {
-        callbacks->dirty(callbacks->arg, GROUPS_CHANGED);
+    if (group_changes != NULL) {
+        callbacks->dirty(callbacks->arg, group_changes);
     }
     fsm->n_dirty = 0;
     fsm->dirty_overflow = false;

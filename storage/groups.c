@@ -197,8 +197,8 @@ static void put_stamp(struct txn *txn, const struct key *key, uint64_t stamp) {
     txn_put_bytes(txn, key, RECORD_GROUP_STAMP, bytes, sizeof(bytes));
 }
 
-bool txn_has_group_changes(const struct txn *txn) {
-    return txn->has_group_changes;
+const char *txn_group_changes(const struct txn *txn) {
+    return txn->has_group_changes ? GROUPS_CHANGED : txn->has_group_writes ? GROUPS_WRITTEN : NULL;
 }
 
 void txn_put_groups(struct txn *txn, const Redoubt__Groups *groups) {
@@ -225,6 +225,7 @@ void txn_put_group_log(struct txn *txn, uint64_t id, const Redoubt__GroupLog *lo
 
     key_of_group(&key, ROW_LOG, id);
     txn_put(txn, &key, RECORD_GROUP_LOG, &log->base);
+    txn->has_group_changes = true;
 }
 
 void txn_put_group_head(struct txn *txn, uint64_t id, uint64_t head) {
@@ -232,7 +233,7 @@ void txn_put_group_head(struct txn *txn, uint64_t id, uint64_t head) {
 
     key_of_group(&key, ROW_HEAD, id);
     put_stamp(txn, &key, head);
-    txn->has_group_changes = true;
+    txn->has_group_writes = true;
 }
 
 void txn_put_group_change(struct txn *txn, uint64_t id, uint64_t stamp,

@@ -12,9 +12,11 @@
 
 enum { LEVEL_OF_GROUPS = 9 };
 
-/* A change of any group is announced as a change of the outbox for this name, which no region can
- * have. */
+/* A change of any group is announced as a change of the outbox for one of these names, which no
+ * region can have. GROUPS_WRITTEN means that only secrets have changed, and no group's record or
+ * GroupLog. */
 #define GROUPS_CHANGED                  "*"
+#define GROUPS_WRITTEN                  "+"
 
 /* Sets an optional scalar field of a record. */
 #define FIELD_SET(record, field, value) ((record)->has_##field = true, (record)->field = (value))
@@ -56,8 +58,9 @@ MUSTCHECK enum errc view_each_prefixed(const struct view *view, const char *acco
                                        bool (*each)(void *arg, const Redoubt__Secret *secret),
                                        void *arg);
 
-/* Returns true if a group has changed since the last txn_commit. */
-bool txn_has_group_changes(const struct txn *txn);
+/* Returns GROUPS_CHANGED or GROUPS_WRITTEN, or NULL if no group has changed since the last
+ * txn_commit. */
+const char *txn_group_changes(const struct txn *txn);
 
 /* Deletes the row if `groups` is empty. */
 void txn_put_groups(struct txn *txn, const Redoubt__Groups *groups);

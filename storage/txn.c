@@ -41,7 +41,7 @@ static void dirty_clear(struct txn *txn) {
     }
     txn->n_dirty = 0;
     txn->n_due = 0;
-    txn->has_group_changes = false;
+    txn->has_group_changes = txn->has_group_writes = false;
 }
 
 void txn_free(struct txn *txn) {

@@ -17,7 +17,7 @@ struct txn {
     size_t dirty_room;
     struct due_entry *due; /* owned; room for TXN_DUE_MAX */
     size_t n_due;          /* may be more: then they are not all in `due` */
-    bool has_group_changes;
+    bool has_group_changes, has_group_writes;
 };
 
 /* Changes of one key, in the batch to come. */

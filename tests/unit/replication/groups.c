@@ -49,10 +49,11 @@ static Redoubt__WireVerdicts *send_message(struct region *from, struct region *t
                                               group_is_led_by(state.group, from->m.region)};
     Redoubt__WireVerdicts *verdicts;
     struct buf body, answer;
+    struct group_sent sent = {.body = &body};
 
     buf_init(&body, LIMIT_PEER_BODY);
     buf_init(&answer, LIMIT_PEER_BODY);
-    assert_int_equal(group_message_write(&message, &body), OK);
+    assert_int_equal(group_message_write(&message, &(struct group_sources){.n = 0}, &sent), OK);
     assert_int_equal(region_receive(to, from->m.region, body.data, body.len, &answer), OK);
     verdicts = redoubt__wire_verdicts__unpack(NULL, answer.len, answer.data);
     assert_non_null(verdicts);
@@ -390,6 +391,56 @@ static void impossible_messages_are_invalid(void **state) {
     redoubt__wire_verdicts__free_unpacked(verdicts, NULL);
 }
 
+/* Writes the primary's whole log for a member that has the values up to the stamp `known`. */
+static void write_page(struct region *r, uint64_t known, const struct group_sent *source,
+                       struct group_sent *sent) {
+    AUTO(group_work_fini) struct group_work state = state_of(r);
+    Redoubt__GroupPeer to = *state.log->peers[0];
+    const struct group_sources sources = {.pages = {source}, .n = source != NULL ? 1 : 0};
+    const struct group_message message = {.view = machine_view(&r->m),
+                                          .keyring = r->keyring,
+                                          .region = r->m.region,
+                                          .group = state.group,
+                                          .log = state.log,
+                                          .to = &to,
+                                          .head = state_group_head(r->m.txns[0], ID),
+                                          .has_page = true};
+
+    to.cursor = 0;
+    to.complete = known;
+    buf_init(sent->body, LIMIT_PEER_BODY);
+    assert_int_equal(group_message_write(&message, &sources, sent), OK);
+}
+
+static void a_page_copies_only_the_items_that_it_would_have_written(void **state) {
+    enum { WRITES = 5 };
+    struct members *t = *state;
+
+    for (int i = 1; i < WRITES; i++) {
+        write_secret(t, t->east, i % 2 == 0 ? "g/a" : "g/b", "value");
+    }
+    for (uint64_t theirs = 0; theirs <= WRITES; theirs++) {
+        for (uint64_t ours = 0; ours <= WRITES; ours++) {
+            struct buf bodies[3];
+            struct group_sent source = {.body = &bodies[0]};
+            struct group_sent alone = {.body = &bodies[1]}, copied = {.body = &bodies[2]};
+            write_page(t->east, theirs, NULL, &source);
+            write_page(t->east, ours, NULL, &alone);
+            if (ours == theirs) { /* only a copy can have this mark */
+                bodies[0].data[source.items[0].offset] ^= 1;
+                bodies[1].data[alone.items[0].offset] ^= 1;
+            }
+            write_page(t->east, ours, &source, &copied);
+            assert_int_equal(copied.n_items, 2);
+            assert_int_equal(bodies[2].len, bodies[1].len);
+            assert_memory_equal(bodies[2].data, bodies[1].data, bodies[1].len);
+            for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
+                buf_fini(&bodies[i]);
+            }
+        }
+    }
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void) {
@@ -403,6 +454,7 @@ int main(void) {
         CASE(a_switchover_waits_for_the_primarys_scan),
         CASE(a_member_that_left_alone_stays_out_until_it_is_added_again),
         CASE(impossible_messages_are_invalid),
+        CASE(a_page_copies_only_the_items_that_it_would_have_written),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
