@@ -38,7 +38,9 @@ endif()
 # A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
 set(ALL backup_drill cut_off helm history_groups history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
-    tools_sdks tools_tofu tools_vault)
+    tools_sdks tools_tofu tools_tofu_groups tools_vault)
+# These files would take the tier full beyond 30 minutes. Shorter files and the simulations cover their subjects there.
+list(APPEND ALL databases dev_nodes history_machines history_members rotation_databases runbooks_machines runbooks_quorum snapshot)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -46,7 +48,8 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     dev_moves dev_nodes directory faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
-    database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_vault upgrade)
+    database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_tofu_groups
+    tools_vault upgrade)
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
@@ -73,11 +76,8 @@ needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)
 needs("mount;e2fsprogs" backup_target_faults)
-needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_vault)
+needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
-needs(iproute2 tools_tofu_groups)
-list(APPEND ALL tools_tofu_groups)
-list(APPEND WITHOUT_SANITIZERS tools_tofu_groups)
 needs(nginx-light history_groups)
 needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
 
