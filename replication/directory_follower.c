@@ -52,8 +52,10 @@ struct directory_follower {
     bool has_watched;                    /* all peers have been checked at least once */
     char told[256];                      /* the last warning, so that it is not logged again */
     struct directory_news *news;
-    unsigned decisions;       /* the board's count of decisions at the last tick */
-    bool is_woken;            /* the next step must not wait for a timer or for a query */
+    bool is_merging;    /* `proposal` stores the deactivation records of the answer in `call` */
+    bool has_merged;    /* these records are stored, so the page of that answer is next */
+    unsigned decisions; /* the board's count of decisions at the last tick */
+    bool is_woken;      /* the next step must not wait for a timer or for a query */
     uint64_t moving_since_ms; /* since when a move is under way; 0: none is */
 };
 
@@ -87,6 +89,7 @@ static void rest(struct directory_follower *follower, uint64_t ms) {
     proposal_free(follower->proposal);
     follower->call = NULL;
     follower->proposal = NULL;
+    follower->is_merging = follower->has_merged = false;
     follower->state = RESTING;
     follower->due_ms = now_ms(follower) + ms;
 }
@@ -167,6 +170,12 @@ static void take_recorded(struct directory_follower *follower) {
     } else if (proposal->result->code != OK) {
         complain(follower, errc_sentence((enum errc)proposal->result->code));
         rest(follower, IDLE_MS);
+    } else if (follower->is_merging) {
+        proposal_free(follower->proposal);
+        follower->proposal = NULL;
+        follower->is_merging = false;
+        follower->has_merged = true;
+        follower->state = ANSWERED;
     } else {
         rest(follower, 0); /* more pages may be waiting */
     }
@@ -190,8 +199,9 @@ static void call_done(struct peer_call *call) {
     peer_client_wake(follower->options.client);
 }
 
+/* `head` is NULL if this region only checks for a rival home. */
 static void ask(struct directory_follower *follower, const char *region,
-                const Redoubt__DirectoryPlace *place) {
+                const Redoubt__Directory *head) {
     struct peer_call *call = peer_call_new();
     struct query *query = calloc(1, sizeof(*query));
 
@@ -203,7 +213,10 @@ static void ask(struct directory_follower *follower, const char *region,
         return;
     }
     buf_init(&call->body, ASK_MAX);
-    directory_ask_write(&call->body, region, place, follower->level);
+    directory_ask_write(&call->body, region, head != NULL ? head->place : NULL, follower->level);
+    if (head != NULL && follower->level >= LEVEL_OF_HOME_MOVES) {
+        directory_ask_add_deactivations(&call->body, head);
+    }
     query->follower = follower;
     memcpy(query->region, follower->asked, sizeof(query->region));
     call->region = query->region;
@@ -442,6 +455,31 @@ static void take_failure(struct directory_follower *follower, struct node *node,
     rest(follower, LIMIT_DIRECTORY_ASK_MS);
 }
 
+/* Stores the deactivation records of an answer before its page. Otherwise this region could have
+ * an inactive key without its record, and an older copy of the directory would activate the key. */
+static void take_copy(struct directory_follower *follower, struct node *node,
+                      const struct directory_eyes *eyes, const Redoubt__Directory *head,
+                      struct directory_answer *answer) {
+    struct proposal *merge = NULL;
+    const enum errc code =
+        follower->has_merged || follower->level < LEVEL_OF_HOME_MOVES
+            ? OK
+            : directory_merge_new(eyes->view, answer->page->deactivations, &merge);
+
+    follower->away_since_ms = 0;
+    follower->is_merging = merge != NULL;
+    if (code != OK) {
+        complain(follower, errc_sentence(code));
+        rest(follower, LIMIT_DIRECTORY_ASK_MS);
+    } else if (merge != NULL) {
+        propose(follower, node, merge);
+    } else if (strcmp(answer->page->home, follower->asked) != 0) {
+        take_refusal(follower, node, eyes, head, answer);
+    } else {
+        take_page(follower, node, eyes, head, answer);
+    }
+}
+
 static void take_answer_in_view(struct directory_follower *follower, struct node *node,
                                 const struct directory_eyes *eyes, const Redoubt__Directory *head) {
     const struct peer_call *call = follower->call;
@@ -468,12 +506,7 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
     } else if (strcmp(head->home, follower->asked) != 0) {
         rest(follower, 0); /* the home has changed since the query was sent */
     } else {
-        follower->away_since_ms = 0;
-        if (strcmp(answer.page->home, follower->asked) != 0) {
-            take_refusal(follower, node, eyes, head, &answer);
-        } else {
-            take_page(follower, node, eyes, head, &answer);
-        }
+        take_copy(follower, node, eyes, head, &answer);
     }
     directory_answer_fini(&answer);
 }
@@ -504,13 +537,13 @@ static void begin_in_view(struct directory_follower *follower, struct node *node
         if (strcmp(head->home, wanted) != 0 || (head->overruled && directory_move(head) == NULL)) {
             propose_home(follower, node, head, wanted, false);
         } else {
-            ask(follower, head->home, head->place);
+            ask(follower, head->home, head);
         }
     } else if (follower->options.home == NULL ||
                !peer_client_knows(follower->options.client, head->home)) {
         propose_home(follower, node, head, wanted, false);
     } else {
-        ask(follower, head->home, head->place);
+        ask(follower, head->home, head);
     }
 }
 

@@ -91,14 +91,19 @@ static void take_recorded(struct directory_news *news) {
     }
 }
 
-/* Returns a command with the records that this region lacks, or NULL. Reorders `theirs`. */
-static struct proposal *merge_new(const struct view *view, Redoubt__Deactivations *theirs) {
+enum errc directory_merge_new(const struct view *view, Redoubt__Deactivations *theirs,
+                              struct proposal **ret) {
     Redoubt__Deactivations command = REDOUBT__DEACTIVATIONS__INIT;
     Redoubt__Deactivations *own = NULL;
 
-    if (theirs == NULL || theirs->n_items > DEACTIVATIONS_MAX ||
-        view_deactivations(view, &own) != OK) {
-        return NULL;
+    *ret = NULL;
+    if (theirs == NULL) {
+        return OK;
+    }
+    const enum errc code =
+        theirs->n_items <= DEACTIVATIONS_MAX ? view_deactivations(view, &own) : ERR_MALFORMED;
+    if (code != OK) {
+        return code;
     }
     command.items = theirs->items;
     for (size_t i = 0; i < theirs->n_items; i++) {
@@ -110,7 +115,11 @@ static struct proposal *merge_new(const struct view *view, Redoubt__Deactivation
         }
     }
     redoubt__deactivations__free_unpacked(own, NULL);
-    return command.n_items > 0 ? proposal_new(COMMAND_DIRECTORY_MERGE, &command.base) : NULL;
+    if (command.n_items == 0) {
+        return OK;
+    }
+    *ret = proposal_new(COMMAND_DIRECTORY_MERGE, &command.base);
+    return *ret != NULL ? OK : ERR_NO_MEMORY;
 }
 
 static void take_answer(struct source *source, struct node *node, const struct view *view,
@@ -126,10 +135,15 @@ static void take_answer(struct source *source, struct node *node, const struct v
                 : call->code == OK && call->status < 500) {
         source->due_ms = world_mono_ms(news->options->world) + IDLE_MS;
     } else if (is_read) {
+        struct proposal *merge = NULL;
+
         news->is_move = directory_news_has_move(news->options, head, answer.page);
-        propose(news, node,
-                news->is_move ? directory_follow_new(answer.page->move, news->options->home, false)
-                              : merge_new(view, answer.page->deactivations));
+        if (news->is_move) {
+            propose(news, node,
+                    directory_follow_new(answer.page->move, news->options->home, false));
+        } else if (directory_merge_new(view, answer.page->deactivations, &merge) == OK) {
+            propose(news, node, merge);
+        }
     }
     directory_answer_fini(&answer);
 }
@@ -154,7 +168,8 @@ static void ask(struct source *source, const Redoubt__Directory *head, unsigned 
         return;
     }
     buf_init(&call->body, ASK_MAX);
-    directory_ask_write_news(&call->body, source->region, head, level, true);
+    directory_ask_write_news(&call->body, source->region, head, level);
+    directory_ask_add_deactivations(&call->body, head);
     call->region = source->region;
     call->path = DIRECTORY_PATH;
     call->content_type = WIRE_CONTENT_TYPE;

@@ -303,22 +303,16 @@ static enum errc answer_page(const struct directory_eyes *eyes, const Redoubt__D
 }
 
 /* The answer has an empty page, because an answer of the home is not valid without a page. */
-static enum errc answer_news(const struct directory_eyes *eyes, const Redoubt__Directory *head,
-                             const Redoubt__DirectoryAsk *ask, Redoubt__DirectoryPage end,
-                             struct buf *out) {
+static void answer_news(const struct directory_eyes *eyes, const Redoubt__Directory *head,
+                        Redoubt__DirectoryPage end, struct buf *out) {
     Redoubt__DirectoryPlace to = REDOUBT__DIRECTORY_PLACE__INIT;
     Redoubt__DirectoryPlace reached;
-    const enum errc code = ask->has_deactivations && ask->deactivations != head->deactivations
-                               ? view_deactivations(eyes->view, &end.deactivations)
-                               : OK;
 
     to.has_epoch = to.has_revision = true;
     to.epoch = head->epoch;
     end.to = &to;
     end.reached = directory_reached(head, eyes->region, &reached) ? &reached : NULL;
     (void)wire_append(out, &end.base);
-    redoubt__deactivations__free_unpacked(end.deactivations, NULL);
-    return code;
 }
 
 static enum errc answer(const struct directory_eyes *eyes, const Redoubt__DirectoryAsk *ask,
@@ -332,7 +326,11 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     if (code == OK) {
         code = directory_head(eyes->view, eyes->region, &head);
     }
+    if (code == OK && ask->has_deactivations && ask->deactivations != head->deactivations) {
+        code = view_deactivations(eyes->view, &end.deactivations);
+    }
     if (code != OK) {
+        redoubt__directory__free_unpacked(head, NULL);
         return code;
     }
     end.has_level = true;
@@ -346,12 +344,13 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     end.revision = is_of_former_store(head, ask->place) ? 0 : head->revision;
     end.move = directory_move(head) != NULL ? head->move : NULL;
     if (ask->wants_no_entries) {
-        code = answer_news(eyes, head, ask, end, out);
+        answer_news(eyes, head, end, out);
     } else if (strcmp(head->home, region) == 0 || head->handed_over) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {
         (void)wire_append(out, &end.base);
     }
+    redoubt__deactivations__free_unpacked(end.deactivations, NULL);
     redoubt__directory__free_unpacked(head, NULL);
     return code == OK && out->failed ? ERR_NO_MEMORY : code;
 }
@@ -392,15 +391,21 @@ void directory_ask_write(struct buf *out, const char *to, const Redoubt__Directo
 }
 
 void directory_ask_write_news(struct buf *out, const char *to, const Redoubt__Directory *head,
-                              unsigned level, bool wants_deactivations) {
+                              unsigned level) {
     Redoubt__DirectoryAsk more = REDOUBT__DIRECTORY_ASK__INIT;
 
     /* A home below level 9 answers with a page. The cursor keeps that page short. */
     directory_ask_write(out, to, head != NULL && strcmp(head->home, to) == 0 ? head->place : NULL,
                         level);
     more.has_wants_no_entries = more.wants_no_entries = true;
-    more.has_deactivations = wants_deactivations;
-    more.deactivations = head != NULL ? head->deactivations : 0;
+    (void)wire_append(out, &more.base);
+}
+
+void directory_ask_add_deactivations(struct buf *out, const Redoubt__Directory *head) {
+    Redoubt__DirectoryAsk more = REDOUBT__DIRECTORY_ASK__INIT;
+
+    more.has_deactivations = true;
+    more.deactivations = head->deactivations;
     (void)wire_append(out, &more.base);
 }
 

@@ -35,9 +35,12 @@ MUSTCHECK enum errc directory_head(const struct view *view, const char *region,
 void directory_ask_write(struct buf *out, const char *to, const Redoubt__DirectoryPlace *place,
                          unsigned level);
 /* Appends a question that asks for no entries, but for the home and the move of the region `to`.
- * `head` is this region's. It may be NULL unless `wants_deactivations` is set. */
+ * `head` is this region's, and may be NULL. */
 void directory_ask_write_news(struct buf *out, const char *to, const Redoubt__Directory *head,
-                              unsigned level, bool wants_deactivations);
+                              unsigned level);
+/* Extends either question. The answer then has the deactivation records of the answering region,
+ * unless they equal this region's. */
+void directory_ask_add_deactivations(struct buf *out, const Redoubt__Directory *head);
 /* Appends the answer. ERR_MALFORMED: no question to this region; ERR_CRYPTO: a secret does not
  * open. */
 MUSTCHECK enum errc directory_ask_answer(const struct directory_eyes *eyes, const uint8_t *ask,

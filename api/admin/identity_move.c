@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 enum {
-    FORCED_SURVEY_MS = 700, /* a forced move does without the regions that are slower */
+    FORCED_SURVEY_MS = 700, /* a forced move does without slower regions, except the new home */
     SURVEY_MS = LIMIT_PEER_CONNECT_MS,
     TELL_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
     POLL_MS = 25,
@@ -188,7 +188,7 @@ static struct peer_call *query_new(struct task *task, const char *region, unsign
         .region = region, .path = DIRECTORY_PATH, .body = &body, .timeout_ms = timeout_ms};
 
     buf_init(&body, ASK_MAX);
-    directory_ask_write_news(&body, region, NULL, LEVEL_OF_HOME_MOVES, false);
+    directory_ask_write_news(&body, region, NULL, LEVEL_OF_HOME_MOVES);
     return task_call_new(task, &spec);
 }
 
@@ -521,6 +521,7 @@ static enum errc surveyed(struct task *task) {
 }
 
 static enum errc survey(struct task *task) {
+    const struct in *in = task->in;
     struct work *work = task->work;
     char after[LIMIT_REGION_NAME + 1] = "";
     char next[LIMIT_REGION_NAME + 1];
@@ -537,8 +538,10 @@ static enum errc survey(struct task *task) {
             break;
         }
         if (is_member(task->service, next)) {
+            const bool is_optional = asks(task, "force") && strcmp(next, in->region) != 0;
+
             work->calls[work->n_calls++] =
-                query_new(task, next, asks(task, "force") ? FORCED_SURVEY_MS : SURVEY_MS);
+                query_new(task, next, is_optional ? FORCED_SURVEY_MS : SURVEY_MS);
         }
     }
     return task_call_all(task, work->calls, work->n_calls, surveyed);

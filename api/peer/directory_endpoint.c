@@ -6,8 +6,9 @@
 #include "api/waiter.h"
 #include "replication/directory_page.h"
 
-/* The page limit is soft: add room for the entry that crosses it and for the page's own fields. */
-enum { ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + 4 * LIMIT_DIRECTORY_ENTRY };
+/* The page limit is soft: add room for the entry that crosses it, for the page's own fields, and
+ * for the deactivation records. */
+enum { ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + 6 * LIMIT_DIRECTORY_ENTRY };
 
 static enum errc write_page(const struct waiter *waiter, struct buf *page) {
     const struct service *service = waiter->service;

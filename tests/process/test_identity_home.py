@@ -40,7 +40,7 @@ def test_a_planned_move_fails_no_write_and_loses_none(running):
     new_key(running, "first")
     dry = move(running, EU, WEST, "--dry-run")
     assert (dry["home"], dry["can_move"], dry["is_moved"], dry["may_lose_changes"]) == (EAST, True, False, False)
-    stop = threading.Event()
+    stop, done = threading.Event(), dict.fromkeys(REGIONS, 0)
 
     def write(region):
         client, shell, names = iam(running, region), Shell(running, region), []
@@ -50,12 +50,19 @@ def test_a_planned_move_fails_no_write_and_loses_none(running):
                 client.create_user(UserName=names[-1])
             else:
                 shell("user", "create", names[-1], "--account", ACCOUNT)
+            done[region] += 1
         return names
+
+    def await_writes():
+        """A write waits five seconds at most, so it must not meet one move after another."""
+        before = dict(done)
+        eventually(lambda: any(writer.done() for writer in writers) or all(done[region] > before[region] for region in REGIONS))
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         writers = [pool.submit(write, region) for region in REGIONS]
         try:
             for epoch, (asked, former, to) in enumerate([(EU, EAST, WEST), (EU, WEST, EU), (EU, EU, WEST), (WEST, WEST, EAST)], 2):
+                await_writes()
                 reply = move(running, asked, to)
                 assert (reply["home"], reply["former_home"], reply["epoch"], reply["is_moved"]) == (to, former, epoch, True)
         finally:

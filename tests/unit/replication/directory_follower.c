@@ -16,6 +16,7 @@ struct site {
     struct directory_follower *follower; /* NULL: it does not run */
     const char *home;                    /* as its settings say */
     bool is_cut_off;
+    bool misses_news;                   /* only its queries for pages are answered */
     struct peer_call *calls[2 * SITES]; /* under way */
     size_t n_calls;
 };
@@ -69,13 +70,23 @@ static uint64_t mono_ms(void *ctx) {
 
 static const struct world world = {.wall_ms = wall_ms, .mono_ms = mono_ms};
 
+static bool asks_for_news(const struct peer_call *call) {
+    Redoubt__DirectoryAsk *ask =
+        redoubt__directory_ask__unpack(NULL, call->body.len, call->body.data);
+    const bool does = ask->wants_no_entries;
+
+    redoubt__directory_ask__free_unpacked(ask, NULL);
+    return does;
+}
+
 /* As the peer listener does. */
 static void answer(struct site *site) {
     struct peer_call *call = site->calls[--site->n_calls];
     struct site *other = site_of(call->region);
 
     call->code = ERR_REGION_UNREACHABLE;
-    if (other->follower != NULL && !other->is_cut_off && !site->is_cut_off) {
+    if (other->follower != NULL && !other->is_cut_off && !site->is_cut_off &&
+        !(site->misses_news && asks_for_news(call))) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
                                             other->region.keyring};
         call->code = OK;
@@ -372,8 +383,7 @@ static void test_two_first_homes_stand(void **state) {
 
 /* ---- Moves by command, and deactivations ---- */
 
-/* Tells only the source, as a command does that is interrupted right afterwards. */
-static void order(const char *home, uint64_t epoch, const char *source) {
+static void tell(const char *region, const char *home, uint64_t epoch, const char *source) {
     Redoubt__DirectoryFollow command = REDOUBT__DIRECTORY_FOLLOW__INIT;
     Redoubt__DirectoryMove move = REDOUBT__DIRECTORY_MOVE__INIT;
 
@@ -383,7 +393,12 @@ static void order(const char *home, uint64_t epoch, const char *source) {
     move.epoch = epoch;
     command.move = &move;
     command.setting = (char[]){EAST};
-    expect_ok(machine_apply(&site_of(source)->region.m, COMMAND_DIRECTORY_FOLLOW, &command.base));
+    expect_ok(machine_apply(&site_of(region)->region.m, COMMAND_DIRECTORY_FOLLOW, &command.base));
+}
+
+/* Tells only the source, as a command does that is interrupted right afterwards. */
+static void order(const char *home, uint64_t epoch, const char *source) {
+    tell(source, home, epoch, source);
 }
 
 static void put_key(const char *region, bool is_active) {
@@ -407,12 +422,17 @@ static void put_key(const char *region, bool is_active) {
     buf_fini(&sealed);
 }
 
+static bool key_works(const char *region) {
+    Redoubt__DirectoryEntry *entry = entry_of(&site_of(region)->region, "access-key/AKIA1");
+    const bool works = entry != NULL && entry->access_key->active;
+
+    redoubt__directory_entry__free_unpacked(entry, NULL);
+    return works;
+}
+
 static void expect_key_everywhere(bool is_active) {
     for (size_t i = 0; i < SITES; i++) {
-        Redoubt__DirectoryEntry *entry = entry_of(&sites[i].region, "access-key/AKIA1");
-
-        assert_int_equal(entry->access_key->active, is_active);
-        redoubt__directory_entry__free_unpacked(entry, NULL);
+        assert_int_equal(key_works(sites[i].region.m.region), is_active);
     }
 }
 
@@ -469,6 +489,28 @@ static void test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation(voi
     expect_key_everywhere(true);
 }
 
+/* The home may be lost after a region has copied the inactive key, but before that region's next
+ * query for news. */
+static void test_a_copied_deactivation_survives_an_older_copy(void **state) {
+    begin_in_the_east();
+    put_key(EAST, true);
+    run(3000);
+    site_of(SOUTH)->is_cut_off = true;
+    site_of(SOUTH)->misses_news = site_of(WEST)->misses_news = true;
+    put_key(EAST, false);
+    put_user(&site_of(EAST)->region, 20, "/");
+    run(3000);
+    assert_false(key_works(WEST));
+    stop(EAST);
+    site_of(SOUTH)->is_cut_off = false;
+    order(SOUTH, 2, SOUTH);
+    tell(WEST, SOUTH, 2, SOUTH);
+    run(3000);
+    expect_alike(&site_of(WEST)->region, &site_of(SOUTH)->region);
+    assert_true(key_works(SOUTH));
+    assert_false(key_works(WEST));
+}
+
 /* Merges the records of `n` keys, whose numbers begin at `first` and are also their stamps. */
 static void merge_records(const char *region, unsigned first, unsigned n) {
     static Redoubt__Deactivation items[DEACTIVATIONS_MAX];
@@ -520,6 +562,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_full_lists_of_deactivations_converge, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_interrupted_move_finishes_and_settings_still_work,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_copied_deactivation_survives_an_older_copy, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(
             test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation, setup, teardown),
