@@ -52,6 +52,9 @@
 #ifndef FAILURES
 #define FAILURES 0 /* items that cannot be applied */
 #endif
+#ifndef REACHABLE
+#define REACHABLE 3 /* with 2, the third member is cut off until the network heals */
+#endif
 #ifndef MAJORITY
 #define MAJORITY 0
 #endif
@@ -738,12 +741,12 @@ inline spec_choose_step() {
     if
     :: actor = 0
     :: actor = 1
-    :: actor = 2
+    :: REACHABLE == 3 -> actor = 2
     fi;
     if
     :: if
-       :: peer = (actor + 1) % 3
-       :: peer = (actor + 2) % 3
+       :: peer = (actor + 1) % REACHABLE
+       :: REACHABLE == 3 -> peer = (actor + 2) % 3
        fi;
        if
        :: HAS_NEWS(actor, peer) ->

@@ -43,7 +43,7 @@ CONFIGURATIONS = {
     "groups_late_messages": dict(FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
     "groups_restore_decline": dict(SWITCHOVERS=1, RESTORES=1, WRITES=2, FAILURES=1),
     "groups_restore_failover": dict(FAILOVERS=1, RESTORES=1, WRITES=2),
-    "groups_restore_pages": dict(FAILOVERS=1, RESTORES=1, NAMES=2, WRITES=3),
+    "groups_restore_pages": dict(FAILOVERS=1, RESTORES=1, NAMES=2, WRITES=3, REACHABLE=2),
     "groups_elections": dict(SWITCHOVERS=1, ELECTIONS=1, NAMES=2, WRITES=3),
     "groups_snapshot_failover": dict(FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
     "groups_majority_pages": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=3),
