@@ -5,6 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A candidate gives up a member that answers, but sends nothing for this long. The limit covers the
+ * timeout of a call with a full page. */
+enum { PULL_SILENCE_MS = 20 * 1000 };
+
 /* A cursor is valid only in the log of one sender and one epoch, because each sender has replaced
  * different rows by later ones. */
 static void reset_cursors(struct group_work *work) {
@@ -157,8 +161,7 @@ static void history_append(Redoubt__GroupLog *log, Redoubt__GroupBranch *branch)
     log->history[log->n_history++] = branch;
 }
 
-/* Returns true if `epoch` follows from the present one only by elections in the primary's region.
- */
+/* Returns true if only elections in the primary's region separate `epoch` from the present one. */
 static bool is_later_term(const Redoubt__Group *group, Redoubt__GroupEpoch epoch) {
     epoch.term = group->epoch->term;
     return group_epoch_compare(&epoch, group->epoch) == 0 &&
@@ -187,6 +190,11 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
     FIELD_SET(log, complete, log->complete < common ? log->complete : common);
     FIELD_SET(log, floor, log->floor < common ? log->floor : common);
     texts_free(&log->missed, &log->n_missed);
+    /* Only a primary adopts secrets, so a former primary would never finish its scan. */
+    if (log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT &&
+        strcmp(group->epoch->region, work->context->region) != 0) {
+        log->has_scan = false;
+    }
     if (state_group_head(work->txn, group->id) > common &&
         (!group->has_rewind_to || group->rewind_to > common)) {
         FIELD_SET(group, rewind_to, common);
@@ -293,6 +301,17 @@ static bool is_majority(const Redoubt__GroupConfig *config, size_t votes) {
     return votes + 1 > voters / 2;
 }
 
+void group_prolong_pull(struct group_work *work, const char *region) {
+    const Redoubt__GroupPeer *peer = group_peer(work->log, region);
+    /* The offset leaves the shorter wait for the members that have not promised as it is. */
+    const int64_t since_ms = work->context->now_ms - LIMIT_GROUP_ANSWER_MS;
+
+    if (group_is_sought_by(work->group, work->context->region) && peer != NULL &&
+        !peer->is_pulled && work->log->waiting_ms != 0 && since_ms > work->log->waiting_ms) {
+        FIELD_SET(work->log, waiting_ms, since_ms);
+    }
+}
+
 static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                              const Redoubt__GroupPeer *peer, int64_t now_ms) {
     if (peer->is_pulled || group_find_member(group->config, peer->region) == NULL ||
@@ -300,7 +319,8 @@ static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLo
         return false;
     }
     if (group_epoch_compare(peer->promised, group->promised) == 0) {
-        return !group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS);
+        return !group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS) &&
+               !group_has_waited(log->waiting_ms, now_ms, PULL_SILENCE_MS);
     }
     return !peer->is_skipped && !group_has_waited(log->waiting_ms, now_ms, LIMIT_GROUP_ANSWER_MS);
 }

@@ -18,6 +18,8 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
 void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch);
 /* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);
+/* Notes that `region` can reach this region. A candidate then keeps waiting for its last page. */
+void group_prolong_pull(struct group_work *work, const char *region);
 /* Makes this region the primary in the epoch that it has promised. */
 void group_take_over(struct group_work *work);
 /* Ends a handover without a new primary. `reason` is a sentence for the administrator. */

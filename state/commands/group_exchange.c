@@ -268,6 +268,7 @@ void group_receive_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     group_merge(&work, report);
+    group_prolong_pull(&work, command->from_region);
     group_advance(&work); /* a short rewind or survey ends in time for the page */
     peer = group_peer(work.log, command->from_region);
     if (peer != NULL) {

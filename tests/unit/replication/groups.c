@@ -10,10 +10,13 @@
 
 enum { ID = 7, ROUNDS = 6, LARGE_VALUE = 60000 };
 
+/* The regions' clock moves only when a test moves it, so that no wait ends under load. */
+static int64_t clock_ms;
+
 struct members {
     struct pair pair;
     struct region *east, *west;
-    struct world world; /* its clock stands still, so that no wait ends under load */
+    struct world world;
     uint64_t term;
     unsigned tokens;
 };
@@ -68,7 +71,7 @@ static void talk(struct region *from, struct region *to, bool has_page) {
 
     answered.region = to->m.region;
     answered.report = verdicts->group;
-    FIELD_SET(&answered, now_ms, KIT_NOW);
+    FIELD_SET(&answered, now_ms, clock_ms);
     expect_ok(machine_apply(&from->m, COMMAND_GROUP_ANSWERED, &answered.base));
     redoubt__wire_verdicts__free_unpacked(verdicts, NULL);
 }
@@ -176,9 +179,9 @@ static void step(struct region *r) {
     expect_ok(machine_apply(&r->m, COMMAND_GROUP_STEP, &command.base));
 }
 
-static int64_t fixed_wall_ms(void *arg) {
+static int64_t test_wall_ms(void *arg) {
     (void)arg;
-    return KIT_NOW;
+    return clock_ms;
 }
 
 static int set_up(void **state) {
@@ -187,7 +190,8 @@ static int set_up(void **state) {
     assert_non_null(t);
     pair_init(&t->pair);
     t->world = *world_system();
-    t->world.wall_ms = fixed_wall_ms;
+    t->world.wall_ms = test_wall_ms;
+    clock_ms = KIT_NOW;
     t->east = &t->pair.east;
     t->west = &t->pair.west;
     for (int i = 0; i < 2; i++) {
@@ -321,10 +325,45 @@ static void the_primary_notes_a_restart_from_the_members_first_message(void **st
     assert_false(group_peer(east.log, WEST)->is_confirmed);
 }
 
-static void a_switchover_waits_for_the_primarys_scan(void **state) {
+static void a_candidate_gives_up_a_member_that_answers_but_cannot_send(void **state) {
     struct members *t = *state;
-    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
 
+    fail_over(t->west, NULL);
+    for (int i = 0; i < 10; i++) {
+        talk(t->west, t->east, false);
+        clock_ms += LIMIT_GROUP_HEARTBEAT_MS;
+    }
+    assert_true(leads(t->west));
+}
+
+static void a_candidate_waits_for_a_member_that_keeps_sending(void **state) {
+    struct members *t = *state;
+
+    write_secret(t, t->east, "g/a", "second");
+    fail_over(t->west, NULL);
+    for (int i = 0; i < 10; i++) {
+        talk(t->east, t->west, false);
+        talk(t->west, t->east, false);
+        clock_ms += LIMIT_GROUP_HEARTBEAT_MS;
+    }
+    assert_false(leads(t->west));
+    converge(t);
+    assert_true(leads(t->west));
+    assert_int_equal(count_versions(t->west, "g/a"), 2);
+}
+
+static void a_candidates_new_leader_waits_for_the_members_again(void **state) {
+    struct members *t = *state;
+
+    fail_over(t->west, NULL);
+    clock_ms += LIMIT_GROUP_ANSWER_MS;
+    begin_term(t, t->west, false);
+    talk(t->east, t->west, false);
+    assert_false(leads(t->west));
+}
+
+/* Leaves EAST with a scan that takes several commands. */
+static void begin_long_scan(struct members *t) {
     write_many(t, 2 * LIMIT_GROUP_STEP);
     converge(t);
 
@@ -332,6 +371,26 @@ static void a_switchover_waits_for_the_primarys_scan(void **state) {
     group_scan_begin(&east, REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT);
     group_work_save(&east);
     txn_commit(t->east->m.txns[0], ++t->east->m.index);
+}
+
+static void a_replaced_primary_drops_its_scan(void **state) {
+    struct members *t = *state;
+
+    begin_long_scan(t);
+    fail_over(t->west, t->east->m.region);
+    talk(t->west, t->east, false);
+    converge(t);
+
+    AUTO(group_work_fini) struct group_work east = state_of(t->east);
+    assert_true(leads(t->west));
+    assert_false(east.log->has_scan);
+}
+
+static void a_switchover_waits_for_the_primarys_scan(void **state) {
+    struct members *t = *state;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    begin_long_scan(t);
     order.region = t->west->m.region;
     give_order(t->east, REDOUBT__GROUP_ORDER_KIND__GROUP_SWITCHOVER, order);
     talk(t->east, t->west, true);
@@ -451,6 +510,10 @@ int main(void) {
         CASE(a_candidate_with_large_conflicts_brings_no_deleted_secret_back),
         CASE(a_candidate_reads_the_log_of_a_restored_member_again),
         CASE(the_primary_notes_a_restart_from_the_members_first_message),
+        CASE(a_candidate_gives_up_a_member_that_answers_but_cannot_send),
+        CASE(a_candidate_waits_for_a_member_that_keeps_sending),
+        CASE(a_candidates_new_leader_waits_for_the_members_again),
+        CASE(a_replaced_primary_drops_its_scan),
         CASE(a_switchover_waits_for_the_primarys_scan),
         CASE(a_member_that_left_alone_stays_out_until_it_is_added_again),
         CASE(impossible_messages_are_invalid),
