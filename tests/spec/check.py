@@ -70,7 +70,7 @@ GROUPS_PLANTED = {
     "FORK_FROM_LAST_ROW": "groups_pages",
     "CURSOR_KEPT": "groups_pages",
     "NUMBER_FIRST": "groups_three_commands",
-    "ANY_ITEM_ENDS_WAIT": "groups_rewinds",
+    "ANY_ITEM_ENDS_WAIT": "groups_failing_items",
     "PRIMARY_KEEPS_TERM": "groups_snapshot",
     "CANDIDATE_KEEPS_TERM": "groups_snapshot_failover",
     "CURSOR_SURVIVES_RESTORE": "groups_restore_pages",
