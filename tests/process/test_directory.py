@@ -81,7 +81,7 @@ def test_changes_are_everywhere():
 
 
 def test_the_home_is_lost_and_comes_back():
-    """docs/disasters.md, "The home of the identities is lost"."""
+    """docs/regions.md, "Move the home": the setting replaces a lost home."""
     with Cluster(regions=[EAST, WEST, EU]) as cluster:
         cluster.start()
         iam(cluster, EAST).create_user(UserName="alice")

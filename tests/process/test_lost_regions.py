@@ -1,5 +1,5 @@
-"""The runbooks of docs/disasters.md as an operator follows them, with real processes: a region with primaries is lost; both sides write after a
-promotion; the region comes back; a region's root key is replaced."""
+"""The runbooks of docs/promotion.md and docs/disasters.md as an operator follows them, with real processes: a region with primaries is lost; both
+sides write after a promotion; the region comes back; a region's root key is replaced."""
 import json
 import subprocess
 import time

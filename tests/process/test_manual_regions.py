@@ -1,5 +1,5 @@
 """The pages on regions are true: their commands are typed as they stand there (manual.py), and come to the output that they show.
-docs/switch-over.md, docs/troubleshooting.md and docs/disasters.md."""
+docs/switch-over.md, docs/promotion.md, docs/troubleshooting.md and docs/disasters.md."""
 import concurrent.futures
 import re
 import shutil
@@ -7,11 +7,14 @@ import threading
 
 import pytest
 
+import groups
+import page
 from cluster import REGIONS, Cluster, eventually, statuses, wait_in_sync
 from federation import Federation
 from manual import DOCS, Machines, sections
 
 EAST, THIRD, WEST = REGIONS
+SWITCH_OVER = ("Prepare a switch-over", "Switch over")  # the sections of promotion.md that need three regions
 
 
 def value(cluster, region, name="app/db"):
@@ -36,7 +39,7 @@ def read_until(cluster, done):
 
 
 def test_switch_over_there_and_back():
-    prepare, switch = (sections("switch-over.md")[name] for name in ("Prepare", "Switch"))
+    prepare, switch = (sections("promotion.md")[name] for name in SWITCH_OVER)
     back = re.sub(f"{EAST}|{WEST}", lambda found: WEST if found[0] == EAST else EAST, switch)
     with Cluster() as cluster, Machines.of(cluster) as machines, concurrent.futures.ThreadPoolExecutor() as pool:
         east = cluster.client(EAST)
@@ -63,7 +66,6 @@ def test_switch_over_there_and_back():
             done.set()
         assert {"3"} <= readers.result() <= {"3", "4", "5"}
         assert len(kept(cluster, EAST)[-1]) == 6 and statuses(east, "app/mail")[WEST][0] == "InSync"
-        machines.assert_typed("switch-over.md")
 
         # A writer that was not stopped shows in step 4.
         machines.run(f"sudo redoubt region promote {EAST} --force # in {WEST}")
@@ -88,18 +90,33 @@ def test_troubleshooting(two):
     assert value(cluster, WEST) == "ours"
 
 
+def test_switch_over_of_a_group(two):
+    cluster, machines = two
+    runbook = sections("switch-over.md")
+    groups.create(cluster)
+    for heading, primary in (("Switch", WEST), ("Switch back", EAST)):
+        machines.follow(runbook[heading], looks=["switchover --to eu-west-1 --dry-run"])
+        assert groups.wait_settled(cluster, primary)["primary"] == primary
+    machines.assert_typed("switch-over.md")
+
+
 def test_disasters(two):
     cluster, machines = two
-    runbooks, east, west = sections("disasters.md"), cluster.client(EAST), cluster.client(WEST)
+    runbooks, east, west = sections("disasters.md") | sections("promotion.md"), cluster.client(EAST), cluster.client(WEST)
+    groups.create(cluster, prefix="grouped/")
     east.create_secret(Name="app/db", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
     wait_in_sync(east, "app/db", [WEST])
     eventually(lambda: "has every change" in machines.run(f"sudo redoubt region promote {EAST} --dry-run # in {WEST}"), what="how much is there")
+    eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="the first copy of the identities")
     machines.stop(EAST)
-    machines.follow(runbooks["A region with primaries is lost"])
+    machines.follow(runbooks["Fail over"], runbooks["A region with primaries is lost"])
+    west.create_secret(Name="grouped/db", SecretString="after the failover")
     west.put_secret_value(SecretId="app/db", SecretString="second")
     machines.follow(runbooks["The region comes back"])
     wait_in_sync(west, "app/db", [EAST])
     assert value(cluster, EAST) == "second"
+    groups.wait_settled(cluster, WEST)
+    eventually(lambda: machines.type(f"sudo redoubt switchover --to {EAST}")[1] == "0", what="the switch back")
 
     east.create_secret(Name="app/mail", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
     wait_in_sync(east, "app/mail", [WEST])
@@ -110,6 +127,7 @@ def test_disasters(two):
     cluster.client(EAST, retries=5).put_secret_value(SecretId="app/mail", SecretString="lost")
     wait_in_sync(east, "app/mail", [WEST])
     machines.stop(EAST)
+    machines.follow(runbooks["The home of the identities is lost"])
     shutil.rmtree(store)
     copy.rename(store)
     machines.start(EAST)
@@ -121,4 +139,7 @@ def test_disasters(two):
     for name, text in (("app/db", "second"), ("app/mail", "lost")):
         wait_in_sync(west, name, [EAST])
         assert value(cluster, EAST, name) == text
-    machines.assert_typed("disasters.md")
+    groups.wait_settled(cluster, WEST)
+    assert value(cluster, EAST, "grouped/db") == "after the failover"
+    shown = {command for heading, text in runbooks.items() if heading not in SWITCH_OVER for command, _ in page.steps(text)}
+    assert shown == set(machines.typed)

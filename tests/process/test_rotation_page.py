@@ -91,7 +91,7 @@ def test_two_users_of_a_lost_region(place):
     dev.fault("kill", EAST)
     assert "2 replicas" in shell.run(f"redoubt region promote {EAST} --config redoubt-data/{WEST}/redoubt.conf")
     assert rotate(west, server) == "app"
-    # It comes back as docs/disasters.md has it, and leaves the survivor's users alone though it is asked to rotate.
+    # It comes back as docs/promotion.md has it, and leaves the survivor's users alone though it is asked to rotate.
     with open(dev.folder / EAST / "redoubt.conf", "a", encoding="ascii") as conf:
         conf.write("\n[rotation]\nparallel = 0\n")
     now = json.loads(west.get_secret_value(SecretId="app/db")["SecretString"])
