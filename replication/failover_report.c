@@ -53,6 +53,8 @@ static const struct json_member page_members[] = {
     {"unknown_witness", MEMBER_TEXT, AT(unknown_witness)},
     {"unknown_witnesses", MEMBER_POSITIVE, AT(unknown_witnesses)},
     {"may_omit_regions", MEMBER_BOOL, AT(may_omit_regions), HAS(may_omit_regions)},
+    {"groups", MEMBER_TEXT, AT(groups)},
+    {"grouped", MEMBER_POSITIVE, AT(n_grouped)},
     {"next", MEMBER_TEXT, AT(next)},
     {"secrets", MEMBER_LIST, NEEDED(rows), COUNT(n), .of = &row_json},
 };

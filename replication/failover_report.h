@@ -18,6 +18,7 @@ enum {
     FAILOVER_REF_TEXT =
         LIMIT_ACCOUNT + 1 + LIMIT_NAME + 1 + LIMIT_ARN_SUFFIX, /* "ACCOUNT:NAME-SUFFIX" */
     FAILOVER_TEXT = 1024,
+    FAILOVER_GROUPS_TEXT = LIMIT_GROUPS * (LIMIT_GROUP_NAME + 2),
 };
 
 /* Identifies a secret. The ARN suffix distinguishes it from an earlier secret of the same name. */
@@ -65,6 +66,10 @@ struct failover_page {
     /* Set if the list of former primaries may omit promoting regions. Below LEVEL_OF_SUCCESSORS,
      * only one promotion per secret is recorded, although several peers may have promoted it. */
     bool may_omit_regions;
+    /* The failover groups that the command does not affect, separated by commas. For a promotion
+     * the other region is their primary, and for a return it is a member. */
+    char groups[FAILOVER_GROUPS_TEXT];
+    uint64_t n_grouped; /* secrets that the page omits, because their names belong to a group */
 };
 
 extern const struct json_struct failover_page_json;

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "replication/failover_pages.h"
 #include "state/commands/promotion.h"
+#include "storage/group_role.h"
 #include "storage/successors.h"
 
 #include <stdio.h>
@@ -37,11 +38,53 @@ static enum errc check_region(struct task *task) {
     return admin_check_other_region(task, ((const struct in *)task->in)->region);
 }
 
+/* A promotion would give a group's name a second writer, and a member needs no return. */
+static bool is_left_to_group(const Redoubt__Groups *groups, enum failover_list list,
+                             const char *region, const struct failover_ref *ref) {
+    const Redoubt__Group *group = groups_find_secret(groups, ref->account, ref->name);
+
+    return group != NULL && !group->is_leaving &&
+           (list == FAILOVER_REPLICAS ||
+            (list == FAILOVER_PROMOTED && group_find_member(group->config, region) != NULL));
+}
+
+static void name_groups(const Redoubt__Groups *groups, enum failover_list list, const char *region,
+                        char ret[FAILOVER_GROUPS_TEXT]) {
+    size_t len = 0;
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items && len < FAILOVER_GROUPS_TEXT; i++) {
+        const Redoubt__Group *group = groups->items[i];
+        const bool is_concerned = list == FAILOVER_REPLICAS
+                                      ? strcmp(group->promised->region, region) == 0
+                                      : group_find_member(group->config, region) != NULL;
+
+        if (is_concerned && !group->is_leaving) {
+            len += (size_t)snprintf(ret + len, FAILOVER_GROUPS_TEXT - len, "%s%s",
+                                    len > 0 ? ", " : "", group->config->name);
+        }
+    }
+}
+
 static enum errc load_page(struct task *task, enum failover_list list, const char *region) {
     const struct in *in = task->in;
-    const enum errc code = failover_page_load(task->view, list, region, in->after, task->out);
+    struct failover_page *page = task->out;
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    enum errc code = failover_page_load(task->view, list, region, in->after, page);
+    size_t n = 0;
 
-    return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
+    code = code == OK ? view_groups(task->view, &groups) : code;
+    if (code != OK) {
+        return code == ERR_MALFORMED ? admin_bad_cursor(task) : code;
+    }
+    for (size_t i = 0; i < page->n; i++) {
+        if (!is_left_to_group(groups, list, region, &page->rows[i].ref)) {
+            memmove(&page->rows[n++], &page->rows[i], sizeof(page->rows[i]));
+        }
+    }
+    page->n_grouped = page->n - n;
+    page->n = n;
+    name_groups(groups, list, region, page->groups);
+    return OK;
 }
 
 struct refs {
@@ -243,12 +286,18 @@ static enum errc load_named(struct task *task, enum failover_list list, const ch
                        "\"secrets\" must have 1 to %d lines of the form ACCOUNT:NAME-SUFFIX.",
                        LIMIT_BATCH_ITEMS);
     }
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    code = view_groups(task->view, &groups);
     for (size_t i = 0; code == OK && i < page->n; i++) {
         bool is_listed = false;
 
         code = failover_row_find(task->view, list, region, &page->rows[i], &is_listed);
         if (!is_listed) {
             (void)snprintf(page->rows[i].reason, FAILOVER_TEXT, "%s", otherwise);
+        } else if (is_left_to_group(groups, list, region, &page->rows[i].ref)) {
+            (void)snprintf(
+                page->rows[i].reason, FAILOVER_TEXT, "%s",
+                "The secret belongs to a failover group, which sends it to that region.");
         }
     }
     return code;

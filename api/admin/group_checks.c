@@ -3,9 +3,11 @@
 #include "base/node_id.h"
 #include "model/secret_id.h"
 #include "rotation/group_rules.h"
+#include "state/commands/group_valid.h"
 #include "state/commands/secret_ops.h"
 #include "storage/group_keys.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,6 +16,9 @@ enum {
     /* The distinct keys, and as many functions, that are checked in advance. A secret whose key is
      * not among them still shows up as a failure of the first copy. */
     NEEDS_MAX = 256,
+    /* A check reads every secret under the prefix. The primary's check and the others' must both
+     * fit into one request. */
+    CHECK_MS = LIMIT_ADMIN_MS / 2 - LIMIT_PEER_CONNECT_MS,
 };
 
 /* `document` is the group's configuration, and `region` is its primary. `needs` is a second
@@ -27,9 +32,12 @@ OP_IN(IN)
 #define SHAPE_SELF struct group_obstacle
 DEFINE_SHAPE(group_obstacle, GROUP_OBSTACLE)
 
+/* `id` is set if the region is the primary of exactly this group already. */
 #define OUT(X)                                                                                     \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
-    OUT_MEMBER(X, INT, count) OUT_MEMBER(X, INT, secrets) OUT_MEMBER(X, STR, needs)
+    OUT_MEMBER(X, INT, count)                                                                      \
+    OUT_MEMBER(X, INT, secrets)                                                                    \
+    OUT_MEMBER(X, STR, needs) OUT_MEMBER(X, BOOL, is_partial) OUT_MEMBER(X, STR, id)
 OP_OUT(OUT)
 
 /* The check of this region. */
@@ -59,6 +67,14 @@ static void object(struct member_check *check, const char *reason) {
                       ? arena_printf((check)->task->arena, __VA_ARGS__)                            \
                       : NULL)
 
+/* Returns the message of the task's error as the reason of an obstacle, and clears the error. */
+static const char *take_error(struct task *task) {
+    const char *reason = arena_strdup(task->arena, task->err->message);
+
+    *task->err = (struct err){.code = OK};
+    return reason;
+}
+
 static bool is_primary(const struct task *task) {
     return strcmp(((const struct group_checks *)task->work)->primary, task->service->region) == 0;
 }
@@ -79,16 +95,24 @@ static void need_add_name(struct arena *arena, Redoubt__GroupMapping *need, cons
     }
 }
 
-/* Returns a new entry for `name` in the member `region`, or NULL if that is listed already. */
-static Redoubt__GroupMapping *need_new(struct arena *arena, Redoubt__GroupMapping **needs,
-                                       size_t *n, const char *region, const char *name) {
-    for (size_t i = 0; i < *n; i++) {
-        if (strcmp(needs[i]->names[0]->region, region) == 0 &&
-            strcmp(needs[i]->names[0]->name, name) == 0) {
-            return NULL;
+static bool is_listed(Redoubt__GroupMapping *const *needs, size_t n, const char *region,
+                      const char *name) {
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(needs[i]->names[0]->name, name) == 0 &&
+            strcmp(needs[i]->names[0]->region, region) == 0) {
+            return true;
         }
     }
+    return false;
+}
+
+/* Returns a new entry for `name` in the member `region`, or NULL if the list is full. */
+static Redoubt__GroupMapping *need_new(struct member_check *check, Redoubt__GroupMapping **needs,
+                                       size_t *n, const char *region, const char *name) {
+    struct arena *arena = check->task->arena;
+
     if (*n == NEEDS_MAX) {
+        check->out.is_partial = op_bool(true);
         return NULL;
     }
     Redoubt__GroupMapping *need = arena_alloc(arena, sizeof(*need));
@@ -168,10 +192,11 @@ static void need_key(struct member_check *check, const Redoubt__Secret *secret,
     const char *key = kms_key_or_default(secret->kms_key_id);
     struct alias_search search = {.task = task};
 
-    if (key == NULL || has_chosen_key(check, secret, region)) {
+    if (key == NULL || is_listed(check->needs.keys, check->needs.n_keys, region, key) ||
+        has_chosen_key(check, secret, region)) {
         return;
     }
-    search.need = need_new(task->arena, check->needs.keys, &check->needs.n_keys, region, key);
+    search.need = need_new(check, check->needs.keys, &check->needs.n_keys, region, key);
     if (search.need == NULL) {
         return;
     }
@@ -196,8 +221,10 @@ static void need_function(struct member_check *check, const Redoubt__Rotation *r
                           const char *region) {
     struct arena *arena = check->task->arena;
     Redoubt__GroupMapping *need =
-        rotation != NULL && rotation->enabled && rotation->function_arn != NULL
-            ? need_new(arena, check->needs.functions, &check->needs.n_functions, region,
+        rotation != NULL && rotation->enabled && rotation->function_arn != NULL &&
+                !is_listed(check->needs.functions, check->needs.n_functions, region,
+                           rotation->function_arn)
+            ? need_new(check, check->needs.functions, &check->needs.n_functions, region,
                        rotation->function_arn)
             : NULL;
     const struct group_checks *checks = check->task->work;
@@ -352,6 +379,25 @@ static enum errc scan_secrets(struct task *task) {
     return probe_next_function(task);
 }
 
+/* Returns true if an earlier run of the same command has created `other`. */
+static bool is_repetition(struct task *task, const Redoubt__Group *other) {
+    const struct group_checks *checks = task->work;
+    Redoubt__GroupConfig wanted = *checks->config;
+    bool is_equal = checks->id == 0 && is_primary(task) &&
+                    group_is_led_by(other, checks->primary) &&
+                    wanted.n_members == other->config->n_members;
+
+    for (size_t i = 0; is_equal && i < wanted.n_members; i++) {
+        is_equal = group_find_member(other->config, wanted.members[i]->region) != NULL;
+    }
+    wanted.members = other->config->members;
+    wanted.version = other->config->version;
+    wanted.created_ms = other->config->created_ms;
+    const char *asked = is_equal ? group_pack(task, &wanted.base) : NULL;
+    const char *stored = group_pack(task, &other->config->base);
+    return asked != NULL && stored != NULL && strcmp(asked, stored) == 0;
+}
+
 static void check_region(struct member_check *check, const Redoubt__Groups *groups) {
     struct task *task = check->task;
     const struct group_checks *checks = task->work;
@@ -367,16 +413,15 @@ static void check_region(struct member_check *check, const Redoubt__Groups *grou
     for (size_t i = 0; i < checks->config->n_members; i++) {
         const char *region = checks->config->members[i]->region;
 
-        if (strcmp(region, here) != 0 && !group_trusts(task->service, region)) {
-            OBJECT(check,
-                   "%s is not a peer of %s that runs Redoubt and shares its identities. See "
-                   "`redoubt region list` and the setting [identity] home.",
-                   region, here);
+        if (strcmp(region, here) != 0 && group_require_trust(task, region) != OK) {
+            object(check, take_error(task));
         }
     }
     if (other != NULL && other->is_leaving) {
         OBJECT(check, "%s is still leaving the group %s. Try again in a moment.", here,
                other->config->name);
+    } else if (other != NULL && is_repetition(task, other)) {
+        check->out.id = arena_printf(task->arena, "%016" PRIx64, other->id);
     } else if (other != NULL && other->id != checks->id) {
         OBJECT(check,
                "The group overlaps the group %s of %s (account %s, prefix \"%s\"). Choose another "
@@ -400,7 +445,6 @@ static enum errc check_here(struct task *task, task_fn *then) {
     *check = (struct member_check){
         .task = task, .out = {.count = op_int(0), .secrets = op_int(0)}, .then = then};
     redoubt__group_config__init(&check->needs);
-    check->needs.name = check->needs.account = check->needs.prefix = op_lend("");
     check->needs.keys = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
     check->needs.functions = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
     code = admin_list_new(task, &check->out.obstacles, &group_obstacle_shape, OBSTACLES_MAX);
@@ -413,11 +457,25 @@ static enum errc check_here(struct task *task, task_fn *then) {
 
 static const Redoubt__GroupConfig no_needs = REDOUBT__GROUP_CONFIG__INIT;
 
+static bool needs_are_readable(Redoubt__GroupMapping *const *needs, size_t n) {
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = 0; k < needs[i]->n_names; k++) {
+            if (needs[i]->names[k]->region == NULL || needs[i]->names[k]->name == NULL) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 static const Redoubt__GroupConfig *needs_of(struct task *task, const char *text) {
     const Redoubt__GroupConfig *needs =
         group_unpack(task, &redoubt__group_config__descriptor, text);
 
-    return group_config_is_readable(needs) ? needs : &no_needs;
+    return needs != NULL && needs_are_readable(needs->keys, needs->n_keys) &&
+                   needs_are_readable(needs->functions, needs->n_functions)
+               ? needs
+               : &no_needs;
 }
 
 static enum errc reply_checked(struct task *task) {
@@ -436,8 +494,7 @@ static enum errc check_group_member(struct task *task) {
     checks->config = group_unpack(task, &redoubt__group_config__descriptor, in->document);
     checks->primary = in->region;
     checks->needs = needs_of(task, in->needs);
-    if (!group_config_is_readable(checks->config) || !region_name_is_valid(in->region) ||
-        !account_is_valid(checks->config->account) || strlen(checks->config->prefix) > LIMIT_NAME) {
+    if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region)) {
         return err_set(task->err, ERR_MALFORMED, "\"document\" must be a group's configuration.");
     }
     return check_here(task, reply_checked);
@@ -462,6 +519,11 @@ static void collect(struct task *task, const struct out *out) {
         items[checks->obstacles.n++] = ((const struct group_obstacle *)out->obstacles.items)[i];
     }
     checks->n_obstacles += out->count.value;
+    checks->is_partial = checks->is_partial || out->is_partial.value;
+    if (out->id != NULL) {
+        checks->id = admin_id(out->id);
+        checks->exists = true;
+    }
     if (out->needs != NULL) {
         checks->needs = needs_of(task, out->needs);
         checks->n_secrets = out->secrets.value;
@@ -486,9 +548,8 @@ static void collect_calls(struct task *task) {
         } else {
             collect_failure(task, call->region,
                             group_call_outcome(task, call) != OK
-                                ? arena_strdup(task->arena, task->err->message)
+                                ? take_error(task)
                                 : "The region's answer cannot be read.");
-            *task->err = (struct err){.code = OK};
         }
     }
 }
@@ -500,18 +561,16 @@ static void add_call(struct task *task, const char *region) {
                           .region = checks->primary,
                           .document = group_pack(task, &checks->config->base),
                           .needs = group_pack(task, &checks->needs->base)};
-    const struct task_call spec = {.region = region, .op = &op_admin_check_group_member, .in = &in};
+    const struct task_call spec = {
+        .region = region, .op = &op_admin_check_group_member, .in = &in, .timeout_ms = CHECK_MS};
+    /* In this case check_region reports every member that is not trusted. */
+    const bool is_reported = group_find_member(checks->config, task->service->region) != NULL &&
+                             (is_primary(task) || is_checked(checks, task->service->region));
 
     if (group_trusts(task->service, region)) {
         checks->survey.calls[checks->survey.n_calls++] = task_call_new(task, &spec);
-    } else if (group_find_member(checks->config, task->service->region) == NULL ||
-               (!is_primary(task) && !is_checked(checks, task->service->region))) {
-        /* Otherwise check_region reports this obstacle. */
-        collect_failure(task, region,
-                        arena_printf(task->arena,
-                                     "%s is not a peer of %s that runs Redoubt and shares its "
-                                     "identities. See `redoubt region list`.",
-                                     region, task->service->region));
+    } else if (!is_reported && group_require_trust(task, region) != OK) {
+        collect_failure(task, region, take_error(task));
     }
 }
 

@@ -26,6 +26,8 @@ struct group_checks {
     struct shape_list obstacles; /* Each member contributes only its first obstacles. */
     int64_t n_obstacles;
     int64_t n_secrets; /* under the prefix, in the primary */
+    bool is_partial;   /* the secrets use more keys or functions than were checked */
+    bool exists;       /* the primary has exactly this group already, and `id` is now its id */
 
     const Redoubt__GroupConfig *needs;
     struct member_check *here;

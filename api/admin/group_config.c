@@ -2,6 +2,7 @@
 #include "api/admin/group_checks.h"
 #include "api/admin_effects.h"
 #include "model/secret_id.h"
+#include "state/commands/group_valid.h"
 
 enum {
     REGIONS_TEXT = LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1),
@@ -26,12 +27,14 @@ OP_IN_SUBSET(create, CREATE_IN)
 OP_IN_SUBSET(update, UPDATE_IN)
 OP_IN_SUBSET(delete, DELETE_IN)
 
-/* `obstacle_count` also counts the obstacles that are not listed. */
+/* `obstacle_count` also counts the obstacles that are not listed. `is_partial` means that the
+ * secrets use more keys or functions than were checked. */
 #define NAMED_OUT(X) OUT_MEMBER(X, STR, group) OUT_MEMBER(X, STR, primary)
 #define CHANGED_OUT(X)                                                                             \
     NAMED_OUT(X)                                                                                   \
     OUT_MEMBER(X, BOOL, is_changed)                                                                \
     OUT_MEMBER(X, INT, secrets)                                                                    \
+    OUT_MEMBER(X, BOOL, is_partial)                                                                \
     OUT_MEMBER(X, INT, obstacle_count) OUT_LIST(X, obstacles, group_obstacle_shape)
 #define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 #define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
@@ -236,6 +239,7 @@ static enum errc commit_config(struct task *task) {
         .primary = checks->primary,
         .is_changed = op_bool(false),
         .secrets = {.present = checks->obstacles.present, .value = checks->n_secrets},
+        .is_partial = op_bool(checks->is_partial),
         .obstacle_count = op_int(checks->n_obstacles),
         .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n}};
     task->record.account = checks->config->account;
@@ -246,6 +250,9 @@ static enum errc commit_config(struct task *task) {
     if (checks->obstacles.n > 0) {
         return err_set(task->err, ERR_INVALID_REQUEST, "Nothing was changed. %s%s", first->reason,
                        checks->n_obstacles > 1 ? " A dry run lists the other obstacles." : "");
+    }
+    if (checks->exists) {
+        return OK;
     }
     FIELD_SET(&order, kind,
               checks->id != 0 ? REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE
@@ -261,11 +268,16 @@ static enum errc commit_config(struct task *task) {
 static enum errc check_request(struct task *task) {
     const struct in *in = task->in;
 
-    if (!op_is_made_of(in->group, LETTERS_AND_DIGITS "-_")) {
+    if (!group_name_is_valid(in->group)) {
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "The name of a failover group consists of letters, digits, - and _ only.");
     }
-    return in->how != NULL ? admin_check_how(task, in->how, "dry-run") : OK;
+    const enum errc code =
+        in->regions != NULL
+            ? group_authorize(task, NULL, in->regions)
+            : group_authorize(task, in->group, in->add_region != NULL ? in->add_region : "");
+
+    return code == OK && in->how != NULL ? admin_check_how(task, in->how, "dry-run") : code;
 }
 
 /* --- CreateFailoverGroup --- */
@@ -389,11 +401,8 @@ static enum errc update_surveyed(struct task *task) {
     if (checks->config == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) != NULL) {
-        return err_set(task->err, ERR_RESOURCE_EXISTS, "%s is a member of the group %s already.",
-                       in->add_region, in->group);
-    }
-    if (in->add_region[0] != '\0') {
+    /* A region that is a member already is no error, so that the command can be repeated. */
+    if (in->add_region[0] != '\0' && group_find_member(group->config, in->add_region) == NULL) {
         checks->newcomer = in->add_region;
         code = add_member(task, checks->config, in->add_region);
     } else if (in->remove_region[0] != '\0') {

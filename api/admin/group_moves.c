@@ -9,7 +9,6 @@
 #include <inttypes.h>
 
 enum {
-    POLL_MS = 25,
     WAIT_MS = 5000, /* after this time the answer says `is_pending`, and the caller asks again */
     REGIONS_TEXT = LIMIT_PEERS * (LIMIT_REGION_NAME + 1),
 };
@@ -69,35 +68,48 @@ static bool is_under_way(const struct group_survey *survey, const char *target) 
            strcmp(handover_target(primary), target) == 0;
 }
 
+/* A failover gives up a member that falls silent, although that member had answered the survey. */
+static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
+    struct out *out = task->out;
+
+    if (log->n_missed > 0 && out->missing == NULL) {
+        out->may_lose_changes = op_bool(true);
+        out->missing = arena_printf(task->arena,
+                                    "%s%s did not answer the new primary in time, so changes may "
+                                    "be missing. They become conflicts.",
+                                    log->missed[0], log->n_missed > 1 ? " and others" : "");
+    }
+}
+
 static enum errc members_polled(struct task *task) {
     const char *target = ((const struct in *)task->in)->region;
     const struct move *move = task->work;
     const struct group_survey *survey = &move->survey;
-    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+    const struct member_state *state = group_survey_state(survey, target);
     struct out *out = task->out;
 
     out->primary = survey->newest->epoch->region;
     out->epoch = op_int((int64_t)survey->newest->epoch->number);
     if (takes_writes(survey, target)) {
         out->is_moved = op_bool(true);
+        note_missed(task, state->log);
         return OK;
     }
-    if (group_survey_state(survey, target)->answers && !is_under_way(survey, target)) {
-        const bool is_declined =
-            group_survey_is_led_by(survey, out->primary) && primary->log->handover_failure != NULL;
+    /* Only the target knows of a failover at first, but the primary knows of every switchover. */
+    if ((state->answers || !move->may_fail_over) && !is_under_way(survey, target)) {
+        const char *failure = group_survey_handover_failure(survey);
 
         return err_set(task->err, ERR_INVALID_REQUEST,
                        "The group %s has not moved to %s. %s See: redoubt failover-group show %s",
                        survey->name, target,
-                       is_declined ? primary->log->handover_failure
-                                   : "Another command has overtaken this one.",
+                       failure != NULL ? failure : "Another command has overtaken this one.",
                        survey->name);
     }
     if (world_mono_ms(task->service->world) >= move->until_ms) {
         out->is_pending = op_bool(true);
         return OK;
     }
-    return task_pause(task, POLL_MS, poll_members);
+    return task_pause(task, GROUP_POLL_MS, poll_members);
 }
 
 static enum errc poll_members(struct task *task) {
@@ -170,8 +182,14 @@ static const char *handover_obstacle(struct task *task, const struct member_stat
                             "`redoubt failover-group show %s` lists.",
                             target->region, target->log->failed, move->survey.name);
     }
-    return move->may_fail_over && is_cut_off(primary, target->region)
-               ? "The primary does not reach the region."
+    /* A real switchover waits for the connection, which may just have come back. */
+    const bool waits =
+        !move->may_fail_over && !admin_how_has(((const struct in *)task->in)->how, "dry-run");
+    return !waits && is_cut_off(primary, target->region)
+               ? arena_printf(task->arena,
+                              "The primary %s does not reach %s. Repair that connection, or resume "
+                              "it if it is paused.",
+                              region, target->region)
                : NULL;
 }
 
@@ -363,10 +381,12 @@ static enum errc move_group(struct task *task, bool may_fail_over) {
 static enum errc check_move(struct task *task, const char *words) {
     const struct in *in = task->in;
 
-    return region_name_is_valid(in->region)
-               ? admin_check_how(task, in->how, words)
-               : err_set(task->err, ERR_INVALID_PARAMETER,
-                         "\"region\" must name the new primary, such as us-east-1.");
+    if (!region_name_is_valid(in->region)) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "\"region\" must name the new primary, such as us-east-1.");
+    }
+    const enum errc code = group_authorize(task, in->group, in->region);
+    return code == OK ? admin_check_how(task, in->how, words) : code;
 }
 
 static enum errc check_switchover(struct task *task) {

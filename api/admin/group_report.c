@@ -68,16 +68,11 @@ static struct part summary_of(struct task *task, const Redoubt__Group *group) {
 /* --- ListFailoverGroups --- */
 
 static enum errc list_groups(struct task *task) {
-    const char *region = ((const struct in *)task->in)->region;
     struct out *out = task->out;
     Redoubt__Groups *groups = NULL;
 
-    if (task->via != VIA_PEER && !admin_filter_matches(region, task->service->region)) {
-        const struct task_call spec = {
-            .region = region, .op = &op_admin_list_failover_groups, .timeout_ms = GROUP_PATIENT_MS};
-        const enum errc code = group_require_trust(task, region);
-
-        return code == OK ? task_call(task, &spec, group_relay_answer) : code;
+    if (group_is_for_peer(task)) {
+        return group_relay_read(task);
     }
     enum errc code = group_read_all(task, &groups);
     code = code == OK ? admin_list_new(task, &out->groups, &summary_shape, LIMIT_GROUPS) : code;
@@ -94,6 +89,7 @@ const struct op op_admin_list_failover_groups = {
     .in = &list_shape,
     .out = &out_shape,
     .admin.site = RUNS_HERE,
+    .admin.check = group_check_region,
     .admin.run = list_groups,
 };
 
@@ -234,8 +230,8 @@ static enum errc describe_surveyed(struct task *task) {
         out->moving_to = promised->region;
     } else if (primary != NULL && primary->group->handover != NULL) {
         out->moving_to = primary->group->handover->epoch->region;
-    } else if (primary != NULL && primary->log->offered_ms >= group->epoch->began_ms) {
-        out->handover_failure = primary->log->handover_failure;
+    } else {
+        out->handover_failure = group_survey_handover_failure(survey);
     }
     enum errc code = admin_list_new(task, &out->members, &member_shape, LIMIT_GROUP_MEMBERS);
     for (size_t i = 0; code == OK && i < config->n_members; i++) {
@@ -259,11 +255,16 @@ static enum errc describe_group(struct task *task) {
     return group_survey_run(task, describe_surveyed);
 }
 
+static enum errc check_describe(struct task *task) {
+    return group_authorize(task, ((const struct in *)task->in)->group, "");
+}
+
 const struct op op_admin_describe_failover_group = {
     ADMIN_OP(READ, "DescribeFailoverGroup", "POST /v1/groups/describe", FOR_ADMINISTRATORS),
     .summary = "Ask the members of a failover group for their state, lag and pending names",
     .in = &describe_shape,
     .out = &details_shape,
     .admin.site = RUNS_HERE,
+    .admin.check = check_describe,
     .admin.run = describe_group,
 };

@@ -1,5 +1,6 @@
 #include "api/admin/group_restore.h"
 
+#include "api/admin/kept_secrets.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
 #include "base/bytes.h"
@@ -9,7 +10,6 @@
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "storage/group_keys.h"
-#include "storage/overwritten.h"
 #include "storage/vault.h"
 
 /* `document` is the conflict's secret with only its current version, and `value` is that version's
@@ -29,6 +29,7 @@ struct restoration {
     Redoubt__Secret kept;
     struct secret *value; /* wiped with the request */
     task_fn *then;
+    uint64_t until_ms;
 };
 
 /* --- At the primary --- */
@@ -160,31 +161,42 @@ static enum errc restore_for_peer(struct task *task) {
         return err_set(task->err, ERR_MALFORMED, "The request does not hold a conflict's value.");
     }
     task->record.account = in->account;
-    *work = (struct restoration){in->group, in->account, *kept, value, task_done};
+    *work = (struct restoration){.group = in->group,
+                                 .account = in->account,
+                                 .kept = *kept,
+                                 .value = value,
+                                 .then = task_done};
     return store_value(task);
-}
-
-static enum errc check_peer(struct task *task) {
-    struct in *in = task->in;
-
-    return group_admit_peer(task, &in->principal, in->caller);
 }
 
 const struct op op_admin_restore_group_value = {
     ADMIN_OP(WRITE, "RestoreGroupValue", "POST /v1/groups/value", FOR_PEERS),
     .summary = "Store the value of a trusted peer's conflict as the current value of its secret",
     .in = &in_shape,
-    .admin.check = check_peer,
+    .admin.check = group_admit_caller,
     .admin.run = restore_for_peer,
 };
 
 /* --- In the region that keeps the conflict --- */
 
+/* Until this region has the new version, it counts the value as missing and refuses a discard. */
+static enum errc await_value(struct task *task) {
+    const struct restoration *work = task->work;
+    AUTO(secret_release) Redoubt__Secret *present = NULL;
+
+    return view_secret(task->view, work->account, work->kept.name, &present) == OK &&
+                   !kept_value_is_in(work->kept.versions[0], present) &&
+                   world_mono_ms(task->service->world) < work->until_ms
+               ? task_pause(task, GROUP_POLL_MS, await_value)
+               : work->then(task);
+}
+
 static enum errc primary_answered(struct task *task) {
+    struct restoration *work = task->work;
     const enum errc code = group_call_outcome(task, task->call);
 
-    task->is_committed = task->is_committed || code == OK;
-    return code == OK ? ((const struct restoration *)task->work)->then(task) : code;
+    work->until_ms = world_mono_ms(task->service->world) + GROUP_PATIENT_MS;
+    return code == OK ? await_value(task) : code;
 }
 
 static enum errc send_value(struct task *task, const char *primary, const char *caller) {
@@ -245,7 +257,11 @@ enum errc group_restore(struct task *task, const Redoubt__Overwritten *conflict,
                        "secret, run `redoubt overwritten restore` with this id in that region.",
                        secret->name, task->service->region);
     }
-    *work = (struct restoration){group->config->name, conflict->account, *secret, value, then};
+    *work = (struct restoration){.group = group->config->name,
+                                 .account = conflict->account,
+                                 .kept = *secret,
+                                 .value = value,
+                                 .then = then};
     while (*work->kept.versions != version) {
         work->kept.versions++;
     }

@@ -1,7 +1,7 @@
 #include "api/admin/group_survey.h"
 
 #include "base/bytes.h"
-#include "model/json_text.h"
+#include "state/commands/group_valid.h"
 
 enum {
     NAMES_MAX = 20,   /* the pending names that a member lists for `failover-group show` */
@@ -9,7 +9,10 @@ enum {
 };
 
 #define STATE_IN(X) IN_GROUP(X, F_REQ)
-#define ORDER_IN(X) STATE_IN(X) IN_HOW(X, F_NONE) IN_DOCUMENT(X) IN_CALLER(X)
+/* A request with `ordered_in` is only a notice that the named region has committed the order. */
+#define ORDER_IN(X)                                                                                \
+    STATE_IN(X)                                                                                    \
+    IN_HOW(X, F_NONE) IN_DOCUMENT(X) IN_TEXT(X, ordered_in, F_NONE, LIMIT_REGION_NAME) IN_CALLER(X)
 DECLARE_SHAPE_STRUCT(in, ORDER_IN)
 OP_IN_SUBSET(state, STATE_IN)
 OP_IN_SUBSET(order, ORDER_IN)
@@ -22,63 +25,43 @@ OP_OUT(OUT)
 
 /* --- Calls between regions --- */
 
-bool group_trusts(const struct service *service, const char *region) {
-    return service->identity_home != NULL && peer_regions_know(service->regions, region) &&
-           !peer_regions_is_isolated(service->regions, region) &&
-           !peer_regions_have_cloud(service->regions, region);
+static const char *region_of(const struct task *task) {
+    return *shape_member(task->context->op->in, task->in, "region");
 }
 
-enum errc group_require_trust(struct task *task, const char *region) {
-    return group_trusts(task->service, region)
-               ? OK
-               : err_set(task->err, ERR_INVALID_PARAMETER,
-                         "%s is not a peer of %s that runs Redoubt and shares its identities. See "
-                         "`redoubt region list`.",
-                         region, task->service->region);
+bool group_is_for_peer(const struct task *task) {
+    return task->via != VIA_PEER && !admin_filter_matches(region_of(task), task->service->region);
+}
+
+enum errc group_check_region(struct task *task) {
+    const enum errc code =
+        group_is_for_peer(task) ? group_require_trust(task, region_of(task)) : OK;
+
+    return code == OK ? group_authorize(task, NULL, region_of(task)) : code;
+}
+
+enum errc group_relay_read(struct task *task) {
+    const struct task_call spec = {.region = region_of(task),
+                                   .op = task->context->op,
+                                   .in = task->in,
+                                   .timeout_ms = GROUP_PATIENT_MS};
+
+    return task_call(task, &spec, group_relay_answer);
 }
 
 enum errc group_call_once(struct task *task, const char *region, const struct op *op,
                           const void *in, task_fn *then) {
     const struct task_call spec = {.region = region, .op = op, .in = in};
+    const enum errc code = group_require_trust(task, region);
 
+    if (code != OK) {
+        return code;
+    }
     task->call = task->arena->failed ? NULL : task_call_new(task, &spec);
     if (task->call != NULL) {
         task->call->send_once = true;
     }
     return task_call_all(task, &task->call, 1, then);
-}
-
-const char *group_caller(struct task *task) {
-    AUTO(json_text_release) json_t *signer = NULL;
-    const char *text =
-        task->signer != NULL ? arena_printf(task->arena, "{%s}", task->signer) : NULL;
-    const char *arn = NULL;
-
-    if (text != NULL && json_text_parse((const uint8_t *)text, strlen(text), &signer, NULL) == OK) {
-        arn = json_string_value(json_object_get(json_object_get(signer, "userIdentity"), "arn"));
-    }
-    return arn != NULL ? arena_strdup(task->arena, arn) : task->by;
-}
-
-enum errc group_admit_peer(struct task *task, const char **principal, const char *caller) {
-    struct buf identity;
-
-    *principal = task->via == VIA_PEER ? task->peer_region : *principal;
-    buf_init(&identity, LIMIT_SIGNER);
-    json_text_behind(&identity, "{\"type\":\"Region\",\"principalId\":", *principal,
-                     strlen(*principal));
-    json_text_behind(&identity, ",\"onBehalfOf\":", caller, strlen(caller));
-    buf_append_u8(&identity, '}');
-    task->record.identity = task_keep_text(task, &identity);
-    if (task->record.identity == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    return group_trusts(task->service, *principal)
-               ? OK
-               : err_set(task->err, ERR_ACCESS_DENIED,
-                         "%s does not share its identities with the calling region, so the two "
-                         "cannot be members of one failover group.",
-                         task->service->region);
 }
 
 enum errc group_call_outcome(struct task *task, const struct peer_call *call) {
@@ -90,6 +73,7 @@ enum errc group_call_outcome(struct task *task, const struct peer_call *call) {
                        may_be_done ? " The change may have been made." : "", task->service->region);
     }
     if (call->status == 200) {
+        task->is_committed = task->is_committed || call->send_once;
         return OK;
     }
     if (call->response.len > 0 && call->response.data[0] == '{') {
@@ -141,31 +125,6 @@ void *group_unpack(struct task *task, const ProtobufCMessageDescriptor *type, co
     return text != NULL && bytes != NULL && hex_decode(text, len, bytes, len / 2)
                ? protobuf_c_message_unpack(type, &allocator, len / 2, bytes)
                : NULL;
-}
-
-static bool mappings_are_readable(Redoubt__GroupMapping *const *mappings, size_t n) {
-    for (size_t i = 0; i < n; i++) {
-        for (size_t k = 0; k < mappings[i]->n_names; k++) {
-            if (mappings[i]->names[k]->region == NULL || mappings[i]->names[k]->name == NULL) {
-                return false;
-            }
-        }
-    }
-    return true;
-}
-
-bool group_config_is_readable(const Redoubt__GroupConfig *config) {
-    if (config == NULL || config->name == NULL || config->account == NULL ||
-        config->prefix == NULL || config->n_members > LIMIT_GROUP_MEMBERS) {
-        return false;
-    }
-    for (size_t i = 0; i < config->n_members; i++) {
-        if (config->members[i]->region == NULL) {
-            return false;
-        }
-    }
-    return mappings_are_readable(config->keys, config->n_keys) &&
-           mappings_are_readable(config->functions, config->n_functions);
 }
 
 /* --- This region's state --- */
@@ -264,22 +223,18 @@ const struct op op_admin_read_group_state = {
 
 /* --- The survey --- */
 
-static bool epoch_is_readable(const Redoubt__GroupEpoch *epoch) {
-    return epoch != NULL && epoch->region != NULL;
-}
-
 static bool state_is_readable(const struct member_state *state) {
     const Redoubt__Group *group = state->group;
     bool is_readable = group != NULL && state->log != NULL && state->own != NULL &&
-                       group_config_is_readable(group->config) && epoch_is_readable(group->epoch) &&
-                       epoch_is_readable(group->promised) &&
-                       (group->handover == NULL || epoch_is_readable(group->handover->epoch));
+                       group_config_is_valid(group->config) && group_epoch_is_valid(group->epoch) &&
+                       group_epoch_is_valid(group->promised) &&
+                       (group->handover == NULL || group_epoch_is_valid(group->handover->epoch));
 
     for (size_t i = 0; is_readable && i < state->log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = state->log->peers[i];
 
-        is_readable =
-            peer->region != NULL && (peer->promised == NULL || epoch_is_readable(peer->promised));
+        is_readable = peer->region != NULL &&
+                      (peer->promised == NULL || group_epoch_is_valid(peer->promised));
     }
     return is_readable;
 }
@@ -299,68 +254,109 @@ static struct member_state state_of_call(struct task *task, const struct peer_ca
     return state_is_readable(&state) ? state : (struct member_state){.region = call->region};
 }
 
-static bool is_newer(const Redoubt__Group *group, const Redoubt__Group *than) {
-    const int order = group_epoch_compare(group->epoch, than->epoch);
-
-    return order > 0 || (order == 0 && group->config->version > than->config->version);
-}
-
-static enum errc survey_done(struct task *task) {
+/* Sets survey->newest. Regions that share no group can have different groups of one name. This
+ * region's group is then meant, or else the only one that is not being dissolved. */
+static enum errc choose_newest(struct task *task) {
     struct group_survey *survey = task->work;
-    const enum errc code = read_own_state(task, survey->name, &survey->states[0]);
+    const Redoubt__Group *meant = survey->states[0].group;
 
-    survey->n = 1;
-    survey->newest = NULL;
-    for (size_t i = 0; i < survey->n_calls; i++) {
-        survey->states[survey->n++] = state_of_call(task, survey->calls[i]);
+    for (size_t i = 1; survey->states[0].group == NULL && i < survey->n; i++) {
+        const Redoubt__Group *group = survey->states[i].group;
+
+        if (group != NULL && (meant == NULL || meant->is_leaving)) {
+            meant = group;
+        } else if (group != NULL && group->id != meant->id && !group->is_leaving) {
+            return err_set(task->err, ERR_INVALID_REQUEST,
+                           "The peers of %s have several failover groups named %s. Run the command "
+                           "in a member of the group that you mean.",
+                           task->service->region, survey->name);
+        }
     }
-    for (size_t i = 0; code == OK && i < survey->n; i++) {
-        Redoubt__Group *group = survey->states[i].group;
+    if (meant == NULL) {
+        return err_set(task->err, ERR_RESOURCE_NOT_FOUND,
+                       "Neither %s nor a peer that answers has a failover group named %s. To see "
+                       "the groups: redoubt failover-group list",
+                       task->service->region, survey->name);
+    }
+    survey->newest = meant;
+    for (size_t i = 0; i < survey->n; i++) {
+        const Redoubt__Group *group = survey->states[i].group;
 
-        if (group != NULL && survey->newest != NULL && group->id != survey->newest->id) {
-            survey->states[i].group = NULL; /* another group that has the same name */
-        } else if (group != NULL && (survey->newest == NULL || is_newer(group, survey->newest))) {
+        if (group != NULL && group->id != meant->id) {
+            survey->states[i].group = NULL;
+        } else if (group != NULL &&
+                   group_is_older(survey->newest, group->epoch, group->config->version)) {
             survey->newest = group;
         }
     }
-    if (code != OK || task->arena->failed) {
-        return code != OK ? code : ERR_NO_MEMORY;
-    }
-    return survey->newest != NULL
-               ? survey->then(task)
-               : err_set(task->err, ERR_RESOURCE_NOT_FOUND,
-                         "Neither %s nor a peer that answers has a failover group named %s. To see "
-                         "the groups: redoubt failover-group list",
-                         task->service->region, survey->name);
+    return OK;
 }
 
-enum errc group_survey_run(struct task *task, task_fn *then) {
+static bool is_to_be_asked(const struct task *task, const Redoubt__Group *group,
+                           const char *region) {
+    const struct group_survey *survey = task->work;
+
+    return group_trusts(task->service, region) &&
+           ((survey->awaited != NULL && strcmp(region, survey->awaited) == 0) ||
+            ((group == NULL || group_find_member(group->config, region) != NULL) &&
+             (survey->skipped == NULL || !admin_how_has(survey->skipped, region))));
+}
+
+static task_fn survey_done;
+
+/* Asks the members of `group`, or all trusted peers if it is NULL. */
+static enum errc ask_members(struct task *task, const Redoubt__Group *group) {
     struct group_survey *survey = task->work;
-    Redoubt__Groups *groups = NULL;
-    const enum errc code = group_read_all(task, &groups);
-    const Redoubt__Group *own = groups_find_name(groups, survey->name);
     char after[LIMIT_REGION_NAME + 1] = "", peer[LIMIT_REGION_NAME + 1];
 
-    survey->then = then;
     survey->n_calls = 0;
     for (peer_regions_next(task->service->regions, after, peer);
-         code == OK && peer[0] != '\0' && survey->n_calls < LIMIT_PEERS;
+         peer[0] != '\0' && survey->n_calls < LIMIT_PEERS;
          peer_regions_next(task->service->regions, after, peer)) {
         const bool is_awaited = survey->awaited != NULL && strcmp(peer, survey->awaited) == 0;
-        const bool is_wanted = (own == NULL || group_find_member(own->config, peer) != NULL) &&
-                               (survey->skipped == NULL || !admin_how_has(survey->skipped, peer));
         const struct task_call spec = {.region = peer,
                                        .op = &op_admin_read_group_state,
                                        .in = &(struct in){.group = survey->name},
                                        .timeout_ms =
                                            is_awaited ? GROUP_PATIENT_MS : survey->timeout_ms};
 
-        if ((is_awaited || is_wanted) && group_trusts(task->service, peer)) {
+        if (is_to_be_asked(task, group, peer)) {
             survey->calls[survey->n_calls++] = task_call_new(task, &spec);
         }
         memcpy(after, peer, sizeof(after));
     }
-    return code == OK ? task_call_all(task, survey->calls, survey->n_calls, survey_done) : code;
+    return task_call_all(task, survey->calls, survey->n_calls, survey_done);
+}
+
+static enum errc survey_done(struct task *task) {
+    struct group_survey *survey = task->work;
+    enum errc code = read_own_state(task, survey->name, &survey->states[0]);
+
+    survey->n = 1;
+    for (size_t i = 0; i < survey->n_calls; i++) {
+        survey->states[survey->n++] = state_of_call(task, survey->calls[i]);
+    }
+    code = code == OK ? op_done(task->context) : code;
+    code = code == OK ? choose_newest(task) : code;
+    /* This region may not know of a new member yet. That member must not be taken for lost. */
+    for (size_t i = 0; code == OK && i < survey->newest->config->n_members; i++) {
+        const char *region = survey->newest->config->members[i]->region;
+
+        if (is_to_be_asked(task, survey->newest, region) &&
+            group_survey_state(survey, region)->region[0] == '\0') {
+            return ask_members(task, NULL);
+        }
+    }
+    return code == OK ? survey->then(task) : code;
+}
+
+enum errc group_survey_run(struct task *task, task_fn *then) {
+    struct group_survey *survey = task->work;
+    Redoubt__Groups *groups = NULL;
+    const enum errc code = group_read_all(task, &groups);
+
+    survey->then = then;
+    return code == OK ? ask_members(task, groups_find_name(groups, survey->name)) : code;
 }
 
 const struct member_state *group_survey_state(const struct group_survey *survey,
@@ -403,6 +399,16 @@ bool group_survey_is_led_by(const struct group_survey *survey, const char *regio
            group_epoch_compare(group->epoch, group_survey_promised(survey)) == 0;
 }
 
+const char *group_survey_handover_failure(const struct group_survey *survey) {
+    const Redoubt__GroupEpoch *epoch = survey->newest->epoch;
+    const struct member_state *primary = group_survey_state(survey, epoch->region);
+
+    /* The region may have been the primary of an earlier epoch too. */
+    return primary->group != NULL && primary->log->offered_ms >= epoch->began_ms
+               ? primary->log->handover_failure
+               : NULL;
+}
+
 /* --- Orders --- */
 
 static const char *order_word(const Redoubt__GroupOrder *order) {
@@ -419,27 +425,72 @@ static enum errc propose_order(struct task *task, const Redoubt__GroupOrder *ord
     return task_propose(task, COMMAND_GROUP_ORDER, &command.base, then);
 }
 
+static void add_notice(struct task *task, const char *region) {
+    struct group_survey *survey = task->work;
+    const struct in in = {.group = survey->name,
+                          .how = order_word(&survey->order),
+                          .ordered_in = survey->ordered_in,
+                          .caller = group_caller(task)};
+    const struct task_call spec = {.region = region,
+                                   .op = &op_admin_order_group,
+                                   .in = &in,
+                                   .timeout_ms = LIMIT_PEER_CONNECT_MS};
+
+    if (strcmp(region, survey->ordered_in) != 0 && group_trusts(task->service, region) &&
+        survey->n_calls < LIMIT_PEERS) {
+        survey->calls[survey->n_calls++] = task_call_new(task, &spec);
+    }
+}
+
+/* The other members follow the order by themselves. The notices only put the caller's name into
+ * their audit trails, so a notice that fails is no error. */
+static enum errc notify_members(struct task *task) {
+    struct group_survey *survey = task->work;
+    const Redoubt__GroupConfig *config = survey->order.config;
+
+    survey->n_calls = 0;
+    for (size_t i = 0; i < survey->n; i++) {
+        if (survey->states[i].group != NULL &&
+            survey->order.kind != REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE) {
+            add_notice(task, survey->states[i].region);
+        }
+    }
+    for (size_t i = 0; config != NULL && i < config->n_members; i++) {
+        const char *region = config->members[i]->region;
+
+        if (survey->newest == NULL || group_find_member(survey->newest->config, region) == NULL) {
+            add_notice(task, region);
+        }
+    }
+    return task_call_all(task, survey->calls, survey->n_calls, survey->then);
+}
+
 static enum errc order_answered(struct task *task) {
     const enum errc code = group_call_outcome(task, task->call);
 
-    task->is_committed = task->is_committed || code == OK;
-    return code == OK ? ((struct group_survey *)task->work)->then(task) : code;
+    return code == OK ? notify_members(task) : code;
 }
 
 enum errc group_order_send(struct task *task, const char *region, const Redoubt__GroupOrder *order,
                            task_fn *then) {
     struct group_survey *survey = task->work;
 
+    survey->then = then;
+    survey->order = *order;
+    survey->ordered_in = region;
     if (strcmp(region, task->service->region) == 0) {
-        return propose_order(task, order, then);
+        return propose_order(task, order, notify_members);
     }
     const struct in in = {.group = survey->name,
                           .how = order_word(order),
                           .document = group_pack(task, &order->base),
                           .caller = group_caller(task)};
 
-    survey->then = then;
     return group_call_once(task, region, &op_admin_order_group, &in, order_answered);
+}
+
+static bool is_notice(const struct task *task) {
+    return ((const struct in *)task->in)->ordered_in[0] != '\0';
 }
 
 static enum errc order_group(struct task *task) {
@@ -447,6 +498,9 @@ static enum errc order_group(struct task *task) {
     const Redoubt__GroupOrder *order =
         group_unpack(task, &redoubt__group_order__descriptor, in->document);
 
+    if (is_notice(task)) {
+        return OK;
+    }
     if (order == NULL || strcmp(order_word(order), in->how) != 0) {
         return err_set(task->err, ERR_MALFORMED,
                        "\"document\" must be an order of the kind that \"how\" names.");
@@ -455,14 +509,13 @@ static enum errc order_group(struct task *task) {
 }
 
 static enum errc check_order(struct task *task) {
-    struct in *in = task->in;
-
-    return group_admit_peer(task, &in->principal, in->caller);
+    return is_notice(task) ? group_admit_peer(task) : group_admit_caller(task);
 }
 
 const struct op op_admin_order_group = {
     ADMIN_OP(WRITE, "OrderGroup", "POST /v1/groups/order", FOR_PEERS),
-    .summary = "Carry out an administrator's decision about a failover group for a trusted peer",
+    .summary =
+        "Carry out or record an administrator's decision about a failover group for a trusted peer",
     .in = &order_shape,
     .admin.check = check_order,
     .admin.run = order_group,

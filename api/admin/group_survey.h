@@ -3,18 +3,14 @@
 #ifndef API_ADMIN_GROUP_SURVEY_H
 #define API_ADMIN_GROUP_SURVEY_H
 
-#include "api/admin/admin.h"
+#include "api/admin/group_admission.h"
 #include "storage/group_role.h"
 
 #define IN_GROUP(X, flags) IN_TEXT(X, group, flags, LIMIT_GROUP_NAME)
-/* A request to another region names the administrator in `caller`. `principal` is the calling
- * region, which a follower sets when it forwards the request to its leader. */
-#define IN_CALLER(X)                                                                               \
-    IN_TEXT(X, caller, F_NONE, GROUP_CALLER_MAX) IN_TEXT(X, principal, F_LOCAL, LIMIT_REGION_NAME)
 
 enum {
-    GROUP_CALLER_MAX = 2048, /* the longest ARN that IAM allows */
-    GROUP_PROBE_MS = 700,    /* a failover does without the members that answer more slowly */
+    GROUP_POLL_MS = 25,
+    GROUP_PROBE_MS = 700, /* a failover does without the members that answer more slowly */
     /* The wait for a member whose answer is indispensable. It covers an election. */
     GROUP_PATIENT_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
 };
@@ -43,6 +39,8 @@ struct group_survey {
 
     struct peer_call *calls[LIMIT_PEERS];
     size_t n_calls;
+    Redoubt__GroupOrder order;
+    const char *ordered_in;
     task_fn *then;
 };
 
@@ -56,25 +54,25 @@ const struct member_state *group_survey_state(const struct group_survey *survey,
 Redoubt__GroupEpoch *group_survey_promised(const struct group_survey *survey);
 /* Returns true if the region answers, is the primary, and no region knows of a higher epoch. */
 bool group_survey_is_led_by(const struct group_survey *survey, const char *region);
+/* Returns why the primary's last switchover has ended without effect, or NULL. */
+const char *group_survey_handover_failure(const struct group_survey *survey);
 
-/* Commits `order` in `region`, which may be this region. An error fails the task. */
+/* Commits `order` in `region`, which may be this region, and notifies the other members. An error
+ * fails the task. The parts of `order` must live as long as the request. */
 MUSTCHECK enum errc group_order_send(struct task *task, const char *region,
                                      const Redoubt__GroupOrder *order, task_fn *then);
 
 /* --- Calls between regions --- */
 
-/* Returns true for a peer that may be a member of this region's groups. */
-bool group_trusts(const struct service *service, const char *region);
-/* Returns an error unless group_trusts the region. */
-MUSTCHECK enum errc group_require_trust(struct task *task, const char *region);
-/* Sends a change to another region, and never repeats it. `then` finds the outcome in task->call.
- */
+/* Returns true if the request's `region` names another region, and does not come from a peer. */
+bool group_is_for_peer(const struct task *task);
+/* The `check` of an operation that is passed on to the peer in the request's `region`. */
+task_fn group_check_region;
+/* Passes a read on to that peer, and answers with its response. */
+task_fn group_relay_read;
+/* Sends a change to a trusted peer, and never repeats it. `then` must call group_call_outcome. */
 MUSTCHECK enum errc group_call_once(struct task *task, const char *region, const struct op *op,
                                     const void *in, task_fn *then);
-/* Returns the ARN of a signed caller, or the user at the socket. */
-const char *group_caller(struct task *task);
-/* Makes the audit record of a peer's request name that region and the administrator. */
-MUSTCHECK enum errc group_admit_peer(struct task *task, const char **principal, const char *caller);
 /* Returns OK if the call has succeeded, and otherwise the other region's error. */
 MUSTCHECK enum errc group_call_outcome(struct task *task, const struct peer_call *call);
 /* Answers with the response to task->call. */
@@ -86,8 +84,6 @@ MUSTCHECK bool group_call_read(struct task *task, const struct peer_call *call,
  * return NULL on failure. */
 const char *group_pack(struct task *task, const ProtobufCMessage *message);
 void *group_unpack(struct task *task, const ProtobufCMessageDescriptor *type, const char *text);
-/* Returns true if a configuration from another region has all the texts that readers expect. */
-bool group_config_is_readable(const Redoubt__GroupConfig *config);
 
 /* Reads this region's groups into the request's arena. *ret is NULL if there are none. */
 MUSTCHECK enum errc group_read_all(struct task *task, Redoubt__Groups **ret);

@@ -1,11 +1,8 @@
 /* Lists, restores and discards secrets that `region return` or a forced replication overwrote. */
-#include "storage/overwritten.h"
-
-#include "api/admin/admin.h"
+#include "api/admin/kept_secrets.h"
 #include "api/service_event.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
-#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 
 #include <inttypes.h>
@@ -38,17 +35,8 @@ OP_PART(ROW)
     OUT_MEMBER(X, BOOL, is_keeping) OUT_MEMBER(X, STR, next) OUT_LIST(X, secrets, part_shape)
 OP_OUT(OUT)
 
-/* Returns true if any version of `secret` has the value of `version`, whatever its version id. */
-static bool has_value(const Redoubt__Secret *secret, const Redoubt__Version *version) {
-    for (size_t i = 0; secret != NULL && i < secret->n_versions; i++) {
-        if (version_has_digest(secret->versions[i], &version->digest)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static enum errc fill_row(struct task *task, const Redoubt__Overwritten *entry, struct part *row) {
+static enum errc fill_row(struct task *task, const Redoubt__Overwritten *entry, void *ret) {
+    struct part *row = ret;
     const Redoubt__Secret *secret = entry->secret;
     AUTO(secret_release) Redoubt__Secret *present = NULL;
     const enum errc code = view_secret(task->view, entry->account, secret->name, &present);
@@ -60,69 +48,37 @@ static enum errc fill_row(struct task *task, const Redoubt__Overwritten *entry, 
                          .by_region = arena_strdup(task->arena, entry->by_region),
                          .overwritten_ms = op_int(entry->overwritten_ms),
                          .expires_ms = op_int(entry->expires_ms),
-                         .values = op_int(0),
-                         .missing = op_int(0),
+                         .values = kept_count_missing(entry, NULL),
+                         .missing = kept_count_missing(entry, present),
                          .name_is_taken = op_bool(present != NULL)};
     if (present != NULL && present->replica_of != NULL) {
         row->primary_region = arena_strdup(task->arena, present->replica_of->region);
-    }
-    for (size_t i = 0; i < secret->n_versions; i++) {
-        if (secret->versions[i]->has_kind) {
-            row->values.value++;
-            row->missing.value += has_value(present, secret->versions[i]) ? 0 : 1;
-        }
     }
     return code == OK ? op_done(task->context) : code;
 }
 
 /* --- The list --- */
 
-struct listing {
-    struct task *task;
-    unsigned scanned;
-    enum errc code;
-};
+static bool is_wanted(const struct task *task, const Redoubt__Overwritten *entry) {
+    const struct in *in = task->in;
 
-static bool list_entry(void *arg, const Redoubt__Overwritten *entry) {
-    struct listing *listing = arg;
-    const struct in *in = listing->task->in;
-    struct out *out = listing->task->out;
-
-    if (entry->group != NULL) { /* the conflicts of failover groups follow all other entries */
-        return false;
-    }
-    if (admin_filter_matches(in->account, entry->account) &&
-        admin_filter_matches(in->secret, entry->secret->name)) {
-        listing->code =
-            fill_row(listing->task, entry, (struct part *)out->secrets.items + out->secrets.n++);
-    }
-    if (out->secrets.n < LIMIT_BATCH_ITEMS && ++listing->scanned < LIMIT_LIST_SCAN) {
-        return listing->code == OK;
-    }
-    out->next = arena_printf(listing->task->arena, "%016" PRIx64, entry->id);
-    return false;
+    return admin_filter_matches(in->account, entry->account) &&
+           admin_filter_matches(in->secret, entry->secret->name);
 }
 
 static enum errc list_overwritten(struct task *task) {
+    static const struct kept_list list = {false, &part_shape, is_wanted, fill_row};
     const struct in *in = task->in;
     struct out *out = task->out;
-    struct listing listing = {.task = task};
     unsigned level = 0;
 
-    if (in->after[0] != '\0' && admin_id(in->after) == 0) {
-        return admin_bad_cursor(task);
-    }
     if (strchr(in->secret, ':') != NULL) {
         return err_set(task->err, ERR_MALFORMED,
                        "\"secret\" must be the name of a secret, not an ARN.");
     }
-    enum errc code = admin_list_new(task, &out->secrets, &part_shape, LIMIT_BATCH_ITEMS);
-    code = code == OK ? view_level(task->view, &level) : code;
+    const enum errc code = view_level(task->view, &level);
     out->is_keeping = op_bool(level >= LEVEL_OF_OVERWRITTEN);
-    if (code == OK) {
-        code = view_each_overwritten(task->view, admin_id(in->after), list_entry, &listing);
-    }
-    return code == OK ? listing.code : code;
+    return code == OK ? kept_list_read(task, &list, in->after, &out->secrets, &out->next) : code;
 }
 
 const struct op op_admin_list_overwritten_secrets = {
@@ -193,7 +149,13 @@ const struct op op_admin_restore_overwritten_secret = {
 static enum errc discard_overwritten(struct task *task) {
     const struct in *in = task->in;
     Redoubt__OverwrittenPurge command = REDOUBT__OVERWRITTEN_PURGE__INIT;
-    const enum errc code = load_row(task);
+    const enum errc code =
+        admin_id(in->id) > OVERWRITTEN_CONFLICTS
+            ? err_set(task->err, ERR_INVALID_REQUEST,
+                      "%s is the id of a failover group's conflict. To discard it: redoubt "
+                      "failover-group conflicts --discard %s",
+                      in->id, in->id)
+            : load_row(task);
 
     command.has_id = command.has_now_ms = command.has_is_early = command.is_early = true;
     command.id = admin_id(in->id);

@@ -44,6 +44,32 @@ static enum errc check_region(struct task *task) {
     return admin_check_other_region(task, ((const struct in *)task->in)->region);
 }
 
+/* The members of a failover group accept each other's messages only while they trust each other. */
+static enum errc check_no_group(struct task *task, const char *region) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(task->view, &groups);
+
+    for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
+        const Redoubt__Group *group = groups->items[i];
+        const char *name = group->config->name;
+        const bool is_pair = group->config->n_members == 2;
+
+        if (!group->is_leaving && group_find_member(group->config, region) != NULL) {
+            return err_set(task->err, ERR_INVALID_REQUEST,
+                           "%s is a member of the failover group %s, so it must stay a trusted "
+                           "peer. First %srun: redoubt failover-group %s %s%s%s",
+                           region, name,
+                           strcmp(group->promised->region, region) == 0
+                               ? "move the primary with `redoubt switchover` or `redoubt "
+                                 "failover`, and then "
+                               : "",
+                           is_pair ? "delete" : "update", name, is_pair ? "" : " --remove-region ",
+                           is_pair ? "" : region);
+        }
+    }
+    return code;
+}
+
 static enum errc set_peer(struct task *task, Redoubt__Peer *peer) {
     Redoubt__PeerSet command = REDOUBT__PEER_SET__INIT;
 
@@ -229,6 +255,7 @@ static enum errc add_region(struct task *task) {
     const struct in *in = task->in;
     enum errc code = check_addition(task);
 
+    code = code == OK && asks_isolation(in) ? check_no_group(task, in->region) : code;
     if (code != OK || !cloud_address_is(in->addresses)) {
         return code == OK ? propose_addresses(task) : code;
     }
@@ -356,23 +383,6 @@ static enum errc reply_removed(struct task *task) {
 
 /* A removal takes several requests. The first only removes the peer, so that no new replication
  * link to it can be created. Each later request marks one page of the existing links as Failed. */
-static enum errc check_no_group(struct task *task, const char *region) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    const enum errc code = view_groups(task->view, &groups);
-
-    for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
-        const Redoubt__GroupConfig *config = groups->items[i]->config;
-
-        if (!groups->items[i]->is_leaving && group_find_member(config, region) != NULL) {
-            return err_set(task->err, ERR_INVALID_REQUEST,
-                           "%s is a member of the failover group %s. Remove it from the group "
-                           "first: redoubt failover-group update %s --remove-region %s",
-                           region, config->name, config->name, region);
-        }
-    }
-    return code;
-}
-
 static enum errc remove_region(struct task *task) {
     const struct in *in = task->in;
     struct peer_regions *regions = task->service->regions;

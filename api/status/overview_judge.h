@@ -37,6 +37,8 @@ bool judge_is_out_of_service(const struct overview_region *region);
  * peers to the description of that problem. */
 void judge_explain_effects(struct judge *judge);
 void judge_explain_group_effects(struct judge *judge);
+/* Returns another member of a failover group whose primary is the silent region, or NULL. */
+const char *judge_find_group_heir(const struct judge *judge);
 void judge_failover_groups(struct judge *judge);
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);

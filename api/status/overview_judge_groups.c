@@ -25,11 +25,12 @@ static int rank_of(const struct group_summary *report) {
     return !group_summary_is(report, GROUP_IS_FOLLOWER) ? 2 : report->is_writable ? 1 : 0;
 }
 
+/* Epochs are ordered by their time first: the later of two failovers may have the lower number. */
 static bool knows_more(const struct group_summary *a, const struct group_summary *b) {
-    if (a->epoch != b->epoch) {
-        return a->epoch > b->epoch;
+    if (a->began_ms != b->began_ms) {
+        return a->began_ms > b->began_ms;
     }
-    return a->began_ms != b->began_ms ? a->began_ms > b->began_ms : rank_of(a) > rank_of(b);
+    return a->epoch != b->epoch ? a->epoch > b->epoch : rank_of(a) > rank_of(b);
 }
 
 const struct group_summary *overview_group_source(const struct overview *overview,
@@ -69,6 +70,21 @@ void judge_explain_group_effects(struct judge *judge) {
         EXPLAIN(judge, " %s is a member of %s, and receives no changes.", judge->region->region,
                 count_text(many, n, "failover group", "failover groups"));
     }
+}
+
+const char *judge_find_group_heir(const struct judge *judge) {
+    const struct overview *overview = judge->overview;
+
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
+            const struct group_summary *group = &overview->regions[i].groups[k];
+            if (overview_group_source(overview, group) == group &&
+                strcmp(group->primary, judge->region->region) == 0) {
+                return overview->regions[i].region;
+            }
+        }
+    }
+    return NULL;
 }
 
 static void judge_primary(struct judge *judge, const struct group_summary *group) {

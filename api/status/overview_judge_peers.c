@@ -335,6 +335,11 @@ void judge_silence(struct judge *judge) {
                "first. ",
                overview->region);
     }
-    ADVISE(judge, "Check the nodes of %s. If the region is lost: redoubt region promote %s",
-           region->region, region->region);
+    const char *heir = judge_find_group_heir(judge);
+    ADVISE(judge, "Check the nodes of %s. If the region is lost: ", region->region);
+    if (heir != NULL) {
+        ADVISE(judge,
+               "redoubt failover --to %s, and for its secrets outside failover groups: ", heir);
+    }
+    ADVISE(judge, "redoubt region promote %s", region->region);
 }

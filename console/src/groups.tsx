@@ -23,7 +23,7 @@ export interface Group {
 }
 
 const rankOf = (group: Group) => (group.role !== "follower" ? 2 : group.writable ? 1 : 0);
-const compare = (a: Group, b: Group) => (a.epoch ?? 0) - (b.epoch ?? 0) || (a.epoch_began_ms ?? 0) - (b.epoch_began_ms ?? 0) || rankOf(a) - rankOf(b);
+const compare = (a: Group, b: Group) => (a.epoch_began_ms ?? 0) - (b.epoch_began_ms ?? 0) || (a.epoch ?? 0) - (b.epoch ?? 0) || rankOf(a) - rankOf(b);
 
 // Returns one report for each group: the report with the highest epoch, preferably by the primary.
 function sources(regions: readonly Region[]): Group[] {

@@ -182,11 +182,23 @@ static enum errc send_batch(struct cli *cli, struct batch *batch, struct err *er
     return code;
 }
 
+static enum errc print_groups(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
+    const char *region = arg_text(cli, "region");
+
+    if (pager->n_pages == 0 && member_get(page, "groups") != NULL) {
+        print(stderr,
+              "%s catches up by itself in these failover groups: %s.\nTo make it their primary: "
+              "redoubt switchover --to %s\n",
+              region, member_text(page, "groups"), region);
+    }
+    return OK;
+}
+
 static enum errc decide_page(struct cli *cli, struct pager *pager, json_t *page, struct err *err) {
     struct batch *batch = pager->arg;
     const bool is_by_region = batch->decision->is_by_region;
     const json_t *rows = member_get(page, "secrets");
-    enum errc code = OK;
+    enum errc code = print_groups(cli, pager, page, err);
 
     for (size_t i = 0; code == OK && i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
@@ -480,6 +492,7 @@ static enum errc list_promoted(struct cli *cli, struct err *err) {
                           .unit = "secrets",
                           .columns = COLUMNS(COL("ACCOUNT", "account"), COL("SECRET", "name"),
                                              COL_BY("RETURN", return_cell)),
+                          .on_page = print_groups,
                           .on_row = note_failure,
                           .arg = &has_failed};
     const enum errc code = pager_run(cli, &pager, err);

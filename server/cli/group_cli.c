@@ -218,6 +218,11 @@ static void print_obstacles(const json_t *answer) {
     json_array_foreach(member_get(answer, "obstacles"), i, obstacle) {
         print(stdout, "%s: %s\n", member_text(obstacle, "region"), member_text(obstacle, "reason"));
     }
+    if (member_bool(answer, "is_partial")) {
+        print(stdout, "The secrets use too many keys or functions to check them all. A missing key "
+                      "shows as a failure of the first copy, and a missing function as a failed "
+                      "rotation.\n");
+    }
     if (member_int(answer, "obstacle_count") > (int64_t)i) {
         print(stdout, "%" PRId64 " more obstacles are not listed.\n",
               member_int(answer, "obstacle_count") - (int64_t)i);
@@ -272,7 +277,10 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     }
     code = await_first_copy(cli, err);
     if (code == OK && !cli->is_json) {
-        print(stdout, "Created the failover group %s with %s. Its primary is %s.\n",
+        print(stdout,
+              member_bool(answer, "is_changed")
+                  ? "Created the failover group %s with %s. Its primary is %s.\n"
+                  : "The failover group %s exists already, with %s. Its primary is %s.\n",
               arg_text(cli, "name"),
               count_text(many, (uint64_t)member_int(answer, "secrets"), "secret", "secrets"),
               member_text(answer, "primary"));
@@ -290,7 +298,8 @@ static enum errc run_update(struct cli *cli, struct err *err) {
     code = arg_given(cli, "add-region") ? await_first_copy(cli, err) : OK;
     if (code == OK && !cli->is_json) {
         cli_sentence(cli,
-                     arg_given(cli, "add-region") ? "Added {add_region} to the group {group}."
+                     arg_given(cli, "add-region")
+                         ? "{add_region} is a member of the group {group}, and has its copy."
                      : arg_given(cli, "remove-region")
                          ? "Removed {remove_region} from the group {group}. Its copies stay there, "
                            "and are no longer updated."

@@ -150,6 +150,12 @@ static enum errc find_holder(struct cli *cli, json_t *request, struct err *err) 
     return OK;
 }
 
+static enum errc check_conflicts(struct cli *cli, struct err *err) {
+    return arg_on(cli, "force") && !arg_given(cli, "discard")
+               ? cli_usage(cli, err, "--force needs --discard")
+               : OK;
+}
+
 static enum errc run_conflicts(struct cli *cli, struct err *err) {
     if (chosen_id(cli) == NULL) {
         return list_conflicts(cli, err);
@@ -160,6 +166,9 @@ static enum errc run_conflicts(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *row = NULL;
     enum errc code = arg_given(cli, "region") ? OK : find_holder(cli, request, err);
 
+    if (arg_on(cli, "force")) {
+        member_set(request, "force", json_true());
+    }
     if (code == OK) {
         code =
             server_call(&cli->server, is_restore ? "RestoreGroupConflict" : "DiscardGroupConflict",
@@ -188,7 +197,9 @@ const struct command group_conflict_commands[] = {
          OPERAND(ARG_TEXT, "name", "NAME", "List only this group", IS_OPTIONAL), OPT_SERVER,
          OPT(ARG_REGION, "region", "REGION", "Search only this region"),
          OPT(ARG_ID, "restore", "ID", "Make the kept AWSCURRENT value the current one", .group = 1),
-         OPT(ARG_ID, "discard", "ID", "Delete the conflict for good", .group = 1), OPT_JSON),
+         OPT(ARG_ID, "discard", "ID", "Delete the conflict for good", .group = 1),
+         OPT_SWITCH("force", "With --config: discard even values that the secret lacks"), OPT_JSON),
      .example = "apps\n--restore 400665f1c2d3e4a1",
+     .check = check_conflicts,
      .run = run_conflicts},
     {0}};

@@ -7,8 +7,6 @@
 
 #include <string.h>
 
-#define MOVE_HOME "MoveIdentityHome"
-
 /* A handover that has not begun by its own deadline ends. The rest is for the last page. */
 enum { MOVE_MS = LIMIT_GROUP_HANDOVER_MS + 30 * 1000 };
 
@@ -30,6 +28,12 @@ static enum errc await_move(struct cli *cli, const struct moves *moves, json_t *
     AUTO(json_text_release) json_t *later = NULL;
     enum errc code = OK;
 
+    if (member_bool(answer, "is_pending")) {
+        print(stderr,
+              "Waiting for %s to catch up and take over the group %s, and for running rotations. "
+              "The move goes on if this command is interrupted.\n",
+              member_text(request, "region"), member_text(request, "group"));
+    }
     member_set_text(request, "how", "wait");
     while (code == OK && member_bool(answer, "is_pending")) {
         const uint64_t waited_ms = world_mono_ms(world_system()) - began_ms;
@@ -49,6 +53,10 @@ static enum errc await_move(struct cli *cli, const struct moves *moves, json_t *
             member_set(answer, "epoch", json_integer(member_int(later, "epoch")));
             member_set(answer, "is_moved", json_boolean(member_bool(later, "is_moved")));
             member_set(answer, "is_pending", json_boolean(member_bool(later, "is_pending")));
+        }
+        if (member_bool(later, "may_lose_changes") && !member_bool(answer, "may_lose_changes")) {
+            member_set(answer, "may_lose_changes", json_true());
+            member_set_text(answer, "missing", member_text(later, "missing"));
         }
     }
     progress_clear();
@@ -79,6 +87,7 @@ static json_t *refusal_of(const char *group, const struct err *err) {
     json_t *answer = MEMBERS("group", group, "obstacle", err->message);
 
     member_set(answer, "is_moved", json_false());
+    member_set(answer, "can_move", json_false());
     print(stderr, "redoubt: %s\n", err->message);
     return answer;
 }
@@ -119,7 +128,7 @@ static void move_group(struct cli *cli, struct moves *moves, const char *group) 
 static enum errc ask_home(struct cli *cli, const char *how, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *request = MEMBERS("region", arg_text(cli, "to"), "how", how);
 
-    return server_retry(&cli->server, MOVE_HOME, request, ret, err);
+    return server_retry(&cli->server, "MoveIdentityHome", request, ret, err);
 }
 
 static enum errc call_move_home(struct cli *cli, json_t **ret, struct err *err) {
@@ -193,9 +202,7 @@ static enum errc move_all(struct cli *cli, struct moves *moves, struct err *err)
     if (i == 0 && !cli->is_json) {
         cli_sentence(cli, "{region} is a member of no failover group, so no secret moves.", NULL);
     }
-    if (server_has_operation(MOVE_HOME)) {
-        move_home(cli, moves);
-    }
+    move_home(cli, moves);
     return OK;
 }
 

@@ -75,13 +75,21 @@ static enum errc wait_for_aws(struct cli *cli, struct err *err) {
     }
 }
 
-/* Saves the first page in *pager->arg, because only that page has the lost region's status. */
+struct pages {
+    json_t **first;
+    uint64_t n_grouped;
+};
+
+/* Saves the first page, because only that page has the lost region's status. */
 static enum errc keep_first_page(struct cli *cli, struct pager *pager, json_t *page,
                                  struct err *err) {
+    struct pages *pages = pager->arg;
+
+    pages->n_grouped += (uint64_t)member_int(page, "grouped");
     if (pager->n_pages > 0) {
         return OK;
     }
-    *(json_t **)pager->arg = json_incref(page);
+    *pages->first = json_incref(page);
     (void)print_unreadable(arg_text(cli, "region"), page);
     out_text(cli, "region", arg_text(cli, "region"));
     out_member(cli, "dry_run", json_boolean(arg_on(cli, "dry-run")));
@@ -90,7 +98,8 @@ static enum errc keep_first_page(struct cli *cli, struct pager *pager, json_t *p
         out_member(cli, "complete_ms", json_integer(member_int(page, "complete_ms")));
         out_member(cli, "waiting", json_integer(member_int(page, "waiting")));
     }
-    OUT_COPY(cli, page, "reached_by", "unknown_witness", "unknown_witnesses", "unreadable");
+    OUT_COPY(cli, page, "reached_by", "unknown_witness", "unknown_witnesses", "unreadable",
+             "groups");
     return OK;
 }
 
@@ -166,14 +175,32 @@ static void print_outcome(struct cli *cli, const json_t *first, uint64_t n) {
                  NULL);
 }
 
+static void print_groups(struct cli *cli, const json_t *first, uint64_t n_grouped) {
+    char many[COUNT_TEXT];
+
+    if (member_get(first, "groups") != NULL) {
+        print(stderr,
+              "This command does not move the failover groups whose primary is %s: %s.\nTo move "
+              "them: redoubt failover --to %s\n",
+              arg_text(cli, "region"), member_text(first, "groups"), cli->server.region);
+    }
+    if (n_grouped > 0) {
+        print(stderr,
+              "%s left out, because the name belongs to a failover group. Promote such a replica "
+              "with StopReplicationToReplica, while %s is the group's primary.\n",
+              count_text(many, n_grouped, "replica is", "replicas are"), cli->server.region);
+    }
+}
+
 static enum errc run_promote(struct cli *cli, struct err *err) {
     const bool is_dry = arg_on(cli, "dry-run");
     AUTO(json_text_release) json_t *first = NULL;
+    struct pages pages = {.first = &first};
     struct pager pager = {.operation = is_dry ? "ListLostSecrets" : "PromoteRegion",
                           .list = "secrets",
                           .unit = is_dry ? "replicas found" : "replicas promoted",
                           .on_page = keep_first_page,
-                          .arg = &first};
+                          .arg = &pages};
     enum errc code = is_dry || arg_on(cli, "at-once") ? OK : wait_for_aws(cli, err);
 
     if (!is_dry && arg_on(cli, "force")) {
@@ -187,6 +214,8 @@ static enum errc run_promote(struct cli *cli, struct err *err) {
     if (!cli->is_json && (code == OK || pager.n_rows > 0)) {
         print_outcome(cli, first, pager.n_rows);
     }
+    (void)fflush(stdout);
+    print_groups(cli, first, pages.n_grouped);
     if (!cli->is_json && code != OK) {
         print(stderr, "redoubt: the command was interrupted. Run it again to promote the remaining "
                       "replicas.\n");
@@ -199,7 +228,8 @@ const struct command promote_commands[] = {
      .summary = "Turn the replicas of a lost region into standalone secrets",
      .description = "Run this in the region that takes over. Changes that the lost region had not "
                     "replicated yet are missing, and rotation is off afterwards. The command is "
-                    "refused while any peer reaches REGION. It is safe to repeat.",
+                    "refused while any peer reaches REGION. It is safe to repeat. Failover groups "
+                    "move with `redoubt failover` instead.",
      .args =
          ARGS(OPERAND(ARG_REGION, "region", "REGION", "The lost region", .member = "region"),
               OPT_SERVER, OPT_DRY_RUN, OPT_SWITCH("force", "Promote even if REGION still answers"),

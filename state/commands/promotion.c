@@ -4,6 +4,7 @@
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/rotation.h"
@@ -11,6 +12,7 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/group_role.h"
 #include "storage/origin.h"
 #include "storage/successors.h"
 
@@ -243,7 +245,8 @@ void secret_promote_apply(struct txn *txn, const struct apply_context *context,
  *
  * Each secret gets a verdict: APPLIED if it was promoted now, PROMOTED if it was promoted earlier,
  * and REFUSED if it is not a replica from that region. So a page can safely be repeated or race
- * with other commands. */
+ * with other commands. A name that belongs to a failover group is REFUSED too, because only the
+ * group's primary may have a writable secret of that name. */
 
 static bool promote_is_valid(const struct apply_context *context,
                              const Redoubt__SecretsPromote *promote) {
@@ -262,9 +265,12 @@ static Redoubt__ItemVerdict *promote_one(struct txn *txn, const Redoubt__Secrets
                                          const Redoubt__SecretRef *ref, Redoubt__Result *result) {
     Redoubt__ItemVerdict *verdict = message_new(&redoubt__item_verdict__descriptor);
     AUTO(secret_release) Redoubt__Secret *secret = secret_find(txn, ref);
+    AUTO(groups_release) Redoubt__Groups *groups = state_groups(txn);
+    const Redoubt__Group *group = groups_find_secret(groups, ref->account, ref->name);
 
     verdict->has_verdict = true;
-    if (secret != NULL && origin_is(secret->replica_of, promote->from_region)) {
+    if (secret != NULL && origin_is(secret->replica_of, promote->from_region) &&
+        (group == NULL || group->is_leaving)) {
         rotation_add_ended(result, ref->account, secret,
                            rotation_tell_promoted(secret, promote->now_ms));
         replica_promote(txn, ref->account, secret, promote->now_ms);

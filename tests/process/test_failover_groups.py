@@ -1,12 +1,15 @@
 """The commands of failover groups, from creation to deletion. Most tests share one deployment, and each has a group of its own."""
 import json
+import re
+import signal
+import subprocess
 
 import pytest
 from botocore.exceptions import ClientError
 
 import groups
-from administrator import ask, records
-from cluster import ACCOUNT, REGIONS, Cluster, eventually, wait_in_sync
+from administrator import ask, ask_socket, error_of, make_user, records
+from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, PORT_STEP, REGIONS, Cluster, eventually, wait_in_sync
 from groups import EAST, EUROPE, WEST, command, run
 from rotations import Region
 
@@ -38,6 +41,12 @@ def names(cluster, region):
     return [group["name"] for group in command(cluster, region, "failover-group", "list")["groups"]]
 
 
+def orders(cluster, group, how):
+    """Returns the audit records of an order and of its notices, by region."""
+    return {record["awsRegion"]: record for record in records(cluster)
+            if record["eventName"] == "OrderGroup" and (record["requestParameters"]["group"], record["requestParameters"]["how"]) == (group, how)}
+
+
 def test_create_names_each_obstacle(cluster):
     east, west = cluster.client(EAST), cluster.client(WEST)
     keys = {region: cluster.client(region, service="kms").create_key()["KeyMetadata"]["KeyId"] for region in (EAST, WEST)}
@@ -65,6 +74,8 @@ def test_create_names_each_obstacle(cluster):
     assert value(cluster, WEST, "checked/keyed") == "keyed"
     assert keys[WEST] in west.describe_secret(SecretId="checked/keyed")["KmsKeyId"]
     assert groups.show(cluster, EUROPE, "checked")["keys"] == f"{mappings[1]} {mappings[3]}"
+    assert not command(cluster, WEST, *create, *mappings)["is_changed"], "an interrupted command can be repeated"
+    assert "overlaps the group checked" in refusal(cluster, EAST, *create)
     assert "overlaps the group checked" in refusal(cluster, EAST, "failover-group", "create", "all", "--regions", f"{EAST},{EUROPE}")
 
     command(cluster, WEST, "failover-group", "update", "checked", "--map-key", f"{EAST}=alias/a")
@@ -89,9 +100,13 @@ def test_members_change_and_deletion_leaves_replicas(cluster):
     east = cluster.client(EAST, retries=5)
     east.create_secret(Name="members/a", SecretString="first")
     groups.create(cluster, "members", "members/", (EAST, WEST))
-    command(cluster, WEST, "failover-group", "update", "members", "--add-region", EUROPE)
+    for _ in range(2):
+        command(cluster, WEST, "failover-group", "update", "members", "--add-region", EUROPE)
     assert value(cluster, EUROPE, "members/a") == "first"
     assert "is a member of the failover group" in refusal(cluster, EAST, "region", "remove", EUROPE, "--force")
+    address = f"127.0.0.1:{cluster.port + DOOR_OFFSETS[1] + PORT_STEP * REGIONS.index(EUROPE)}"
+    status, answer = ask_socket(cluster, EAST, "POST", "/v1/regions/add", "test", region=EUROPE, addresses=address, how="isolated")
+    assert status == 409 and "must stay a trusted peer" in json.dumps(answer)
     assert "is the primary" in refusal(cluster, WEST, "failover-group", "update", "members", "--remove-region", EAST)
     command(cluster, EUROPE, "failover-group", "update", "members", "--remove-region", WEST)
     assert groups.wait_settled(cluster, EAST, "members")["regions"] == f"{EAST},{EUROPE}"
@@ -113,9 +128,10 @@ def test_a_switchover_works_from_any_region_and_names_its_caller(cluster):
     cluster.client(EUROPE).put_secret_value(SecretId="planned/a", SecretString="second")
     wait_value(cluster, "planned/a", "second")
     assert groups.switchover(cluster, EUROPE, "planned")["method"] == "none"
-    [order] = eventually(lambda: [record for record in records(cluster) if record["eventName"] == "OrderGroup"
-                                  and record["requestParameters"]["group"] == "planned"])
-    assert order["awsRegion"] == EAST and order["userIdentity"]["principalId"] == WEST and order["userIdentity"]["onBehalfOf"].startswith("uid ")
+    eventually(lambda: orders(cluster, "planned", "GROUP_CREATE").keys() == {WEST, EUROPE})
+    eventually(lambda: orders(cluster, "planned", "GROUP_SWITCHOVER").keys() == {EAST, EUROPE})
+    for order in orders(cluster, "planned", "GROUP_SWITCHOVER").values():
+        assert order["userIdentity"]["principalId"] == WEST and order["userIdentity"]["onBehalfOf"].startswith("uid ")
 
     groups.wait_settled(cluster, EAST, "planned")
     # On a busy machine the primary may miss the short probe. The command then changes nothing.
@@ -126,6 +142,39 @@ def test_a_switchover_works_from_any_region_and_names_its_caller(cluster):
     key = (cluster.access_key, cluster.secret_key)
     assert ask(cluster.endpoint(WEST), "SwitchoverGroup", key, WEST, group="planned", region=WEST)[0] == 200
     eventually(lambda: any(record["userIdentity"].get("onBehalfOf", "").startswith(f"arn:aws:iam::{ACCOUNT}:") for record in records(cluster)))
+
+
+def test_a_signed_request_must_be_allowed_in_every_region_that_acts(cluster):
+    groups.create(cluster, "guarded", "guarded/", (EAST, WEST))
+    everything = {"Effect": "Allow", "Action": "*", "Resource": "*"}
+    not_east = {**everything, "Effect": "Deny", "Condition": {"StringEquals": {"aws:RequestedRegion": EAST}}}
+    local, stranger = (make_user(str(cluster.config(EAST)), account, "admin", {"own": {"Version": "2012-10-17", "Statement": statements}})
+                       for account, statements in ((ACCOUNT, [everything, not_east]), ("210987654321", [everything])))
+    group, conflict = {"group": "guarded"}, {"region": EAST, "id": "4000000000000001"}
+    requests = {"CreateFailoverGroup": {"group": "new", "prefix": "new/", "regions": f"{EAST},{WEST}"}, "DeleteFailoverGroup": group,
+                "UpdateFailoverGroup": {**group, "add_region": EUROPE}, "DescribeFailoverGroup": group, "ListFailoverGroups": {"region": EAST},
+                "SwitchoverGroup": {**group, "region": WEST}, "FailoverGroup": {**group, "region": WEST}, "ListGroupConflicts": {"region": EAST},
+                "RestoreGroupConflict": conflict, "DiscardGroupConflict": conflict}
+    for region in (WEST, EUROPE):
+        eventually(lambda: error_of(ask(cluster.endpoint(region), "ListFailoverGroups", stranger, region)) == "AccessDeniedException")
+        assert ask(cluster.endpoint(region), "ListFailoverGroups", local, region)[0] == 200
+        for operation, members in requests.items():
+            for key, reason in ((local, "explicit deny"), (stranger, "does not administer")):
+                answer = ask(cluster.endpoint(region), operation, key, region, **members)
+                assert error_of(answer) == "AccessDeniedException" and reason in json.dumps(answer), (operation, answer)
+
+    root, settings = (cluster.access_key, cluster.secret_key), cluster.config(EAST).read_text()
+
+    def reload_east(text, is_admitted):
+        cluster.config(EAST).write_text(text)
+        cluster.processes[EAST].send_signal(signal.SIGHUP)
+        eventually(lambda: (ask(cluster.endpoint(EAST), "ListFailoverGroups", root, EAST)[0] == 200) == is_admitted)
+    reload_east(re.sub(r"(?m)^administrators = .*\n", "", settings).replace("[api]", "[api]\nadministrators = -"), False)
+    for operation in ("SwitchoverGroup", "DeleteFailoverGroup", "DiscardGroupConflict"):
+        answer = ask(cluster.endpoint(WEST), operation, root, WEST, **requests[operation])
+        assert f"{EAST} has to make this change" in json.dumps(answer), (operation, answer)
+    reload_east(settings, True)
+    assert groups.states(cluster, WEST, "guarded")[EAST] == "primary"
 
 
 def test_a_failover_keeps_lost_changes_as_conflicts(cluster):
@@ -145,6 +194,8 @@ def test_a_failover_keeps_lost_changes_as_conflicts(cluster):
     cluster.start(WEST, EUROPE)
 
     assert f"The primary {EAST} does not answer" in refusal(cluster, WEST, "switchover", "--to", EUROPE, "--group", "lost")
+    done = run(cluster, WEST, "region", "promote", EAST, "--dry-run")
+    assert re.search(f"groups whose primary is {EAST}: .*lost.*\n.*redoubt failover --to {WEST}", done.stderr) and "lost/" not in done.stdout
     text = refusal(cluster, WEST, "failover", "--to", EUROPE, "--group", "lost")
     assert f"Changes that {EAST} accepted after" in text and "--accept-data-loss" in text
     assert groups.show(cluster, WEST, "lost")["primary"] == EAST
@@ -162,6 +213,14 @@ def test_a_failover_keeps_lost_changes_as_conflicts(cluster):
     assert {name: (row["region"], row["missing"]) for name, row in rows.items()} == \
         {"lost/changed": (EAST, 1), "lost/created": (EAST, 1), "lost/deleted": (EAST, 0)}
     assert command(cluster, EAST, "overwritten", "list")["secrets"] == []
+    assert f"redoubt switchover --to {EAST}" in run(cluster, EUROPE, "region", "return", EAST, "--all").stderr
+
+    discard = ("failover-group", "conflicts", "--discard")
+    assert "may have the only copy" in refusal(cluster, WEST, *discard, rows["lost/changed"]["id"])
+    assert "failover-group conflicts --discard" in refusal(cluster, EAST, "overwritten", "discard", rows["lost/changed"]["id"])
+    root = (cluster.access_key, cluster.secret_key)
+    forced = ask(cluster.endpoint(EAST), "DiscardGroupConflict", root, EAST, id=rows["lost/changed"]["id"], force=True)
+    assert error_of(forced) == "AccessDeniedException"
 
     assert "no value to restore" in refusal(cluster, WEST, "failover-group", "conflicts", "--restore", rows["lost/deleted"]["id"])
     for name, expected in (("lost/changed", "only in the east"), ("lost/created", "new in the east")):
@@ -174,8 +233,18 @@ def test_a_failover_keeps_lost_changes_as_conflicts(cluster):
     assert "RestoreGroupValue" in trail and "only in the east" not in trail and b"only in the east".hex() not in trail
 
     for row in rows.values():
-        command(cluster, EUROPE, "failover-group", "conflicts", "--discard", row["id"])
+        command(cluster, EUROPE, *discard, row["id"])
     assert command(cluster, EAST, "failover-group", "conflicts")["conflicts"] == []
+
+
+def test_a_promotion_leaves_out_the_names_of_a_group(cluster):
+    europe = cluster.client(EUROPE, retries=5)
+    europe.create_secret(Name="shared/foreign", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
+    wait_in_sync(europe, "shared/foreign", [WEST])
+    groups.create(cluster, "shared", "shared/", (EAST, WEST))
+    done = run(cluster, WEST, "region", "promote", EUROPE, "--force")
+    assert done.returncode == 0 and "1 replica is left out" in done.stderr
+    assert cluster.client(WEST).describe_secret(SecretId="shared/foreign")["PrimaryRegion"] == EUROPE
 
 
 def test_a_restarted_primary_goes_on_alone_and_a_member_leaves_alone(cluster):
@@ -196,3 +265,90 @@ def test_a_restarted_primary_goes_on_alone_and_a_member_leaves_alone(cluster):
     eventually(lambda: "pair" not in names(cluster, EUROPE))
     assert value(cluster, EUROPE, "pair/a") == "second"
     cluster.start(WEST)
+
+
+@pytest.fixture(scope="module")
+def spoilable():
+    with Cluster() as running:
+        for config in map(running.config, REGIONS):
+            config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
+        yield running.start()
+
+
+@pytest.fixture
+def moving(spoilable, request):
+    """Yields the regions and the name of a new group, whose prefix is that name and a slash."""
+    name = re.sub(r"\W", "-", request.node.name)[-60:]
+    groups.create(spoilable, name, f"{name}/")
+    yield spoilable, name
+    spoilable.spoil({})
+
+
+def start_move(cluster, at, verb, to, name):
+    return subprocess.Popen([BINARY, verb, "--to", to, "--group", name, "--config", cluster.config(at)], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+@pytest.mark.tier_all
+def test_a_target_that_cannot_store_the_last_page_declines(moving):
+    cluster, name = moving
+    east = cluster.client(EAST, retries=5)
+    key = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"]
+    # A page's response takes three seconds. Only the response to a page that was sent after the order makes the primary fence the group.
+    cluster.spoil({EAST: [{"region": EUROPE, "from": {"delay_ms": 3000}}]})
+    east.create_secret(Name=f"{name}/plain", SecretString="first")
+    wait_value(cluster, f"{name}/plain", "first", (EUROPE,))
+    with start_move(cluster, WEST, "switchover", EUROPE, name) as move:
+        eventually(lambda: groups.show(cluster, WEST, name).get("moving_to") == EUROPE, every=0.05, what="the order")
+        east.put_secret_value(SecretId=f"{name}/plain", SecretString="second")
+        wait_value(cluster, f"{name}/plain", "second", (EUROPE,))
+        east.create_secret(Name=f"{name}/keyed", SecretString="first", KmsKeyId=key)
+        assert "The new primary declined" in move.communicate()[1] and move.returncode != 0
+    east.put_secret_value(SecretId=f"{name}/plain", SecretString="third")
+    assert "The last switchover had no effect" in run(cluster, WEST, "failover-group", "show", name).stdout
+    assert "cannot store 1 of the secrets" in refusal(cluster, WEST, "switchover", "--to", EUROPE, "--group", name)
+
+    cluster.spoil({})
+    east.delete_secret(SecretId=f"{name}/keyed", ForceDeleteWithoutRecovery=True)
+    eventually(lambda: value(cluster, EAST, f"{name}/keyed") == "ResourceNotFoundException")
+    groups.wait_settled(cluster, EAST, name)
+    assert groups.switchover(cluster, EUROPE, name)["is_moved"]
+
+
+@pytest.mark.tier_all
+def test_a_slow_switchover_says_so_and_can_be_interrupted(moving):
+    cluster, name = moving
+    cluster.spoil({at: [{"region": other, "to": {"cut": True}}] for at, other in ((EAST, EUROPE), (EUROPE, EAST))})
+    cluster.client(EAST).create_secret(Name=f"{name}/a", SecretString="first")
+    with start_move(cluster, WEST, "switchover", EUROPE, name) as first:
+        assert f"Waiting for {EUROPE}" in first.stderr.readline()
+        first.kill()
+    assert groups.show(cluster, WEST, name)["moving_to"] == EUROPE
+    assert f"A switchover to {EUROPE} is under way" in refusal(cluster, WEST, "switchover", "--to", WEST, "--group", name)
+    cluster.client(EAST).put_secret_value(SecretId=f"{name}/a", SecretString="second")
+    with start_move(cluster, WEST, "switchover", EUROPE, name) as second:
+        assert f"Waiting for {EUROPE}" in second.stderr.readline()
+        dry_run = ("switchover", "--to", EUROPE, "--group", name, "--dry-run")
+        eventually(lambda: f"does not reach {EUROPE}" in run(cluster, WEST, *dry_run).stdout, every=0.2)
+        cluster.spoil({})
+        assert f"switched over from {EAST} to {EUROPE} (epoch 2)" in second.communicate()[0] and second.returncode == 0
+    assert value(cluster, EUROPE, f"{name}/a") == "second"
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("verb", ("switchover", "failover"))
+def test_two_moves_at_once_leave_one_primary(moving, verb):
+    cluster, name = moving
+    primary, refusals = EAST, "is under way|is in progress|has overtaken|not the primary|being replaced|may be missing"
+    cluster.client(EAST).create_secret(Name=f"{name}/a", SecretString="first")
+    for turn in range(10):
+        cluster.client(primary, retries=5).put_secret_value(SecretId=f"{name}/a", SecretString=str(turn))
+        moves = {to: start_move(cluster, to, verb, to, name) for to in REGIONS if to != primary}
+        texts = {to: "".join(move.communicate()) for to, move in moves.items()}
+        print(texts)
+        for to, move in moves.items():
+            assert move.returncode == 0 or re.search(refusals, texts[to])
+        primary = groups.wait_settled(cluster, EAST, name)["primary"]
+        assert primary in moves and moves[primary].returncode == 0 or all("may be missing" in text for text in texts.values())
+        wait_value(cluster, f"{name}/a", str(turn))
+    assert command(cluster, EAST, "failover-group", "conflicts", name)["conflicts"] == []

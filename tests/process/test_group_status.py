@@ -35,7 +35,7 @@ def row(cluster, region):
 
 def discard_conflicts(cluster, region):
     for conflict in groups.command(cluster, region, "failover-group", "conflicts", groups.GROUP)["conflicts"]:
-        groups.command(cluster, region, "failover-group", "conflicts", "--discard", conflict["id"])
+        groups.command(cluster, region, "failover-group", "conflicts", "--discard", conflict["id"], "--force")
 
 
 def wait_in_sync(cluster, primary=EAST):
@@ -111,7 +111,8 @@ def test_only_the_primary_reports_a_failing_rotation(healthy):
 def test_a_restarted_primary_waits_for_a_majority(healthy):
     healthy.stop(EAST)
     expect(healthy, (EAST, "region_down"), (WEST, "group_no_primary"), node=WEST)
-    assert f"redoubt failover --to {WEST} --group apps" in status(healthy, WEST).stdout
+    advice = status(healthy, WEST).stdout
+    assert f"redoubt failover --to {WEST} --group apps" in advice and f"If the region is lost: redoubt failover --to {WEST}, and" in advice
     healthy.start(EAST).spoil(CUT)
     eventually(lambda: "has restarted, and waits for a majority" in status(healthy, EAST).stdout, every=0.1)
     assert metric(healthy, EAST, "without_primary") == 1

@@ -303,9 +303,8 @@ static void test_answers_keep_their_members(void **state) {
          "outdated:b,sealed:b,self:b,twin:b,voter:b}],node:s,outdated:b,queued_bytes:n,ready:b,"
          "region:s,role:s,sealed:b,snapshot:n,term:n,voter:b}"},
         {&failover_page_json,
-         "{answers:b,complete_ms:n,heard_ms:n,is_aws:b,may_omit_regions:b,next:s,reached_by:s,"
-         "secrets:[{account:s,changed_ms:n,"
-         "is_given:b,lost:s,"
+         "{answers:b,complete_ms:n,grouped:n,groups:s,heard_ms:n,is_aws:b,may_omit_regions:b,"
+         "next:s,reached_by:s,secrets:[{account:s,changed_ms:n,is_given:b,lost:s,"
          "missed:n,name:s,promoted_ms:n,reason:s,region:s,replicas:s,revision:n,revision_there:n,"
          "status:s,suffix:s}],unknown_witness:s,unknown_witnesses:n,"
          "unreadable:{count:n,secrets:[{name:s,reason:s}]},waiting:n}",
@@ -410,7 +409,8 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
 }
 
 #define GROUP_CHANGED                                                                              \
-    "{group:s,primary:s,is_changed:b,secrets:n,obstacle_count:n,obstacles:[{region:s,reason:s}]}"
+    "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
+    "s,reason:s}]}"
 #define GROUP_SUMMARY "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b"
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
@@ -499,16 +499,16 @@ static const struct pinned_op {
     {"ListGroupConflicts", "POST /v1/groups/conflicts", "{region:s,group:s,after:s}",
      "{next:s,conflicts:[" GROUP_CONFLICT "]}"},
     {"RestoreGroupConflict", "POST /v1/groups/restore", "{region:s,id:s!}", GROUP_CONFLICT},
-    {"DiscardGroupConflict", "POST /v1/groups/discard", "{region:s,id:s!}", GROUP_CONFLICT},
-    {"ResolveGroupConflict", "POST /v1/groups/resolve", "{id:s!,how:s,caller:s,principal:s}",
-     GROUP_CONFLICT},
+    {"DiscardGroupConflict", "POST /v1/groups/discard", "{region:s,id:s!,force:b}", GROUP_CONFLICT},
+    {"ResolveGroupConflict", "POST /v1/groups/resolve",
+     "{id:s!,how:s,force:b,caller:s,principal:s}", GROUP_CONFLICT},
     {"RestoreGroupValue", "POST /v1/groups/value",
      "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}", "{group:s,log:s,own:s,now_ms:n}"},
-    {"OrderGroup", "POST /v1/groups/order", "{group:s!,how:s,document:s!,caller:s,principal:s}",
-     NULL},
+    {"OrderGroup", "POST /v1/groups/order",
+     "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
     {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
-     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s}"},
+     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s,is_partial:b,id:s}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
     {"ReadWaitingNotices", "POST /v1/promotions/notices", "{}", "{notices:s}"},
     {"ProbeRegion", "POST /v1/promotions/witness", "{region:s,how:s}", "{state:s}"},

@@ -449,6 +449,12 @@ static void test_primaries_of_failover_groups(void **state) {
           own_group.is_writable = false);
     /* The follower has not noticed yet that the primary is gone. */
     FINDS("region_down group_no_primary", add_group(), lose(&region));
+    /* The later of two failovers wins, although the earlier one has the higher number. */
+    WRONG("! The primary of the failover group apps is us-east-1 (epoch 2), but eu-west-1 still "
+          "takes eu-west-1 for the primary (epoch 3). Writes in eu-west-1 will become conflicts. | "
+          "Keep clients away from eu-west-1, and repair its connection to us-east-1.\n",
+          add_group(), SAY(west_group.role, GROUP_IS_PRIMARY), SAY(west_group.primary, "eu-west-1"),
+          west_group.epoch = 3, west_group.began_ms--, own_group.members[0].is_silent = true);
     WRONG("! The primary of the failover group apps is us-east-1 (epoch 2), but eu-west-1 still "
           "takes eu-west-1 for the primary (epoch 1). Writes in eu-west-1 will become conflicts. | "
           "Keep clients away from eu-west-1, and repair its connection to us-east-1.\n",

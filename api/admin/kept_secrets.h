@@ -1,0 +1,28 @@
+/* Lists and examines the secrets that a region keeps aside (storage/overwritten.h): overwritten
+ * secrets, and the conflicts of failover groups. */
+#ifndef API_ADMIN_KEPT_SECRETS_H
+#define API_ADMIN_KEPT_SECRETS_H
+
+#include "api/admin/admin.h"
+#include "storage/overwritten.h"
+
+/* Returns true if any version of `secret` has the value of `version`, whatever its version id.
+ * `secret` may be NULL. */
+bool kept_value_is_in(const Redoubt__Version *version, const Redoubt__Secret *secret);
+/* Counts the values of `entry` that `present` lacks. With NULL, it counts all values. */
+struct opt_int kept_count_missing(const Redoubt__Overwritten *entry,
+                                  const Redoubt__Secret *present);
+
+struct kept_list {
+    bool has_conflicts; /* otherwise the list has the overwritten secrets */
+    const struct shape *row_shape;
+    bool (*is_wanted)(const struct task *task, const Redoubt__Overwritten *entry);
+    enum errc (*fill_row)(struct task *task, const Redoubt__Overwritten *entry, void *row);
+};
+
+/* Reads the page after the cursor `after`. *ret_next is left alone on the last page. */
+MUSTCHECK enum errc kept_list_read(struct task *task, const struct kept_list *list,
+                                   const char *after, struct shape_list *ret_rows,
+                                   const char **ret_next);
+
+#endif
