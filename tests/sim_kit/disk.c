@@ -7,7 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { DISKS = 16, FIRST_ROOM = 256 };
+enum {
+    DISKS = 16,
+    FIRST_ROOM = 256,
+    SPARE_WRITES_MAX = 1200, /* deleted rows slow a database down, so it is not reused for ever */
+    SPARE_CACHE_BYTES = 256 * 1024,
+};
 
 static const char *const family_names[FAMILY_COUNT] = {"default", "log", "meta", "state", "index"};
 static const char store_path[] = "/memory"; /* what engine_open calls a store without a path */
@@ -21,11 +26,16 @@ struct disk {
     uint64_t durable;
     struct engine *engine; /* NULL: closed */
     rocksdb_env_t *env;    /* closed, and nothing was lost: the files as they were left; owned */
+    struct engine *kept;   /* takes the place of `env` if databases stay open; owned */
 };
 
 static struct disk *disks[DISKS];
 static rocksdb_env_t *next_env; /* what engine_open shall open */
 static struct disk *closing;    /* whose files outlive the store */
+static bool stays_open;
+static struct engine *spares[DISKS]; /* open databases that no disk uses; owned */
+static size_t n_spares;
+static struct disk_image blank; /* the rows of a new store */
 
 /* ---- in between the store and RocksDB ---- */
 
@@ -141,12 +151,12 @@ static void raw_open(struct raw *raw, rocksdb_env_t *env) {
     rocksdb_cache_destroy(cache);
 }
 
-static void raw_write(struct raw *raw, const uint8_t *data, size_t len) {
+static void raw_write(rocksdb_t *db, const uint8_t *data, size_t len) {
     rocksdb_writeoptions_t *options = rocksdb_writeoptions_create();
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create_from((const char *)data, len);
     char *message = NULL;
 
-    __real_rocksdb_write(raw->db, options, batch, &message);
+    __real_rocksdb_write(db, options, batch, &message);
     must_rocks(message);
     rocksdb_writebatch_destroy(batch);
     rocksdb_writeoptions_destroy(options);
@@ -195,6 +205,96 @@ static struct disk_image image_of(struct engine *engine, bool with_log) {
     return image;
 }
 
+/* ---- databases that stay open ---- */
+
+void disks_stay_open(void) {
+    stays_open = true;
+}
+
+void disks_close_spares(void) {
+    while (n_spares > 0) {
+        engine_close(spares[--n_spares]);
+    }
+    disk_image_fini(&blank);
+}
+
+static struct engine *open_in(rocksdb_env_t *env) {
+    struct engine_options options = {.in_memory = true, .cache_bytes = 1024 * 1024};
+    struct engine *engine = NULL;
+    struct err err;
+
+    next_env = env;
+    if (engine_open(&options, &engine, &err) != OK) {
+        (void)fprintf(stderr, "a store that survived a crash does not open: %s\n", err.message);
+        abort();
+    }
+    return engine;
+}
+
+static struct engine *spare_take(void) {
+    if (n_spares > 0) {
+        return spares[--n_spares];
+    }
+    struct engine *engine = open_in(__real_rocksdb_create_mem_env());
+
+    hot_free(engine->hot);
+    engine->hot = hot_new(SPARE_CACHE_BYTES);
+    CHECK(engine->hot != NULL);
+    if (blank.data == NULL) {
+        blank = image_of(engine, true);
+    }
+    return engine;
+}
+
+static void spare_give(struct engine *engine) {
+    if (rocksdb_get_latest_sequence_number(engine->db) > SPARE_WRITES_MAX) {
+        engine_close(engine);
+    } else {
+        CHECK(n_spares < DISKS);
+        spares[n_spares++] = engine;
+    }
+}
+
+static void delete_rows(struct engine *engine) {
+    rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
+    char *message = NULL;
+
+    for (size_t i = 0; i < FAMILY_COUNT; i++) {
+        rocksdb_iterator_t *it =
+            rocksdb_create_iterator_cf(engine->db, engine->read, engine->families[i]);
+        for (rocksdb_iter_seek_to_first(it); rocksdb_iter_valid(it); rocksdb_iter_next(it)) {
+            size_t len;
+            const char *key = rocksdb_iter_key(it, &len);
+            rocksdb_writebatch_delete_cf(batch, engine->families[i], key, len);
+        }
+        rocksdb_iter_destroy(it);
+    }
+    __real_rocksdb_write(engine->db, engine->write, batch, &message);
+    must_rocks(message);
+    rocksdb_writebatch_destroy(batch);
+}
+
+/* Returns an open database with the disk's rows, in the state in which engine_open would. */
+static struct engine *disk_resume(struct disk *disk) {
+    struct engine *engine = disk->kept;
+    struct err err;
+
+    disk->kept = NULL;
+    if (engine == NULL) {
+        engine = spare_take();
+        const struct disk_image *base = disk->base.data != NULL ? &disk->base : &blank;
+        delete_rows(engine);
+        raw_write(engine->db, base->data, base->len);
+        for (size_t i = 0; i < disk->n; i++) {
+            raw_write(engine->db, disk->journal[i].data, disk->journal[i].len);
+        }
+    }
+    hot_forget(engine->hot);
+    engine->commits = 0;
+    CHECK(log_store_open(engine, &err) == OK);
+    return engine;
+}
+
 /* ---- the disk ---- */
 
 void disk_image_fini(struct disk_image *image) {
@@ -229,13 +329,29 @@ static void forget_files(struct disk *disk) {
         __real_rocksdb_env_destroy(disk->env);
         disk->env = NULL;
     }
+    if (disk->kept != NULL) {
+        spare_give(disk->kept);
+        disk->kept = NULL;
+    }
+}
+
+static void disk_close(struct disk *disk) {
+    if (!stays_open) {
+        closing = disk;
+        engine_close(disk->engine);
+        closing = NULL;
+    } else if (disk->engine != NULL) {
+        CHECK(atomic_load(&disk->engine->views) == 0);
+        disk->kept = disk->engine;
+    }
+    disk->engine = NULL;
 }
 
 void disk_free(struct disk *disk) {
     for (size_t i = 0; i < DISKS; i++) {
         disks[i] = disks[i] == disk ? NULL : disks[i];
     }
-    engine_close(disk->engine);
+    disk_close(disk);
     forget_files(disk);
     journal_clear(disk);
     free(disk->journal);
@@ -257,24 +373,17 @@ static rocksdb_env_t *disk_build(struct disk *disk) {
         return env;
     }
     raw_open(&raw, env);
-    raw_write(&raw, disk->base.data, disk->base.len);
+    raw_write(raw.db, disk->base.data, disk->base.len);
     for (size_t i = 0; i < disk->n; i++) {
-        raw_write(&raw, disk->journal[i].data, disk->journal[i].len);
+        raw_write(raw.db, disk->journal[i].data, disk->journal[i].len);
     }
     raw_close(&raw);
     return env;
 }
 
 struct engine *disk_start(struct disk *disk) {
-    struct engine_options options = {.in_memory = true, .cache_bytes = 1024 * 1024};
-    struct err err;
-
     CHECK(disk->engine == NULL);
-    next_env = disk_build(disk);
-    if (engine_open(&options, &disk->engine, &err) != OK) {
-        (void)fprintf(stderr, "a store that survived a crash does not open: %s\n", err.message);
-        abort();
-    }
+    disk->engine = stays_open ? disk_resume(disk) : open_in(disk_build(disk));
     journal_clear(disk);
     disk_image_fini(&disk->base);
     disk->base = image_of(disk->engine, true);
@@ -298,13 +407,6 @@ void disk_synced(struct disk *disk, uint64_t up_to) {
 
 uint64_t disk_durable(const struct disk *disk) {
     return disk->durable;
-}
-
-static void disk_close(struct disk *disk) {
-    closing = disk;
-    engine_close(disk->engine);
-    closing = NULL;
-    disk->engine = NULL;
 }
 
 void disk_crash(struct disk *disk, uint64_t survives) {

@@ -39,6 +39,12 @@ void disk_copy_fini(struct disk_copy *copy);
 
 struct disk;
 
+/* Opening and closing RocksDB takes most of a simulation's time. After this call a database stays
+ * open, and a start replaces its rows if it must. The store then does not go through recovery. Call
+ * this function before the first disk exists, and disks_close_spares after the last one. */
+void disks_stay_open(void);
+void disks_close_spares(void);
+
 /* Returns owned. Nothing is on it. */
 struct disk *disk_new(void);
 void disk_free(struct disk *disk);

@@ -11,8 +11,19 @@ target_link_options(sim_world_objects INTERFACE
                     -Wl,--wrap=peer_client_call,--wrap=peer_client_wake,--wrap=peer_client_knows
                     -Wl,--wrap=peer_client_is_paused,--wrap=peer_client_set_ticker,--wrap=peer_client_give_back
                     -Wl,--wrap=cloud_look,--wrap=service_pace_sleep)
+
+# These sources take the place of the libraries' members: see small_limits.h.
+set(small_options "SHELL:-include ${CMAKE_CURRENT_SOURCE_DIR}/small_limits.h" -DWITH_SMALL_LIMITS)
+set(small_sources replication/group_page.c state/commands/group_epochs.c state/commands/group_exchange.c state/commands/group_step.c)
+list(TRANSFORM small_sources PREPEND ${CMAKE_SOURCE_DIR}/)
+add_library(sim_world_small OBJECT ${small_sources})
+target_compile_options(sim_world_small PRIVATE ${small_options})
+set_source_files_properties(${CMAKE_SOURCE_DIR}/replication/group_page.c PROPERTIES COMPILE_DEFINITIONS WITH_SMALL_PAGES)
+set_target_properties(sim_world_small PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+target_link_libraries(sim_world_small PRIVATE replication)
+
 add_executable(sim_world)
-target_link_libraries(sim_world PRIVATE sim_world_objects)
+target_link_libraries(sim_world PRIVATE sim_world_objects sim_world_small)
 
 # With sanitizers on it takes many times as long, and runs a few seeds, against libraft's own source with assertions and sanitizers.
 if(REDOUBT_SANITIZE MATCHES "address")
@@ -37,6 +48,10 @@ foreach(line ${names})
                      DEPENDS ${mutants} ${CMAKE_SOURCE_DIR}/${source} VERBATIM)
   add_executable(sim_world_${name} ${changed})
   target_link_libraries(sim_world_${name} PRIVATE sim_world_objects)
+  target_sources(sim_world_${name} PRIVATE $<FILTER:$<TARGET_OBJECTS:sim_world_small>,EXCLUDE,/${source}>)
+  if(${CMAKE_SOURCE_DIR}/${source} IN_LIST small_sources)
+    target_compile_options(sim_world_${name} PRIVATE ${small_options})
+  endif()
   suite_test(sim/world_finds_${name} COMMAND ${PYTHON} ${mutants} catch ${name} $<TARGET_FILE:sim_world_${name}> RELEASE all COST 10
              PROGRAMS sim_world_${name})
 endforeach()

@@ -5,13 +5,17 @@
 #include "world.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     CREATE_PER_MILLE = 150,   /* until then the first region has ordinary secrets with replicas */
-    ORDER_PER_MILLE = 60,     /* a turn of the primary's client is an order */
-    FAILOVER_PER_MILLE = 25,  /* a turn of any member's client is a failover */
+    ORDER_PER_MILLE = 150,    /* a turn of the primary's client is an order */
+    FAILOVER_PER_MILLE = 12,  /* a turn of any member's client is a failover */
     FOLLOWER_PER_MILLE = 100, /* a client tries to write in another member than the primary */
+    DELETE_PER_MILLE = 100,   /* an order deletes the group, in the runs that allow it */
+    REPAIR_PER_MILLE = 50,    /* a member that cannot store a secret gets the missing key */
     LOOK_MS = 100,
+    DISSOLVE_LOOK_MS = 2 * LIMIT_GROUP_ANSWER_MS, /* a failover ends between two orders */
     /* A member that hears nothing asks after LIMIT_GROUP_SILENCE_MS, and a failed name is tried
      * again with a heartbeat. */
     SETTLE_MS = 2 * (LIMIT_GROUP_SILENCE_MS + LIMIT_GROUP_HEARTBEAT_MS),
@@ -19,17 +23,27 @@ enum {
 
 static struct proposal *order_of(struct region *region, struct sim_node *node,
                                  Redoubt__GroupOrderKind kind, Redoubt__GroupOrder *order) {
+    const Redoubt__Group *group = group_watch_group(region);
+
     FIELD_SET(order, kind, kind);
-    FIELD_SET(order, id, GROUP_ID);
+    FIELD_SET(order, id, group != NULL ? group->id : ++region->world->next_token);
     FIELD_SET(order, now_ms, sim_node_wall_ms(&region->group, node));
     group_note(&region->group, 0, "n%u orders %d %s", node->id, kind,
                order->region != NULL ? order->region : "");
     return proposal_new(COMMAND_GROUP_ORDER, &order->base);
 }
 
-/* Creates the group of all regions, or adds or removes the last region. */
+static struct proposal *plain_order(struct region *region, struct sim_node *node,
+                                    Redoubt__GroupOrderKind kind) {
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    return order_of(region, node, kind, &order);
+}
+
+/* Creates a group of all regions if `group` is NULL. Otherwise adds or removes the region `other`.
+ */
 static struct proposal *configure(struct region *region, struct sim_node *node,
-                                  const Redoubt__Group *group) {
+                                  const Redoubt__Group *group, unsigned other) {
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
     Redoubt__GroupConfig config = REDOUBT__GROUP_CONFIG__INIT;
     Redoubt__GroupMember members[WORLD_REGIONS];
@@ -41,12 +55,15 @@ static struct proposal *configure(struct region *region, struct sim_node *node,
     config.account = account;
     config.prefix = prefix;
     config.members = list;
-    config.n_members = group != NULL && group->config->n_members == n ? n - 1 : n;
     FIELD_SET(&config, version, group != NULL ? group->config->version : 0);
-    for (size_t i = 0; i < config.n_members; i++) {
-        redoubt__group_member__init(&members[i]);
-        members[i].region = (char *)(uintptr_t)region_names[i];
-        list[i] = &members[i];
+    for (unsigned i = 0; i < n; i++) {
+        const unsigned id = (region->id + i) % n;
+        if (group == NULL ||
+            (group_find_member(group->config, region_names[id]) != NULL) != (id == other)) {
+            redoubt__group_member__init(&members[i]);
+            members[i].region = (char *)(uintptr_t)region_names[id];
+            list[config.n_members++] = &members[i];
+        }
     }
     order.config = &config;
     return order_of(region, node,
@@ -55,9 +72,31 @@ static struct proposal *configure(struct region *region, struct sim_node *node,
                     &order);
 }
 
+/* Returns the first region that is not a member, or WORLD_REGIONS. */
+static unsigned find_absent(const struct sim_world *world, const Redoubt__Group *group) {
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        if (group_find_member(group->config, region_names[i]) == NULL) {
+            return i;
+        }
+    }
+    return WORLD_REGIONS;
+}
+
+static struct proposal *change_members(struct region *region, struct sim_node *node,
+                                       const Redoubt__Group *group) {
+    const unsigned n = region->world->n_regions;
+    unsigned other = find_absent(region->world, group);
+
+    if (other == WORLD_REGIONS || dice_chance(&region->group.dice, 200)) {
+        other = (region->id + (unsigned)dice_roll(&region->group.dice, 1, n - 1)) % n;
+    }
+    return configure(region, node, group, other);
+}
+
 static struct proposal *switch_over(struct region *region, struct sim_node *node) {
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
-    const uint64_t to = dice_roll(&region->group.dice, 0, region->world->n_regions - 1);
+    const unsigned n = region->world->n_regions;
+    const uint64_t to = (region->id + dice_roll(&region->group.dice, 1, n - 1)) % n;
 
     order.region = (char *)(uintptr_t)region_names[to];
     return order_of(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_SWITCHOVER, &order);
@@ -92,26 +131,39 @@ static struct proposal *any_write(struct region *region, struct sim_node *node, 
     return kind != WISH_CREATE || may_create ? wish_prepare(region, node, kind, name) : NULL;
 }
 
+/* Returns true if every group that was created has been deleted. */
+static bool awaits_group(const struct sim_world *world) {
+    return world->counts.creations <= world->counts.deletions;
+}
+
 struct proposal *group_client_next(struct region *region, struct sim_node *node) {
     const Redoubt__Group *group = group_watch_group(region);
     const bool may_lose = group_watch_run(region->world->groups) != RUN_SWITCHOVERS;
     struct dice *dice = &region->group.dice;
 
     if (group == NULL || group->is_leaving) {
-        if (region->id != 0) {
+        if (region->id != group_watch_founder(region->world->groups) ||
+            (group != NULL ? !group->config->is_deleted : !awaits_group(region->world))) {
             return NULL;
         }
-        return dice_chance(dice, CREATE_PER_MILLE) ? configure(region, node, NULL)
-                                                   : any_write(region, node, true);
+        return group == NULL && dice_chance(dice, CREATE_PER_MILLE)
+                   ? configure(region, node, NULL, 0)
+                   : any_write(region, node, true);
     }
     if (may_lose && dice_chance(dice, FAILOVER_PER_MILLE)) {
         return fail_over(region, node);
     }
     if (!group_is_led_by(group, region->group.name)) {
+        if (group_watch_has_failed(region) && dice_chance(dice, REPAIR_PER_MILLE)) {
+            return wish_prepare(region, node, WISH_NEW_KEY, 0);
+        }
         return dice_chance(dice, FOLLOWER_PER_MILLE) ? any_write(region, node, false) : NULL;
     }
-    if (dice_chance(dice, ORDER_PER_MILLE)) {
-        return may_lose && dice_chance(dice, 200) ? configure(region, node, group)
+    if (group->handover == NULL && dice_chance(dice, ORDER_PER_MILLE)) {
+        if (group_watch_may_delete(region->world->groups) && dice_chance(dice, DELETE_PER_MILLE)) {
+            return plain_order(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE);
+        }
+        return may_lose && dice_chance(dice, 150) ? change_members(region, node, group)
                                                   : switch_over(region, node);
     }
     return any_write(region, node, true);
@@ -140,8 +192,9 @@ static void complete_setup(struct region *region) {
     }
     must(view_alias(view, WORLD_ACCOUNT, OTHER_ALIAS, &key_id), "an alias");
     view_free(view);
-    if (region->id == 0 && group_watch_group(region) == NULL) {
-        submit(region, node, configure(region, node, NULL));
+    if (region->id == group_watch_founder(region->world->groups) && awaits_group(region->world) &&
+        group_watch_group(region) == NULL) {
+        submit(region, node, configure(region, node, NULL, 0));
     } else if (key_id == NULL) {
         submit(region, node, wish_prepare(region, node, WISH_NEW_KEY, 0));
     }
@@ -150,15 +203,78 @@ static void complete_setup(struct region *region) {
 
 /* A removed region that was told to take over leaves the others with a promise to nobody. Only an
  * administrator's failover ends that. */
-static void release_promise(struct region *region) {
-    const Redoubt__Group *group = group_watch_group(region);
+static bool has_void_promise(const struct sim_world *world, const Redoubt__Group *group) {
+    return group->has_copy && group_epoch_compare(group->epoch, group->promised) != 0 &&
+           group_watch_group(&world->regions[region_of_name(group->promised->region)]) == NULL;
+}
+
+/* A member cannot adopt its old replicas of a region that is not a member. */
+static bool needs_absent(const struct sim_world *world, const Redoubt__Group *group) {
+    bool has_failed = false;
+
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        has_failed = has_failed || group_watch_has_failed(&world->regions[i]);
+    }
+    return has_failed && find_absent(world, group) != WORLD_REGIONS;
+}
+
+/* Returns the order that takes the region out of its group. */
+static struct proposal *dissolve(struct region *region, struct sim_node *node,
+                                 const Redoubt__Group *group) {
+    if (strcmp(group->epoch->region, region->group.name) != 0) {
+        return plain_order(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE);
+    }
+    if (group_is_led_by(group, region->group.name) && group->handover == NULL) {
+        return plain_order(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE);
+    }
+    return fail_over(region, node);
+}
+
+static struct sim_node *usable_leader(struct region *region) {
     struct sim_node *node = group_leader(&region->group);
 
-    if (group != NULL && node != NULL && !sim_node_is_full(&region->group, node) &&
-        group_epoch_compare(group->epoch, group->promised) != 0 &&
-        region_of_name(group->promised->region) == region->world->n_regions - 1 &&
-        group_watch_group(&region->world->regions[region->world->n_regions - 1]) == NULL) {
-        submit(region, node, fail_over(region, node));
+    return node != NULL && !sim_node_is_full(&region->group, node) ? node : NULL;
+}
+
+/* Gives the orders that the manual leaves to an administrator. */
+static void administer(struct sim_world *world) {
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        struct region *region = &world->regions[i];
+        const Redoubt__Group *group = group_watch_group(region);
+        struct sim_node *node = usable_leader(region);
+        if (group == NULL || node == NULL || group->is_leaving) {
+            continue;
+        }
+        if (has_void_promise(world, group)) {
+            submit(region, node, fail_over(region, node));
+            return;
+        }
+        if (group_is_led_by(group, region->group.name) && needs_absent(world, group)) {
+            submit(region, node, configure(region, node, group, find_absent(world, group)));
+        }
+    }
+}
+
+/* After a split the administrator ends the groups in all regions. The checks of values go on. */
+static void dissolve_all(struct sim_world *world) {
+    bool has_group = true;
+
+    world->counts.splits++;
+    for (unsigned ms = 0; has_group; ms += DISSOLVE_LOOK_MS) {
+        if (ms > SETTLE_MS) {
+            sim_fail("healed, but after %d ms a region cannot leave its group", SETTLE_MS);
+        }
+        world_run(world, world->now_us + (uint64_t)DISSOLVE_LOOK_MS * MS);
+        has_group = false;
+        for (unsigned i = 0; i < world->n_regions; i++) {
+            struct region *region = &world->regions[i];
+            const Redoubt__Group *group = group_watch_group(region);
+            struct sim_node *node = usable_leader(region);
+            has_group = has_group || group != NULL;
+            if (group != NULL && node != NULL && !group->is_leaving) {
+                submit(region, node, dissolve(region, node, group));
+            }
+        }
     }
 }
 
@@ -167,6 +283,10 @@ void group_clients_settle(struct sim_world *world) {
 
     for (unsigned ms = 0; quiet_looks < 3; ms += LOOK_MS) {
         world_run(world, world->now_us + (uint64_t)LOOK_MS * MS);
+        if (group_watch_is_split(world)) {
+            dissolve_all(world);
+            return;
+        }
         const char *unrest = group_watch_unrest(world);
         if (unrest != NULL && ms > SETTLE_MS) {
             sim_fail("healed, but after %d ms %s", SETTLE_MS, unrest);
@@ -175,6 +295,9 @@ void group_clients_settle(struct sim_world *world) {
         for (unsigned i = 0; i < world->n_regions; i++) {
             complete_setup(&world->regions[i]);
         }
-        release_promise(&world->regions[0]);
+        if (unrest != NULL) {
+            administer(world);
+        }
     }
+    group_watch_judge(world);
 }

@@ -1,6 +1,8 @@
 /* Checks every state of every member of the failover group. */
 #include "groups.h"
 
+#include "small_limits.h"
+#include "state/commands/envelope.h"
 #include "state/commands/state.h"
 #include "storage/overwritten.h"
 #include "storage/vault.h"
@@ -10,7 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FACTS_MAX = 1 << 14 };
+enum { FACTS_MAX = 1 << 12, LINEAGES_MAX = 32, AMBUSH_PER_MILLE = 400 };
+
+struct small_limits small_limits;
 
 /* A set of hashes. */
 struct facts {
@@ -26,12 +30,26 @@ struct member {
     bool went_back; /* the next state does not follow from the last one */
 };
 
+/* The fate of one group id. Epochs are represented by their began_ms. */
+struct lineage {
+    uint64_t id;
+    int64_t highest_ms; /* the highest epoch that has begun */
+    int64_t deleted_ms; /* the epoch in which the group was deleted, or 0 */
+    unsigned deleter;
+};
+
 struct group_watch {
     enum group_run run;
+    bool may_delete;
+    bool is_split;
+    unsigned founder;
+    struct lineage lineages[LINEAGES_MAX];
+    size_t n_lineages;
     struct member members[WORLD_REGIONS];
     uint64_t latest[WORLD_NAMES]; /* the digest of each name after the last write of any client */
     struct facts writes;          /* epoch and stamp of each write */
     struct facts dropped;         /* version ids that a client has deleted or pruned */
+    struct facts kept;            /* version ids that a region keeps as a conflict */
     struct facts deleted;         /* epoch and suffix of each deleted secret */
 };
 
@@ -88,11 +106,16 @@ static uint64_t digest_of(const Redoubt__Secret *secret) {
         hash, (uint64_t)(secret->rotation_work != NULL && secret->rotation_work->run != NULL));
 }
 
-struct group_watch *group_watch_new(enum group_run run) {
+struct group_watch *group_watch_new(uint64_t seed) {
+    static const size_t pages[] = {1, 2, 1, 1, LIMIT_GROUP_PAGE_CHANGES};
     struct group_watch *watch = calloc(1, sizeof(*watch));
 
     CHECK(watch != NULL);
-    watch->run = run;
+    /* The divisors have no common factor, so that all combinations occur. */
+    watch->run = (enum group_run)(seed % GROUP_RUNS);
+    watch->may_delete = seed % 4 == 0;
+    small_limits.page_changes = pages[seed % ARRAY_LEN(pages)];
+    small_limits.history = seed % 7 == 0 ? 2 : LIMIT_GROUP_HISTORY;
     return watch;
 }
 
@@ -115,8 +138,23 @@ enum group_run group_watch_run(const struct group_watch *watch) {
     return watch->run;
 }
 
+bool group_watch_may_delete(const struct group_watch *watch) {
+    return watch->may_delete;
+}
+
+unsigned group_watch_founder(const struct group_watch *watch) {
+    return watch->founder;
+}
+
+/* All groups have the empty prefix, so a region is in at most one. */
 static const Redoubt__Group *group_of(const struct member *member) {
-    return groups_find_id(member->groups, GROUP_ID);
+    return member->groups != NULL && member->groups->n_items > 0 ? member->groups->items[0] : NULL;
+}
+
+bool group_watch_has_failed(const struct region *region) {
+    const struct member *member = &region->world->groups->members[region->id];
+
+    return member->log != NULL && member->log->failed > 0;
 }
 
 const Redoubt__Group *group_watch_group(const struct region *region) {
@@ -124,8 +162,12 @@ const Redoubt__Group *group_watch_group(const struct region *region) {
 }
 
 void group_watch_went_back(struct region *region) {
-    if (region->world->groups != NULL) {
-        region->world->groups->members[region->id].went_back = true;
+    struct group_watch *watch = region->world->groups;
+
+    if (watch != NULL) {
+        watch->members[region->id].went_back = true;
+        /* The restore may bring back a deleted group. */
+        watch->is_split |= region->world->counts.deletions > 0;
     }
 }
 
@@ -170,11 +212,23 @@ static void check_value(struct region *region, const struct view *view,
     secret_fini(&value);
 }
 
-/* A value may leave a region only if a client has deleted it, or if the region keeps it. */
+static bool is_anywhere(const struct sim_world *world, const char *version_id) {
+    for (unsigned i = 0; i < world->n_regions * WORLD_NAMES; i++) {
+        if (holds(world->groups->members[i / WORLD_NAMES].secrets[i % WORLD_NAMES], version_id)) {
+            return true;
+        }
+    }
+    return *facts_slot(&world->groups->kept, hash_text(HASH_START, version_id)) != 0;
+}
+
+/* A value may leave a region only if a client has deleted it, or if the region keeps it. An
+ * ordinary replica may also lose a value that another region still has. */
 static void check_values(struct region *region, const struct view *view, const Redoubt__Secret *was,
                          const Redoubt__Secret *now, uint16_t type) {
     struct facts *dropped = &region->world->groups->dropped;
     const bool is_by_group = type >= COMMAND_GROUP_ORDER && type <= COMMAND_GROUP_STEP;
+    const bool has_left =
+        group_watch_group(region) == NULL || group_watch_group(region)->is_leaving;
 
     for (size_t i = 0; now != NULL && i < now->n_versions; i++) {
         if (now->versions[i]->has_kind && !holds(was, now->versions[i]->id)) {
@@ -187,15 +241,20 @@ static void check_values(struct region *region, const struct view *view, const R
         if (!was->versions[i]->has_kind || holds(now, search.version_id)) {
             continue;
         }
-        if (!is_by_group) {
+        /* past.c has the rules for ordinary replicas of a restored region. */
+        if (!is_by_group && (type != COMMAND_INBOUND_BATCH || region->world->counts.returns > 0)) {
             (void)facts_add(dropped, fact);
-        } else if (*facts_slot(dropped, fact) == 0) {
-            must(view_each_overwritten(view, 0, search_entry, &search), "conflicts");
-            if (!search.is_found) {
-                sim_fail("%s has destroyed %s of %s", region->group.name, search.version_id,
-                         was->name);
-            }
-            region->world->counts.conflicts++;
+        }
+        if (*facts_slot(dropped, fact) != 0) {
+            continue;
+        }
+        must(view_each_overwritten(view, 0, search_entry, &search), "conflicts");
+        if (search.is_found) {
+            (void)facts_add(&region->world->groups->kept, fact);
+            /* A member that leaves keeps a secret that is scheduled for deletion in this way. */
+            region->world->counts.conflicts += is_by_group && !(has_left && was->has_deletion_ms);
+        } else if (is_by_group || !is_anywhere(region->world, search.version_id)) {
+            sim_fail("%s has destroyed %s of %s", region->group.name, search.version_id, was->name);
         }
     }
 }
@@ -210,14 +269,15 @@ static void check_write(struct region *region, const struct member *was, const s
                  secret_names[name]);
     }
     watch->latest[name] = digest_of(now->secrets[name]);
-    if (group == NULL) {
+    if (group == NULL ||
+        group_role(group, region->group.name, was->secrets[name]) == GROUP_OUTSIDE) {
         return;
     }
     const Redoubt__GroupEpoch *epoch = group->epoch;
     const uint64_t command = hash_command(epoch);
 
-    const uint64_t stamp =
-        hash_number(hash_number(hash_number(command, epoch->round), epoch->life), now->head);
+    const uint64_t incarnation = hash_number(hash_number(command, epoch->round), epoch->life);
+    const uint64_t stamp = hash_number(hash_number(incarnation, epoch->term), now->head);
     /* A restored region applies again the commands that were in its log when it was copied. */
     const bool is_replay = !facts_add(&watch->writes, hash_number(stamp, watch->latest[name]));
 
@@ -252,21 +312,87 @@ static void check_statuses(struct region *region, const struct member *now) {
     }
 }
 
-static void count_transitions(struct region *region, const Redoubt__Group *was,
-                              const Redoubt__Group *now) {
-    struct world_counts *counts = &region->world->counts;
+static struct lineage *lineage_of(struct region *region, uint64_t id) {
+    struct group_watch *watch = region->world->groups;
 
-    counts->departures += was != NULL && now == NULL;
-    if (was == NULL || now == NULL || group_epoch_compare(was->epoch, now->epoch) == 0) {
+    for (size_t i = 0; i < watch->n_lineages; i++) {
+        if (watch->lineages[i].id == id) {
+            return &watch->lineages[i];
+        }
+    }
+    CHECK(watch->n_lineages < LINEAGES_MAX);
+    region->world->counts.creations++;
+    watch->lineages[watch->n_lineages].id = id;
+    return &watch->lineages[watch->n_lineages++];
+}
+
+static void follow_lineage(struct region *region, const Redoubt__Group *was,
+                           const Redoubt__Group *now, uint16_t type) {
+    struct group_watch *watch = region->world->groups;
+    struct lineage *lineage = lineage_of(region, now->id);
+
+    if (now->epoch->began_ms > lineage->highest_ms) {
+        lineage->highest_ms = now->epoch->began_ms;
+    }
+    if (type == COMMAND_GROUP_ORDER && now->config->is_deleted && !was->config->is_deleted) {
+        group_note(&region->group, 0, "has deleted the group");
+        region->world->counts.deletions++;
+        watch->founder = region->id;
+        lineage->deleter = region->id;
+        lineage->deleted_ms = now->epoch->began_ms;
+    }
+    /* A failover has continued the group that its former primary has deleted. */
+    watch->is_split |= lineage->deleted_ms != 0 && lineage->highest_ms > lineage->deleted_ms;
+}
+
+static void count_page(struct region *region) {
+    const struct core_entry *entry = region->ledger.entry;
+    struct envelope envelope;
+    size_t used = 0;
+
+    must(envelope_next(entry->data, entry->len, &envelope, &used), "an envelope");
+    Redoubt__GroupReceive *receive =
+        redoubt__group_receive__unpack(NULL, envelope.payload_len, envelope.payload);
+
+    CHECK(receive != NULL);
+    region->world->counts.partial_pages += receive->page != NULL && !receive->page->is_last;
+    redoubt__group_receive__free_unpacked(receive, NULL);
+}
+
+/* Returns true if only elections in the primary's region lie between the two epochs. */
+static bool differ_at_most_in_term(Redoubt__GroupEpoch a, const Redoubt__GroupEpoch *b) {
+    a.term = b->term;
+    return group_epoch_compare(&a, b) == 0;
+}
+
+static void count_transitions(struct region *region, const Redoubt__Group *was,
+                              const Redoubt__Group *now, uint16_t type) {
+    struct sim_world *world = region->world;
+    struct world_counts *counts = &world->counts;
+
+    if ((was == NULL) != (now == NULL)) {
+        group_note(&region->group, 0, now != NULL ? "has joined" : "has left");
+    }
+    counts->joins += was == NULL && now != NULL && counts->departures > 0;
+    counts->departures += was != NULL && now == NULL && !was->config->is_deleted;
+    if (was == NULL || now == NULL || differ_at_most_in_term(*was->epoch, now->epoch)) {
         return;
     }
     group_note(&region->group, 0, "epoch %" PRIu64 ".%" PRIu64 " of %s", now->epoch->number,
                now->epoch->round, now->epoch->region);
-    if (group_is_led_by(now, region->group.name)) {
-        counts->rounds += now->epoch->round > 0;
-        counts->failovers += now->epoch->round == 0 && group_is_sought_by(was, region->group.name);
-        counts->switchovers +=
-            now->epoch->round == 0 && !group_is_sought_by(was, region->group.name);
+    if (!group_is_led_by(now, region->group.name)) {
+        return;
+    }
+    if (now->epoch->round > 0) {
+        counts->rounds++;
+    } else if (group_is_sought_by(was, region->group.name) || type != COMMAND_GROUP_RECEIVE) {
+        counts->failovers++;
+    } else {
+        counts->switchovers++;
+        if (!world->is_calm && world->n_regions > 2 &&
+            dice_chance(&world->dice, AMBUSH_PER_MILLE)) {
+            world_ambush(region, &world->regions[region_of_name(was->epoch->region)]);
+        }
     }
 }
 
@@ -274,13 +400,42 @@ static struct member member_read(const struct view *view) {
     struct member member = {.groups = NULL};
 
     must(view_groups(view, &member.groups), "the groups");
-    must(view_group_log(view, GROUP_ID, &member.log), "the group's log");
-    must(view_group_head(view, GROUP_ID, &member.head), "the group's head");
+    if (group_of(&member) != NULL) {
+        CHECK(member.groups->n_items == 1);
+        must(view_group_log(view, group_of(&member)->id, &member.log), "the group's log");
+        must(view_group_head(view, group_of(&member)->id, &member.head), "the group's head");
+    }
     for (unsigned name = 0; name < WORLD_NAMES; name++) {
         must(view_secret(view, WORLD_ACCOUNT, secret_names[name], &member.secrets[name]),
              "a secret");
     }
     return member;
+}
+
+/* Prints to stderr and not to the trace, so that --trace does not change the trace's hash. */
+static void print_member(const struct region *region, const struct member *member, uint16_t type) {
+    const Redoubt__Group *group = group_of(member);
+
+    if (group == NULL) {
+        return;
+    }
+    (void)fprintf(stderr,
+                  "%10s %-10s    command %u: group %" PRIu64 " v%" PRIu64 " epoch %" PRIu64
+                  ".%" PRIu64 " %.2s promised %" PRIu64 ".%" PRIu64 " %.2s head %" PRIu64
+                  " complete %" PRIu64 " whole %" PRIu64 " pending %" PRIu64 " failed %" PRIu64,
+                  "", region->group.name, type, group->id, group->config->version,
+                  group->epoch->number, group->epoch->round, group->epoch->region,
+                  group->promised->number, group->promised->round, group->promised->region,
+                  member->head, member->log->complete, group_whole(member->log),
+                  member->log->pending, member->log->failed);
+    (void)fprintf(stderr, "%s%s%s%s%s%s, members", group->has_copy ? "" : " joining",
+                  group->is_confirmed ? "" : " unconfirmed",
+                  group->has_rewind_to ? " rewinding" : "", group->is_settling ? " settling" : "",
+                  group->is_leaving ? " leaving" : "", group->handover != NULL ? " handover" : "");
+    for (size_t i = 0; i < group->config->n_members; i++) {
+        (void)fprintf(stderr, " %.2s", group->config->members[i]->region);
+    }
+    (void)fprintf(stderr, "\n");
 }
 
 void group_watch_see(struct region *region, const struct view *view, uint16_t type) {
@@ -294,7 +449,16 @@ void group_watch_see(struct region *region, const struct view *view, uint16_t ty
     if (was.went_back) {
         return;
     }
-    count_transitions(region, group_of(&was), group_of(now));
+    if (region->world->is_told) {
+        print_member(region, now, type);
+    }
+    if (type == COMMAND_GROUP_RECEIVE) {
+        count_page(region);
+    }
+    if (group_of(now) != NULL) {
+        follow_lineage(region, group_of(&was), group_of(now), type);
+    }
+    count_transitions(region, group_of(&was), group_of(now), type);
     for (unsigned name = 0; name < WORLD_NAMES; name++) {
         const Redoubt__Secret *secret = now->secrets[name];
         check_values(region, view, was.secrets[name], secret, type);
@@ -328,6 +492,41 @@ static const struct member *find_primary(const struct sim_world *world) {
     return primary;
 }
 
+/* Returns true if both regions are primaries, and neither is a member of the other's group. */
+static bool are_estranged(const struct sim_world *world, unsigned a, unsigned b) {
+    const Redoubt__Group *of_a = group_watch_group(&world->regions[a]);
+    const Redoubt__Group *of_b = group_watch_group(&world->regions[b]);
+
+    return of_a != NULL && of_b != NULL && of_a->id == of_b->id &&
+           group_is_led_by(of_a, region_names[a]) && group_is_led_by(of_b, region_names[b]) &&
+           group_find_member(of_a->config, region_names[b]) == NULL &&
+           group_find_member(of_b->config, region_names[a]) == NULL;
+}
+
+/* Returns true if the region's group was deleted by a region that it had removed. */
+static bool is_deleted_by_stranger(const struct sim_world *world, unsigned id) {
+    const Redoubt__Group *group = group_watch_group(&world->regions[id]);
+
+    for (size_t i = 0; group != NULL && i < world->groups->n_lineages; i++) {
+        const struct lineage *lineage = &world->groups->lineages[i];
+        if (lineage->id == group->id && lineage->deleted_ms != 0 && !group->is_leaving &&
+            group_find_member(group->config, region_names[lineage->deleter]) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool group_watch_is_split(const struct sim_world *world) {
+    for (unsigned i = 0; i < world->n_regions * world->n_regions; i++) {
+        if (are_estranged(world, i / world->n_regions, i % world->n_regions) ||
+            is_deleted_by_stranger(world, i % world->n_regions)) {
+            return true;
+        }
+    }
+    return world->groups->is_split;
+}
+
 const char *group_watch_unrest(const struct sim_world *world) {
     const struct member *primary = find_primary(world);
     const Redoubt__Group *leading = primary != NULL ? group_of(primary) : NULL;
@@ -339,7 +538,8 @@ const char *group_watch_unrest(const struct sim_world *world) {
         const struct member *member = &world->groups->members[i];
         const Redoubt__Group *group = group_of(member);
         const bool is_member = group_find_member(leading->config, region_names[i]) != NULL;
-        if (is_member != (group != NULL) || member->went_back) {
+        if (is_member != (group != NULL) || (is_member && group->id != leading->id) ||
+            member->went_back) {
             return "a region has not joined or left";
         }
         if (is_member && (group_epoch_compare(group->promised, leading->epoch) != 0 ||

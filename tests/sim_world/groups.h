@@ -14,8 +14,6 @@ struct region;
 struct sim_node;
 struct sim_world;
 
-enum { GROUP_ID = 1 };
-
 /* Each kind of run adds to the one before it. */
 enum group_run {
     RUN_SWITCHOVERS, /* nothing may be lost */
@@ -25,20 +23,36 @@ enum group_run {
 };
 
 #define GROUP_COUNTS(X)                                                                            \
+    X(creations)                                                                                   \
     X(group_writes)                                                                                \
     X(switchovers)                                                                                 \
     X(failovers)                                                                                   \
-    X(rounds)    /* takeovers after a restart */                                                   \
-    X(conflicts) /* values that were replaced and kept */                                          \
-    X(departures)
+    X(rounds)     /* takeovers after a restart */                                                  \
+    X(conflicts)  /* values that were replaced and kept */                                         \
+    X(joins)      /* of a member that was added later */                                           \
+    X(departures) /* of a removed member */                                                        \
+    X(deletions)  /* of a group */                                                                 \
+    X(partial_pages)                                                                               \
+    X(ambushes) /* see world_ambush */                                                             \
+    X(splits)   /* runs in which administrators have contradicted each other */
 
 struct group_watch;
 
 /* --- group_watch.c --- */
 
-struct group_watch *group_watch_new(enum group_run run);
+/* Chooses the kind of run and the small limits from the seed. */
+struct group_watch *group_watch_new(uint64_t seed);
 void group_watch_free(struct group_watch *watch);
 enum group_run group_watch_run(const struct group_watch *watch);
+bool group_watch_may_delete(const struct group_watch *watch);
+/* Returns the region that creates the next group: the first one, or the last that deleted a group.
+ */
+unsigned group_watch_founder(const struct group_watch *watch);
+/* Returns true if orders that did not know of each other have left regions that only an
+ * administrator can bring together again. */
+bool group_watch_is_split(const struct sim_world *world);
+/* Returns true if the region has a name that it cannot store. */
+bool group_watch_has_failed(const struct region *region);
 /* Returns the group in the region's newest state, or NULL. */
 const Redoubt__Group *group_watch_group(const struct region *region);
 /* Checks a new state of the region. `type` is the command that has led to it, or 0. */
@@ -53,7 +67,7 @@ void group_watch_judge(const struct sim_world *world);
 
 /* Returns a client's or an administrator's next command, or NULL. The caller owns it. */
 struct proposal *group_client_next(struct region *region, struct sim_node *node);
-/* Waits after the healing until the group is at rest. */
+/* Waits after the healing until the group is at rest, and checks the final state. */
 void group_clients_settle(struct sim_world *world);
 
 #endif

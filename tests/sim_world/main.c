@@ -120,7 +120,6 @@ static uint64_t run_seed(uint64_t seed, uint64_t ms) {
     world_heal(world);
     if (has_groups) {
         group_clients_settle(world);
-        group_watch_judge(world);
     } else {
         run_until_quiet(world);
         retry_failed(world);
@@ -161,8 +160,12 @@ static void print_totals(uint64_t seeds, uint64_t hash) {
            hash, longest_drain_ms);
 #define X(name) printf(#name " %" PRIu64 " ", total.name);
     WORLD_COUNTS(X)
-    CLOUD_COUNTS(X)
-    GROUP_COUNTS(X)
+    if (has_groups) {
+        printf("\n");
+        GROUP_COUNTS(X)
+    } else {
+        CLOUD_COUNTS(X)
+    }
 #undef X
     printf("returns %" PRIu64 " sure %" PRIu64, total.returns, total.sure);
     print_verdicts("\nverdicts:", total.verdicts);
@@ -206,6 +209,7 @@ static void check_group_coverage(void) {
     GROUP_COUNTS(X)
 #undef X
     must_have("regions that go back in time", total.returns);
+    must_have("partitions", total.cuts);
 }
 
 static void run_seeds(uint64_t from, uint64_t to, uint64_t ms) {
@@ -287,10 +291,14 @@ int main(int argc, char **argv) {
                               "[--steps MS] [--trace]\n");
         return 2;
     }
+    if (has_groups) {
+        disks_stay_open(); /* the other kinds of run cover the store's recovery */
+    }
     if (seeds.from == 0 && seeds.to == 0) {
         run_list();
-        return 0;
+    } else {
+        run_seeds(seeds.from, seeds.to, seeds.ms);
     }
-    run_seeds(seeds.from, seeds.to, seeds.ms);
+    disks_close_spares();
     return 0;
 }

@@ -9,6 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* An ambush outlasts a restart and the wait for the other members. */
+enum { AMBUSH_MS = 2 * LIMIT_GROUP_ANSWER_MS };
+enum { LULL_MAX = 3 };
 enum { FAULT_MIN_MS = 15, FAULT_MOST_MS = 320, CLOUD_EVERY = 3, CLOUD_FAULT_PER_MILLE = 120 };
 static const int64_t week_ms = 7LL * 24 * 60 * 60 * 1000;
 
@@ -62,10 +65,13 @@ static void region_begin(struct sim_world *world, unsigned id) {
     group->first_column = (id + 1) * WORLD_COLUMNS;
     group->keeps_time = world->keeps_time;
     group->voters = voters[dice_roll(&world->dice, 0, ARRAY_LEN(voters) - 1)];
+    if (world->groups != NULL && dice_chance(&world->dice, 400)) {
+        group->voters = 1; /* every restart of such a region begins a new life */
+    }
     group->size = group->voters;
     group->entry_commands = 1; /* every state in between is one that somebody can see */
     group->compare_every = 1;
-    group->fault_every_ms = 1600;
+    group->fault_every_ms = 1600 * world->lull;
     group->max_inflight = 32;
     group->loss_per_mille = (unsigned)dice_roll(&world->dice, 0, 10);
     for (size_t i = 0; i < sizeof(root); i++) {
@@ -85,8 +91,9 @@ static void region_begin(struct sim_world *world, unsigned id) {
 
 static void fault_later(struct sim_world *world) {
     queue_push(&world->queue,
-               (struct event){.time_us = world->now_us + dice_roll(&world->dice, FAULT_MIN_MS * MS,
-                                                                   FAULT_MOST_MS * MS),
+               (struct event){.time_us = world->now_us +
+                                         dice_roll(&world->dice, FAULT_MIN_MS * MS,
+                                                   (uint64_t)world->lull * FAULT_MOST_MS * MS),
                               .kind = EVENT_FAULT});
 }
 
@@ -98,7 +105,7 @@ void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_
     world->seed = seed;
     world->now_us = MS;
     if (has_groups) {
-        world->groups = group_watch_new((enum group_run)(seed % GROUP_RUNS));
+        world->groups = group_watch_new(seed);
         has_past = group_watch_run(world->groups) == RUN_RESTORES;
     }
     world->past = has_past ? past_new() : NULL;
@@ -106,6 +113,12 @@ void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_
     trace_init(&world->trace);
     world->n_regions = regions[dice_roll(&world->dice, 0, ARRAY_LEN(regions) - 1)];
     world->pace_ms = paces_ms[dice_roll(&world->dice, 0, ARRAY_LEN(paces_ms) - 1)];
+    world->lull = 1;
+    if (has_groups) {
+        /* A switchover needs a few undisturbed exchanges, and busy clients to meet its fence. */
+        world->lull = (unsigned)dice_roll(&world->dice, 1, LULL_MAX);
+        world->pace_ms = paces_ms[dice_roll(&world->dice, 1, 2)];
+    }
     /* Revisions of another life are told from those of a lost one by the time. */
     world->keeps_time = dice_chance(&world->dice, 500) || has_past;
     world->wan.loss_per_mille = (unsigned)dice_roll(&world->dice, 0, 120);
@@ -172,6 +185,9 @@ static void isolate(struct sim_world *world, unsigned region) {
 }
 
 static void mend(struct sim_world *world) {
+    if (world->now_us < world->cut_until_us) {
+        return;
+    }
     note(world, "mended", 0, 0);
     for (unsigned i = 0; i < world->n_regions; i++) {
         for (unsigned k = 0; k < world->n_regions; k++) {
@@ -206,14 +222,32 @@ static void slow_down(struct sim_world *world, unsigned from, unsigned to) {
     wire->slow_until_us = world->now_us + dice_roll(&world->dice, 50 * MS, 900 * MS);
 }
 
+void world_ambush(struct region *target, struct region *former) {
+    struct sim_world *world = target->world;
+
+    world->counts.ambushes++;
+    mend(world);
+    isolate(world, target->id);
+    world->cut_until_us = world->now_us + (uint64_t)AMBUSH_MS * MS;
+    world->ambushed = former;
+}
+
 static void world_fault(struct sim_world *world) {
     unsigned from = (unsigned)dice_roll(&world->dice, 0, world->n_regions - 1);
     unsigned to =
         (from + (unsigned)dice_roll(&world->dice, 1, world->n_regions - 1)) % world->n_regions;
 
+    if (world->ambushed != NULL) {
+        black_out(world, world->ambushed);
+        world->ambushed = NULL;
+        return;
+    }
     if (world->cloud != NULL && dice_chance(&world->cloud->dice, CLOUD_FAULT_PER_MILLE)) {
         cloud_side_fault(world);
         return;
+    }
+    if (world->groups != NULL && dice_chance(&world->dice, 600)) {
+        mend(world); /* otherwise some link is nearly always cut */
     }
     switch (dice_roll(&world->dice, 0, 11)) {
     case 0:
