@@ -145,7 +145,7 @@ static void group_settle(struct group_work *work) {
     FIELD_SET(work->group, is_settling, work->group->is_settling && work->log->pending > 0);
 }
 
-static void scan_secret(struct group_work *work, Redoubt__Secret *secret) {
+static void scan_secret(struct group_work *work, Redoubt__Secret *secret, size_t place) {
     const Redoubt__Group *group = work->group;
     const bool is_standalone = secret->replica_of == NULL && secret->account_origin == NULL;
 
@@ -156,6 +156,8 @@ static void scan_secret(struct group_work *work, Redoubt__Secret *secret) {
     } else if (work->log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT) {
         if (is_standalone) {
             group_adopt_secret(work->txn, work->context, group, secret);
+        } else {
+            settle_survey(work, secret->name, place);
         }
     } else if (is_standalone || group_role(group, work->context->region, secret) != GROUP_OUTSIDE) {
         group_pending_put(work, secret->name, 0, 0, false);
@@ -170,7 +172,7 @@ static void group_scan(struct group_work *work) {
                              work->log->scan_after, collect_secret, &chunk) == OK);
     for (size_t i = 0; i < chunk.n; i++) {
         AUTO(secret_release) Redoubt__Secret *secret = secret_named(work, chunk.rows[i].name);
-        scan_secret(work, secret);
+        scan_secret(work, secret, i);
     }
     work->log->has_scan = chunk.n == LIMIT_GROUP_STEP;
     text_set(&work->log->scan_after, work->log->has_scan ? chunk.rows[chunk.n - 1].name : NULL);

@@ -27,7 +27,8 @@ struct member {
     Redoubt__GroupLog *log;                /* owned; present with the group */
     Redoubt__Secret *secrets[WORLD_NAMES]; /* owned */
     uint64_t head;
-    bool went_back; /* the next state does not follow from the last one */
+    bool is_outside[WORLD_NAMES]; /* see note_outside */
+    bool went_back;               /* the next state does not follow from the last one */
 };
 
 /* The fate of one group id. Epochs are represented by their began_ms. */
@@ -438,6 +439,20 @@ static void print_member(const struct region *region, const struct member *membe
     (void)fprintf(stderr, "\n");
 }
 
+/* A replica of a region that is not a member is not one of the group's secrets. It may remain
+ * when that region is added, because a member surveys its secrets only once. */
+static void note_outside(const struct member *was, struct member *now) {
+    const Redoubt__Group *group = group_of(now);
+
+    for (unsigned name = 0; group != NULL && name < WORLD_NAMES; name++) {
+        const Redoubt__Secret *secret = now->secrets[name];
+        now->is_outside[name] =
+            secret != NULL && secret->replica_of != NULL &&
+            (was->is_outside[name] ||
+             group_find_member(group->config, secret->replica_of->region) == NULL);
+    }
+}
+
 void group_watch_see(struct region *region, const struct view *view, uint16_t type) {
     struct group_watch *watch = region->world->groups;
     struct member *now = &watch->members[region->id];
@@ -446,6 +461,7 @@ void group_watch_see(struct region *region, const struct view *view, uint16_t ty
         type != COMMAND_INBOUND_BATCH && (type < COMMAND_GROUP_ORDER || type > COMMAND_GROUP_STEP);
 
     *now = member_read(view);
+    note_outside(&was, now);
     if (was.went_back) {
         return;
     }
@@ -555,16 +571,20 @@ const char *group_watch_unrest(const struct sim_world *world) {
     return NULL;
 }
 
+static const Redoubt__Secret *grouped_secret(const struct member *member, unsigned name) {
+    return member->is_outside[name] ? NULL : member->secrets[name];
+}
+
 void group_watch_judge(const struct sim_world *world) {
     struct group_watch *watch = world->groups;
     const struct member *primary = find_primary(world);
 
     for (unsigned name = 0; name < WORLD_NAMES; name++) {
-        const Redoubt__Secret *secret = primary->secrets[name];
+        const Redoubt__Secret *secret = grouped_secret(primary, name);
         for (unsigned i = 0; i < world->n_regions; i++) {
             const struct member *member = &watch->members[i];
             if (group_of(member) != NULL &&
-                (digest_of(member->secrets[name]) != digest_of(secret) ||
+                (digest_of(grouped_secret(member, name)) != digest_of(secret) ||
                  group_suspects(group_of(member), member->secrets[name]))) {
                 sim_fail("%s differs from the primary in %s", region_names[i], secret_names[name]);
             }

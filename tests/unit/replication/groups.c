@@ -415,6 +415,21 @@ static void a_member_that_left_alone_stays_out_until_it_is_added_again(void **st
     assert_true(is_member(t->west));
 }
 
+static void the_founder_keeps_its_replica_of_a_member_as_a_conflict(void **state) {
+    struct members *t = *state;
+
+    fail_over(t->west, NULL);
+    converge(t);
+    give_order(t->east, REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE,
+               (Redoubt__GroupOrder)REDOUBT__GROUP_ORDER__INIT);
+    step(t->east);
+    assert_int_equal(count_versions(t->east, "g/a"), 1);
+
+    configure(t, REDOUBT__GROUP_ORDER_KIND__GROUP_CREATE, 2);
+    assert_int_equal(count_versions(t->east, "g/a"), -1);
+    assert_int_equal(count_conflicts(t->east), 1);
+}
+
 static void impossible_messages_are_invalid(void **state) {
     struct members *t = *state;
     Redoubt__WireVerdicts *verdicts = send_message(t->east, t->west, false);
@@ -516,6 +531,7 @@ int main(void) {
         CASE(a_replaced_primary_drops_its_scan),
         CASE(a_switchover_waits_for_the_primarys_scan),
         CASE(a_member_that_left_alone_stays_out_until_it_is_added_again),
+        CASE(the_founder_keeps_its_replica_of_a_member_as_a_conflict),
         CASE(impossible_messages_are_invalid),
         CASE(a_page_copies_only_the_items_that_it_would_have_written),
     };
