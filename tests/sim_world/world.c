@@ -237,11 +237,6 @@ static void world_fault(struct sim_world *world) {
     unsigned to =
         (from + (unsigned)dice_roll(&world->dice, 1, world->n_regions - 1)) % world->n_regions;
 
-    if (world->ambushed != NULL) {
-        black_out(world, world->ambushed);
-        world->ambushed = NULL;
-        return;
-    }
     if (world->cloud != NULL && dice_chance(&world->cloud->dice, CLOUD_FAULT_PER_MILLE)) {
         cloud_side_fault(world);
         return;
@@ -315,6 +310,11 @@ static bool step(struct sim_world *world, uint64_t end_us) {
     }
     if (first_us > end_us) {
         return false;
+    }
+    if (world->ambushed != NULL) {
+        black_out(world, world->ambushed);
+        world->ambushed = NULL;
+        return true;
     }
     world->now_us = first_us;
     for (unsigned i = 0; i < world->n_regions; i++) {

@@ -105,7 +105,7 @@ struct sim_world {
     unsigned lull;           /* multiplies the time between two faults */
     bool keeps_time;         /* all wall clocks of the world agree */
     uint64_t cut_until_us;   /* no fault mends the network before this time */
-    struct region *ambushed; /* the next fault takes its power; may be NULL */
+    struct region *ambushed; /* loses its power before the next event; may be NULL */
     bool is_calm;
     bool is_told; /* the trace goes to stderr as it grows */
     struct world_counts counts;
@@ -123,8 +123,8 @@ void world_fini(struct sim_world *world);
 void world_tell(const struct sim_world *world, uint64_t from);
 /* What happens until then. */
 void world_run(struct sim_world *world, uint64_t end_us);
-/* Cuts off a region that has just taken a switchover's offer, before its response leaves. The
- * former primary then restarts without knowing the outcome. */
+/* Cuts off a region that has just taken a switchover's offer. The former primary restarts before
+ * the response arrives, and so does not know the outcome. */
 void world_ambush(struct region *target, struct region *former);
 /* No harm any more, from anything; what is broken is whole again. */
 void world_heal(struct sim_world *world);
