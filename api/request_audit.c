@@ -367,6 +367,9 @@ static void write_forwarded(struct buf *out, const struct request *request) {
     write_parameters(out, request);
     audit_member_write(out, ",\"additionalEventData\":{\"forwardedToRegion\":", request->region);
     buf_append_str(out, "},\"responseElements\":null}\n");
+    if (error == NULL) { /* only the copy's region checks an association */
+        write_accepted(out, request, request->context.target);
+    }
 }
 
 /* ---- Administrative operations ---- */

@@ -41,16 +41,17 @@ static const char *secret_id_of(const struct request *request) {
     return shape_text(op->in, request->in, op->resource == RESOURCE_NAME ? F_NAME : F_SECRET_ID);
 }
 
-/* Each region links its own cross-account copies and promotes its own replicas. A promotion goes to
- * the primary only after the state machine has refused it with ERR_NOT_PRIMARY. */
+/* Each region promotes its own replicas, and authorizes the association of its own cross-account
+ * copies. These requests go to the primary only after the state machine has refused them with
+ * ERR_NOT_PRIMARY. The primary does not repeat the checks of an association. */
 static bool is_local_write(const struct request *request) {
     const char *name = request->op->name;
 
     if (strcmp(name, "StopReplicationToReplica") == 0) {
         return request->primary_until_ms == 0 && !request->origin.is_for_primary;
     }
-    return strcmp(name, "AssociateCrossAccountReplica") == 0 ||
-           strcmp(name, "DisassociateCrossAccountReplica") == 0;
+    return strcmp(name, "AssociateCrossAccountReplica") == 0 && !request->has_passed_checks &&
+           !request->origin.is_for_primary;
 }
 
 static enum errc find_group(const struct request *request, const struct view *view,

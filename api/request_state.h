@@ -95,6 +95,7 @@ struct request {
     bool has_fallback;         /* this region answers if that call fails */
     bool is_in_group;          /* the reply names the region that has answered */
     bool is_to_primary;        /* `region` is the primary of the secret's group */
+    bool has_passed_checks;    /* this region has prepared the write, but is not the primary */
     uint64_t primary_until_ms; /* the deadline for finding a primary; 0 before the search */
     const char *secret_name;   /* in the arena; the secret that a forwarded write changes */
     uint64_t group_id;

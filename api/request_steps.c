@@ -750,6 +750,7 @@ enum step_result step_await_commit(struct request *request) {
         return not_committed(request, proposal->code);
     }
     if (proposal->result->code == ERR_NOT_PRIMARY) {
+        request->has_passed_checks = !request->is_prerequisite;
         return request_await_primary(request);
     }
     if (proposal->result->code == ERR_OUTDATED && request->outdated < LIMIT_OUTDATED) {

@@ -42,6 +42,7 @@ struct work {
     bool takes_parts;         /* the region knows them */
     bool keeps_overwritten;   /* the region is at LEVEL_OF_OVERWRITTEN */
     bool is_group;           /* the batch is a failover group's message, and `items` are its page */
+    bool takes_epochs;       /* the region is at LEVEL_OF_GROUPS */
     bool takes_replica_keys; /* the region is at LEVEL_OF_REPLICA_KEYS */
     Redoubt__InboundItem *items;
     Redoubt__InboundItem **item_ptrs;
@@ -261,7 +262,9 @@ static bool uses_local_key(const struct work *work, const Redoubt__WireItem *wir
                replica_inherits_key(local, from, wire->suffix, wire->kms_key_id) &&
                ((wire->force && !work->context->keeps_names) || name_is_given(local, from));
     }
-    return strcmp(local->suffix, wire->suffix) == 0 && origin_is(local->replica_of, from) &&
+    return strcmp(local->suffix, wire->suffix) == 0 &&
+           (origin_is(local->replica_of, from) ||
+            origin_yields_to(local->replica_of, from, wire->epoch_ms)) &&
            replica_keeps_own_key(local, wire->kms_key_id);
 }
 
@@ -414,6 +417,11 @@ static enum errc take_items(struct work *work, struct err *err) {
         item_identify(&work->items[i], wire, work->context->keeps_names);
         work->items[i].has_is_only_copy = work->items[i].is_only_copy =
             wire->force && work->keeps_overwritten;
+        if (work->takes_epochs && wire->epoch_ms > 0) {
+            FIELD_SET(&work->items[i], epoch_ms, wire->epoch_ms);
+            work->items[i].feeders = wire->feeders;
+            work->items[i].n_feeders = wire->n_feeders;
+        }
         if (work->is_group) {
             code = take_group_item(work, i, err);
         } else if (!inbound_item_is_valid(wire) || (is_part(wire) && !work->takes_parts)) {
@@ -524,6 +532,7 @@ static enum errc prepare(struct work *work, const char *peer_region, const uint8
         return err_default(err, code);
     }
     work->keeps_overwritten = region_level >= LEVEL_OF_OVERWRITTEN;
+    work->takes_epochs = region_level >= LEVEL_OF_GROUPS;
     work->takes_replica_keys = region_level >= LEVEL_OF_REPLICA_KEYS;
     work->takes_parts = level >= WIRE_LEVEL_OF_PARTS;
     if (work->wire->group != NULL && region_level >= LEVEL_OF_GROUPS) {

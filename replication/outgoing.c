@@ -86,6 +86,7 @@ static void item_find(struct outgoing_item *item, const struct outbox_key *key,
     item->noted_revision = entry->revision;
     item->promoted_ms = entry->promoted_ms;
     item->is_only_copy = entry->is_only_copy;
+    item->epoch_ms = entry->epoch_ms;
 }
 
 static bool scan_entry(void *arg, const struct outbox_key *key, const Redoubt__Outbox *entry) {
@@ -383,6 +384,10 @@ static enum errc add_loaded_upsert(struct builder *builder, struct outgoing_item
     wire.has_force = upsert->link->has_force;
     wire.force = upsert->link->force;
     wire.kms_key_id = upsert->link->kms_key_id;
+    wire.has_epoch_ms = upsert->link->has_epoch_ms;
+    wire.epoch_ms = upsert->link->epoch_ms;
+    wire.feeders = upsert->link->feeders;
+    wire.n_feeders = upsert->link->n_feeders;
     if (!replicated_fields_init(&upsert->replicated_fields, upsert->secret)) {
         return ERR_NO_MEMORY;
     }
@@ -508,6 +513,8 @@ static enum errc add_notice(struct builder *builder, struct outgoing_item *item)
     }
     wire_item_init(&wire, item);
     wire.has_force = wire.force = item->is_only_copy;
+    wire.has_epoch_ms = item->epoch_ms != 0;
+    wire.epoch_ms = item->epoch_ms;
     if (item->promoted_ms != 0) {
         wire.has_revision = true;
         wire.revision = item->noted_revision;

@@ -28,6 +28,7 @@ struct outgoing_item {
     uint64_t noted_revision;
     int64_t promoted_ms;
     bool is_only_copy;   /* of a delete notice: as in its outbox entry */
+    int64_t epoch_ms;    /* of a delete notice: as in its outbox entry */
     uint64_t key_choice; /* of a READ: as in its outbox entry */
     /* Of a secret that goes in parts: the versions whose values the replica lacks after this one.
        Owned; none for what goes whole. */
@@ -40,6 +41,7 @@ struct outgoing_item {
     uint64_t part_revision; /* 0: what it has is whole */
     int64_t last_accessed_day;
     bool has_last_accessed_day;
+    bool is_movable;
     Redoubt__ReplicaKey *replica_key; /* owned; NULL: the replica has the link's key */
     /* For the owner of the batch. */
     struct outgoing_item *next;

@@ -111,6 +111,7 @@ enum errc outgoing_take_answer(struct outgoing_list *list, const char *to, const
         item->have_generation = verdict->have_generation;
         item->have_revision = verdict->have_revision;
         item->part_revision = verdict->part_revision;
+        item->is_movable = verdict->is_movable;
         item->has_last_accessed_day = verdict->has_last_accessed_day;
         item->last_accessed_day = verdict->last_accessed_day;
     }
@@ -134,6 +135,7 @@ static Redoubt__ItemVerdict *outcome_verdict(const struct outgoing_item *item) {
     verdict->have_revision = item->have_revision;
     verdict->has_part_revision = item->part_revision != 0;
     verdict->part_revision = item->part_revision;
+    verdict->has_is_movable = verdict->is_movable = item->is_movable;
     verdict->has_last_accessed_day = item->has_last_accessed_day;
     verdict->last_accessed_day = item->last_accessed_day;
     verdict->replica_key = item->replica_key != NULL ? replica_key_copy(item->replica_key) : NULL;

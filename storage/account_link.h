@@ -14,6 +14,10 @@
     "Operation not permitted on a cross-account replica secret. Call must be made on its primary " \
     "secret."
 
+/* AWS's error text for an association with a secret that was not created as this primary's copy. */
+#define ACCOUNT_COPY_HAS_OTHER_PRIMARY                                                             \
+    "Replica secret is setup with a different cross-account primary secret ARN"
+
 /* Returns the status as the link records it, ignoring promotions. The state machine uses it. */
 enum account_status account_link_status(const Redoubt__AccountLink *link);
 

@@ -52,3 +52,16 @@ bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *gr
     }
     return *ret != NULL;
 }
+
+bool group_key_requested(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
+                         const char *region, const char **key) {
+    const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+
+    if (*key != NULL || replica == NULL || replica->kms_key_id == NULL) {
+        return *key != NULL;
+    }
+    Redoubt__Grouped withdrawn = *grouped;
+
+    withdrawn.n_replicas = 0;
+    return group_key_in(config, &withdrawn, region, key);
+}

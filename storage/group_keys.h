@@ -20,4 +20,11 @@ const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key
 MUSTCHECK bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
                             const char *region, const char **ret);
 
+/* Finds the key that `region` gets from a request for a replica with the key *key, which is NULL if
+ * the request names none. A request without a key withdraws an earlier choice for that region.
+ * Returns false if the key stays as it is. `grouped` is the state before the request, or NULL. */
+MUSTCHECK bool group_key_requested(const Redoubt__GroupConfig *config,
+                                   const Redoubt__Grouped *grouped, const char *region,
+                                   const char **key);
+
 #endif

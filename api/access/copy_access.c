@@ -2,6 +2,7 @@
 
 #include "api/access/key_access.h"
 #include "api/access/kms_key.h"
+#include "api/access/writer.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -85,24 +86,44 @@ static enum errc ask_both(struct op_context *context, const Redoubt__Secret *sec
     return copy_access_ask_both(context, secret, link->account, copy);
 }
 
+/* Returns true if a member of the secret's failover group has a copy without a role. */
+static bool needs_writer(const Redoubt__Secret *secret) {
+    for (size_t i = 0; secret->group != NULL && i < secret->group->n_copies; i++) {
+        if (secret->group->copies[i]->role_arn == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum errc copy_access_note(struct op_context *context, struct op_command *command) {
     const Redoubt__Secret *secret = context->secret;
     const Redoubt__AccountLink *link = secret != NULL ? secret->account_link : NULL;
-    void *place = link != NULL && command->message != NULL ? place_of_leave(command) : NULL;
+    /* If link->role_arn is set, replication uses that role's permissions. */
+    const bool checks_link = link != NULL && !link->detached && link->role_arn == NULL;
+    const bool notes_writer = secret != NULL && needs_writer(secret);
+    void *place =
+        (checks_link || notes_writer) && command->message != NULL ? place_of_leave(command) : NULL;
     Redoubt__CopyLeave *leave;
-    enum errc code;
+    enum errc code = OK;
 
-    if (place == NULL || link->detached || link->role_arn != NULL) {
-        return OK; /* if link->role_arn is set, replication uses that role's permissions */
+    if (place == NULL) {
+        return OK;
     }
     leave = arena_alloc(context->arena, sizeof(*leave));
     if (leave == NULL) {
         return op_no_memory(context);
     }
     redoubt__copy_leave__init(leave);
-    leave->has_generation = true;
-    leave->generation = link->generation;
-    code = ask_both(context, secret);
+    leave->writer = notes_writer ? writer_of(context) : NULL;
+    if (notes_writer && leave->writer == NULL) {
+        return op_no_memory(context);
+    }
+    if (checks_link) {
+        leave->has_generation = true;
+        leave->generation = link->generation;
+        code = ask_both(context, secret);
+    }
     if (code == ERR_ACCESS_DENIED) {
         leave->refusal = arena_printf(context->arena, COPY_FAILED "%.*s", COPY_REASON_MAX,
                                       context->err->message);

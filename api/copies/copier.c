@@ -114,6 +114,15 @@ static enum errc add_value(struct work *work, const Redoubt__Version *version,
     return seal_again(work, version, key_name, value);
 }
 
+/* Two histories of a failover group can give one version id different values. The version's
+ * revision changes with its value. */
+static bool copy_lacks(const struct work *work, const Redoubt__Version *version) {
+    const Redoubt__Version *stored = shipped_stored(work->copy, version);
+
+    return stored == NULL ||
+           (work->primary->group != NULL && stored->revision != version->revision);
+}
+
 /* Adds the versions that the copy lacks: the labelled ones if `with_labels`, else the others.
  * Values that do not fit in LIMIT_BATCH_BYTES are left for the next command. */
 static enum errc add_values(struct work *work, const char *key_name, bool with_labels) {
@@ -122,7 +131,7 @@ static enum errc add_values(struct work *work, const char *key_name, bool with_l
     for (size_t i = 0; code == OK && i < work->primary->n_versions; i++) {
         const Redoubt__Version *version = work->primary->versions[i];
         if (version->has_kind && (version->n_stages > 0) == with_labels &&
-            work->bytes < LIMIT_BATCH_BYTES && shipped_stored(work->copy, version) == NULL) {
+            work->bytes < LIMIT_BATCH_BYTES && copy_lacks(work, version)) {
             code = add_value(work, version, key_name);
         }
     }

@@ -1,6 +1,7 @@
 #include "api/copies/copy_right.h"
 
 #include "api/access/copy_access.h"
+#include "api/access/writer.h"
 #include "api/sts/sts_session.h"
 #include "model/partition.h"
 #include "model/secret_id.h"
@@ -113,6 +114,15 @@ enum errc copy_right_ask(struct op_context *context, const Redoubt__Secret *prim
         code = become_role(context, primary);
         code = code == OK ? check_own_key(context, primary) : code;
         return code == OK ? copy_access_ask_both(context, primary, link->account, copy) : code;
+    }
+    if (link->by_writer && primary->group != NULL && primary->group->writer != NULL) {
+        code = writer_become(context, primary->group->writer);
+        return code == OK ? copy_access_ask_both(context, primary, link->account, copy) : code;
+    }
+    if (link->by_writer) {
+        return err_set(context->err, ERR_ACCESS_DENIED,
+                       "The secret has left its failover group, so the permissions for its last "
+                       "change cannot be checked. Call AssociateCrossAccountReplica again.");
     }
     code = become_account(context);
     return code == OK && link->by_service

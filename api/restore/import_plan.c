@@ -175,25 +175,30 @@ static bool may_replace(struct plan *plan) {
 
 /* --- the command --- */
 
-/* Chooses the source's KMS key if this region has a key with that name, and else the default key.
- */
-static void choose_key(struct plan *plan) {
+/* Chooses the source's KMS key if this region has a key with that name, and else another key
+ * (plan_replace_key). Returns false if the secret is refused. */
+static bool choose_key(struct plan *plan) {
     plan->kms_key_id = kms_key_or_default(plan->then->kms_key_id);
     if (plan->kms_key_id != NULL && plan->code == OK) {
         plan_resolve_key(plan);
         if (plan->code == ERR_INVALID_PARAMETER) {
-            restore_row_note(
-                plan->row,
-                "KMS key %.200s does not exist in this region, so the secret gets the default key. "
-                "Create a key and assign it with update-secret --kms-key-id.",
-                plan->kms_key_id);
-            plan->kms_key_id = NULL;
             plan->code = OK;
+            if (!plan_replace_key(plan)) {
+                return false;
+            }
+            if (plan->kms_key_id == NULL) {
+                restore_row_note(plan->row,
+                                 "KMS key %.200s does not exist in this region, so the secret gets "
+                                 "the default key. "
+                                 "Create a key and assign it with update-secret --kms-key-id.",
+                                 plan->then->kms_key_id);
+            }
         }
     }
     if (!plan->context->is_dry_run) {
         plan_resolve_key(plan);
     }
+    return true;
 }
 
 struct making {
@@ -364,8 +369,7 @@ static void import(struct plan *plan) {
         restore_row_note(plan->row, "The resource policy grants access under another ARN, so that "
                                     "grant has no effect in this region.");
     }
-    choose_key(plan);
-    if (plan->context->is_dry_run || plan->code != OK) {
+    if (!choose_key(plan) || plan->context->is_dry_run || plan->code != OK) {
         return;
     }
     if (!making_init(plan, &making)) {

@@ -4,6 +4,8 @@
 #include "base/limits.h"
 #include "model/stages.h"
 #include "state/commands/group_changes.h"
+#include "state/commands/state.h"
+#include "storage/group_role.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -49,6 +51,43 @@ static enum rank rank_of(const Redoubt__Version *version) {
     return version->n_stages > 0 ? RANK_LABELLED : RANK_OTHER;
 }
 
+static bool has_link(const struct view_links *links, const char *region) {
+    for (size_t i = 0; i < links->n; i++) {
+        if (strcmp(links->items[i]->region, region) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A region has no links to the other members of a failover group, nor to the replicas that another
+ * member feeds. They are listed as links, so that a restore knows their regions and KMS keys. */
+static enum errc add_group_links(struct writing *writing, const char *account) {
+    const Redoubt__Grouped *grouped = writing->secret->group;
+    struct view_links *links = &writing->links;
+    struct group_lookup lookup;
+    const enum errc code =
+        view_group_of(writing->source->view, account, writing->secret->name, &lookup);
+
+    for (size_t i = 0; lookup.group != NULL && i < grouped->n_replicas && links->n < LIMIT_REPLICAS;
+         i++) {
+        const Redoubt__GroupReplica *replica = grouped->replicas[i];
+        if (strcmp(replica->region, writing->source->region) == 0 ||
+            has_link(links, replica->region) ||
+            (replica->via == NULL &&
+             group_find_member(lookup.group->config, replica->region) == NULL)) {
+            continue;
+        }
+        Redoubt__Link *link = message_new(&redoubt__link__descriptor);
+        text_set(&link->region, replica->region);
+        text_set(&link->kms_key_id, replica->kms_key_id);
+        links->items = must_realloc(links->items, links->n + 1, sizeof(Redoubt__Link *));
+        links->items[links->n++] = link;
+    }
+    group_lookup_fini(&lookup);
+    return code;
+}
+
 static enum errc load(struct writing *writing, const char *account, const char *name) {
     const struct view *view = writing->source->view;
     enum errc code = view_secret(view, account, name, &writing->secret);
@@ -59,6 +98,9 @@ static enum errc load(struct writing *writing, const char *account, const char *
     }
     if (code == OK) {
         code = view_links(view, account, name, &writing->links);
+    }
+    if (code == OK && writing->secret->group != NULL) {
+        code = add_group_links(writing, account);
     }
     if (code != OK) {
         return code;

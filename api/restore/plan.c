@@ -123,6 +123,29 @@ void plan_resolve_key(struct plan *plan) {
     }
 }
 
+bool plan_replace_key(struct plan *plan) {
+    const char *wanted = plan->kms_key_id;
+    const char *present = plan->now != NULL ? plan->now->kms_key_id : NULL;
+
+    plan->kms_key_id = NULL;
+    if (plan->group.group == NULL) {
+        return true;
+    }
+    if (present == NULL || strcmp(present, wanted) == 0) {
+        plan_refuse(
+            plan,
+            "KMS key %.200s cannot be used, and secrets of failover group %s never fall back to "
+            "the default key. "
+            "Make that key usable, or first create or update the secret with another customer key.",
+            wanted, plan->group.group->config->name);
+        return false;
+    }
+    restore_row_note(plan->row,
+                     "KMS key %.200s cannot be used, so the secret keeps its present key.", wanted);
+    plan->kms_key_id = present;
+    return true;
+}
+
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,
                             const Redoubt__WireValue *value, uint8_t digest[DIGEST_SIZE]) {
     const struct vault_place place = plan_place(plan, version_id);
@@ -149,6 +172,7 @@ bool plan_group_serves(const struct plan *plan, const char *region) {
     const Redoubt__GroupReplica *replica =
         grouped_replica(plan->now != NULL ? plan->now->group : NULL, region);
 
+    /* The primary takes a replica over from the former primary before it changes the secret. */
     return plan->group.group != NULL &&
            (group_find_member(plan->group.group->config, region) != NULL ||
             (replica != NULL && !texts_are_equal(replica->via, plan->context->region)));

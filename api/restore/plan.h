@@ -62,6 +62,10 @@ bool plan_holds(struct plan *plan, const Redoubt__Version *present,
                 const Redoubt__WireValue *value);
 /* Resolves plan->kms_key_id into plan->key. Does nothing if plan->key is already set. */
 void plan_resolve_key(struct plan *plan);
+/* Replaces plan->kms_key_id, which cannot be used, by the default key. The secret of a failover
+ * group never falls back to the default key, and keeps its present customer key instead. If it has
+ * none, this function returns false and records the refusal in plan->row. */
+bool plan_replace_key(struct plan *plan);
 /* Encrypts `value`, unless this is a dry run. The result borrows `version_id` and `digest`. The
  * caller must free the result's `sealed` field. */
 Redoubt__NewValue plan_seal(struct plan *plan, const char *version_id,

@@ -195,7 +195,10 @@ static void find_targets(struct plan *plan, struct plan_targets *ret) {
     ret->n = 0;
     for (size_t i = 0; i < plan->past->n_links && ret->n < LIMIT_REPLICAS; i++) {
         const Redoubt__Link *link = plan->past->links[i];
-        if (plan_group_serves(plan, link->region)) {
+        /* A secret that is created again must name the members too, because their keys may differ.
+         */
+        if (plan_group_serves(plan, link->region) &&
+            (plan->now != NULL || strcmp(link->region, plan->context->region) == 0)) {
             continue;
         }
         if (plan->now == NULL || !plan_has_link(plan, link->region, !plan->context->forces_links)) {
@@ -361,21 +364,22 @@ static bool brings_values(const struct plan *plan) {
     return false;
 }
 
-/* Chooses the KMS key that the secret had in the backup, or the default key if that key can no
- * longer encrypt. If the secret still uses the backup's key and no value needs to be encrypted, the
- * key is kept even if it is unusable, because its deletion may yet be cancelled. */
-static void choose_key(struct plan *plan) {
+/* Chooses the KMS key that the secret had in the backup, or another key (plan_replace_key) if that
+ * key can no longer encrypt. If the secret still uses the backup's key and no value needs to be
+ * encrypted, the key is kept even if it is unusable, because its deletion may yet be cancelled.
+ * Returns false if the secret is refused. */
+static bool choose_key(struct plan *plan) {
     const struct vault_place place = plan_place(plan, "RequestToValidateKeyAccess");
     const char *wanted = kms_key_or_default(plan->then->kms_key_id);
     enum errc code;
 
+    plan->kms_key_id = wanted;
     if (wanted == NULL) {
-        return;
+        return true;
     }
     if (plan->now != NULL && texts_are_equal(plan->now->kms_key_id, wanted) &&
         !brings_values(plan)) {
-        plan->kms_key_id = wanted;
-        return;
+        return true;
     }
     code = vault_resolve_any_key(plan->context->view, plan->ref.account, wanted, &plan->key,
                                  plan->err);
@@ -384,21 +388,25 @@ static void choose_key(struct plan *plan) {
                                plan->err);
     }
     if (code == OK) {
-        plan->kms_key_id = wanted;
-        return;
+        return true;
     }
     free(plan->key);
     plan->key = NULL;
     if (code != ERR_INVALID_PARAMETER && code != ERR_ENCRYPTION_FAILURE &&
         code != ERR_DECRYPTION_FAILURE) {
         plan->code = code;
-        return;
+        return false;
     }
-    if (plan->now == NULL || plan->now->kms_key_id != NULL || brings_values(plan)) {
+    if (!plan_replace_key(plan)) {
+        return false;
+    }
+    if (plan->kms_key_id == NULL &&
+        (plan->now == NULL || plan->now->kms_key_id != NULL || brings_values(plan))) {
         restore_row_note(plan->row,
                          "KMS key %.300s cannot be used, so the secret gets the default key.",
                          wanted);
     }
+    return true;
 }
 
 static void create(struct plan *plan) {
@@ -494,7 +502,9 @@ static void restore_all(struct plan *plan) {
     if (plan->current != NULL && plan->current->id[0] == '\0') {
         plan->current = NULL;
     }
-    choose_key(plan);
+    if (!choose_key(plan)) {
+        return;
+    }
     if (plan->now == NULL) {
         create(plan);
     } else {

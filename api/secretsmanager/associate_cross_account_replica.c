@@ -2,12 +2,18 @@
  * already linked, the call retries a failed replication.
  *
  * The copy's policies must allow the caller, and the caller needs permission for the KMS keys of
- * both secrets. All accounts of a deployment are treated as members of one AWS organization. */
+ * both secrets. All accounts of a deployment are treated as members of one AWS organization.
+ *
+ * In a failover group only the copy's region can check this. That region passes the request to the
+ * primary after its state machine has refused the command (api/request_coverage.c). */
 #include "api/access/access_target.h"
 #include "api/access/authorize.h"
 #include "api/access/copy_access.h"
 #include "api/access/policy_join.h"
 #include "api/secretsmanager/cross_account.h"
+#include "api/secretsmanager/op_group.h"
+#include "state/commands/account_links.h"
+#include "storage/account_link.h"
 
 #include <string.h>
 
@@ -105,31 +111,45 @@ static enum errc check_role(struct op_context *context, const char *role) {
     return OK;
 }
 
+static enum errc check_copy(struct op_context *context, const struct in *in,
+                            const Redoubt__Secret *secret, const char *account) {
+    const Redoubt__Secret *copy = NULL;
+    enum errc code = ask_copy(context, secret, in->copy_arn, &copy);
+
+    if (code == OK) { /* the copy's policy allowed the caller, so the copy exists */
+        CHECK(copy != NULL);
+        code = copy_access_ask_both(context, secret, account, copy);
+    }
+    if (code != OK) {
+        return code;
+    }
+    /* The command checks this too, but not if it is applied in another region. */
+    if (secret->group != NULL && !account_copy_is_made_for(copy, context->account, secret)) {
+        return err_set(context->err, ERR_INVALID_REQUEST, ACCOUNT_COPY_HAS_OTHER_PRIMARY);
+    }
+    context->accepted = in->copy_arn;
+    return OK;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     const Redoubt__Secret *secret = NULL;
-    const Redoubt__Secret *copy = NULL;
     struct op_context there = *context;
     Redoubt__CopyLink *link;
     struct secret_id id;
     enum errc code = copy_find_primary(context, in->secret_id, &secret);
 
     if (code == OK) {
-        code = copy_read_arn(context, in->copy_arn, "replica", &id);
+        code = copy_read_arn(context, in->copy_arn, "replica", context->signed_region, &id);
     }
     if (code == OK) {
         code = check_role(context, in->role_arn);
     }
-    if (code == OK) {
-        code = ask_copy(context, secret, in->copy_arn, &copy);
-    }
-    if (code == OK) { /* the copy's policy allowed the caller, so the copy exists */
-        CHECK(copy != NULL);
-        code = copy_access_ask_both(context, secret, id.account, copy);
+    if (code == OK && !op_is_for_other_member(context)) {
+        code = check_copy(context, in, secret, id.account);
     }
     if (code != OK) {
         return code;
     }
-    context->accepted = in->copy_arn;
     link = op_command_about(context, COMMAND_COPY_LINK, secret->name, secret->suffix, ret);
     there.account = id.account;
     if (link != NULL) {

@@ -5,6 +5,7 @@
 #include "model/partition.h"
 #include "state/commands/link_message.h"
 #include "storage/account_link.h"
+#include "storage/group_role.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -41,9 +42,9 @@ const char *copy_policy(struct op_context *context, const Redoubt__Secret *secre
 }
 
 enum errc copy_read_arn(struct op_context *context, const char *text, const char *what,
-                        struct secret_id *ret) {
+                        const char *region, struct secret_id *ret) {
     if (secret_id_parse(text, ret, NULL) != OK || !ret->is_arn || ret->suffix[0] == '\0' ||
-        strlen(ret->name) > LIMIT_NAME || strcmp(ret->region, context->region) != 0 ||
+        strlen(ret->name) > LIMIT_NAME || (region != NULL && strcmp(ret->region, region) != 0) ||
         !partition_fits_region(ret->partition, ret->region) ||
         strcmp(ret->account, context->caller->account) == 0) {
         return err_set(context->err, ERR_INVALID_PARAMETER,
@@ -94,7 +95,7 @@ enum errc copy_prepare(struct op_context *context, const struct copy_wish *wish,
     Redoubt__CopyCreate *copy = arena_alloc(context->arena, sizeof(*copy));
     Redoubt__AccountOrigin *origin = arena_alloc(context->arena, sizeof(*origin));
     struct secret_id id;
-    enum errc code = copy_read_arn(context, wish->primary, "primary", &id);
+    enum errc code = copy_read_arn(context, wish->primary, "primary", context->region, &id);
 
     if (code == OK && wish->excess != NULL) {
         return err_set(context->err, ERR_INVALID_PARAMETER,
@@ -128,6 +129,29 @@ static const char *message_of(struct op_context *context, enum account_status st
     return failure != NULL ? arena_strdup(context->arena, failure) : NULL;
 }
 
+/* The copy of a group's secret is InSync only if this region has the group's latest state. */
+static enum errc limit_status(struct op_context *context, const char *account, const char *name,
+                              enum account_status *status) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
+    Redoubt__Secret *secret = NULL;
+    uint32_t failure = 0;
+    enum errc code = *status == ACCOUNT_IN_SYNC ? view_groups(context->view, &groups) : OK;
+    const Redoubt__Group *group = groups_find_secret(groups, account, name);
+
+    if (group != NULL) {
+        code = view_group_log(context->view, group->id, &log);
+        code = code == OK ? view_secret_labelled(context->view, account, name, &secret) : code;
+    }
+    if (log != NULL && secret != NULL && secret->group != NULL &&
+        group_secret_status(group, log, context->region, secret, context->region, context->now_ms,
+                            &failure) != LINK_IN_SYNC) {
+        *status = ACCOUNT_IN_PROGRESS;
+    }
+    redoubt__secret__free_unpacked(secret, NULL);
+    return code;
+}
+
 static enum errc describe_copy(struct op_context *context, const Redoubt__Secret *copy,
                                struct op_summary *out) {
     struct op_account_primary *primary = arena_alloc(context->arena, sizeof(*primary));
@@ -135,7 +159,12 @@ static enum errc describe_copy(struct op_context *context, const Redoubt__Secret
     char *failure;
     enum errc code = account_copy_status(context->view, context->account, copy, &status, &failure);
 
+    if (code == OK) {
+        code = limit_status(context, copy->account_origin->account, copy->account_origin->name,
+                            &status);
+    }
     if (code != OK) {
+        free(failure);
         return err_default(context->err, code);
     }
     if (primary != NULL) {
@@ -148,28 +177,55 @@ static enum errc describe_copy(struct op_context *context, const Redoubt__Secret
     return op_done(context);
 }
 
+static struct op_account_replica describe_remote(struct op_context *context,
+                                                 const Redoubt__GroupCopy *entry) {
+    char arn[ARN_MAX + 1];
+
+    secret_arn(arn, sizeof(arn), entry->region, entry->account, entry->name, entry->suffix);
+    return (struct op_account_replica){
+        .arn = arena_strdup(context->arena, arn),
+        .role = entry->role_arn != NULL ? arena_strdup(context->arena, entry->role_arn) : NULL,
+        .status = account_status_name(ACCOUNT_IN_PROGRESS),
+        .message = arena_printf(
+            context->arena, "Region %s has this replica. Its status is known only in that region.",
+            entry->region)};
+}
+
 enum errc copy_describe(struct op_context *context, const Redoubt__Secret *secret,
                         struct op_summary *out) {
     const Redoubt__AccountLink *link = secret->account_link;
-    struct op_account_replica *replica;
-    enum account_status status;
+    const size_t n_entries = secret->group != NULL ? secret->group->n_copies : 0;
+    size_t n = 0;
 
     if (secret->account_origin != NULL) {
         return describe_copy(context, secret, out);
     }
-    if (link == NULL) {
+    if (link == NULL && n_entries == 0) {
         return OK;
     }
-    replica = arena_alloc(context->arena, sizeof(*replica));
-    if (replica != NULL) {
+    struct op_account_replica *replicas =
+        arena_alloc(context->arena, (n_entries + 1) * sizeof(*replicas));
+    if (replicas == NULL) {
+        return op_no_memory(context);
+    }
+    if (link != NULL) {
         const char *failure = NULL;
-        status = account_link_shown(secret, &failure);
-        *replica = (struct op_account_replica){
+        enum account_status status = account_link_shown(secret, &failure);
+        const enum errc code = limit_status(context, context->account, secret->name, &status);
+        if (code != OK) {
+            return err_default(context->err, code);
+        }
+        replicas[n++] = (struct op_account_replica){
             .arn = arn_in(context, link->account, link->name, link->suffix),
             .role = link->role_arn != NULL ? arena_strdup(context->arena, link->role_arn) : NULL,
             .status = account_status_name(status),
             .message = message_of(context, status, failure)};
-        out->account_replicas = (struct shape_list){.present = true, .items = replica, .n = 1};
     }
+    for (size_t i = 0; i < n_entries; i++) {
+        if (strcmp(secret->group->copies[i]->region, context->region) != 0) {
+            replicas[n++] = describe_remote(context, secret->group->copies[i]);
+        }
+    }
+    out->account_replicas = (struct shape_list){.present = n > 0, .items = replicas, .n = n};
     return op_done(context);
 }

@@ -12,10 +12,11 @@
 /* Returns the text of COPY_POLICY, or NULL if the secret is not a copy or memory runs out. */
 const char *copy_policy(struct op_context *context, const Redoubt__Secret *secret);
 
-/* Parses the ARN of another account's secret in this region, or fails with ERR_INVALID_PARAMETER.
- * `what` is "primary" or "replica", and appears in the error message. */
+/* Parses the ARN of another account's secret in `region`, or fails with ERR_INVALID_PARAMETER. A
+ * NULL `region` allows every region. `what` is "primary" or "replica", and appears in the error
+ * message. */
 MUSTCHECK enum errc copy_read_arn(struct op_context *context, const char *text, const char *what,
-                                  struct secret_id *ret);
+                                  const char *region, struct secret_id *ret);
 
 /* Finds the secret that `text` names. It must be writable and belong to the caller's account. */
 MUSTCHECK enum errc copy_find_primary(struct op_context *context, const char *text,

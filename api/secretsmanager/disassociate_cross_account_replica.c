@@ -32,15 +32,17 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     struct secret_id id;
     enum errc code = copy_find_primary(context, in->secret_id, &secret);
 
-    if (code == OK) {
-        code = copy_read_arn(context, in->copy_arn, "replica", &id);
+    if (code == OK) { /* a group's secret can have a copy in each member */
+        code = copy_read_arn(context, in->copy_arn, "replica",
+                             secret->group != NULL ? NULL : context->signed_region, &id);
     }
     if (code != OK) {
         return code;
     }
     unlink = op_command_about(context, COMMAND_COPY_UNLINK, secret->name, secret->suffix, ret);
     there.account = id.account;
-    if (unlink != NULL) {
+    there.signed_region = arena_strdup(context->arena, id.region);
+    if (unlink != NULL && there.signed_region != NULL) {
         unlink->copy = op_ref(&there, id.name, id.suffix);
     }
     return op_done(context);

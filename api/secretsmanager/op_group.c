@@ -287,25 +287,35 @@ static const Redoubt__Link *find_link(const struct view_links *links, const char
 static bool outsider_status(const struct listing *listing, const Redoubt__GroupReplica *replica,
                             struct op_replication_status *ret) {
     struct op_context *context = listing->context;
-    const bool is_fed_here = texts_are_equal(replica->via, context->region);
+    const Redoubt__Group *group = listing->group;
+    const bool is_primary = group_is_led_by(group, context->region);
+    const bool is_claimed = is_primary && texts_are_equal(replica->via, context->region) &&
+                            (!replica->has_epoch_ms || replica->epoch_ms == group->epoch->began_ms);
     const Redoubt__Link *link = find_link(&listing->links, replica->region);
 
     *ret = op_status_out(context, replica->region, replica->kms_key_id, LINK_IN_PROGRESS, NULL);
-    if (is_fed_here && listing->log == NULL) {
+    if (listing->log == NULL || (is_primary && !is_claimed)) {
         return true;
     }
-    if (is_fed_here && link == NULL) {
+    /* A link compares the replica with its own region, whose state may be behind the primary's. */
+    if (!is_primary) {
+        ret->message = arena_printf(context->arena,
+                                    "Region %s feeds this replica as the primary of failover group "
+                                    "%s. Its status is known only in that region.",
+                                    group->promised->region, group->config->name);
+        return true;
+    }
+    if (link == NULL) {
         return false;
     }
-    /* A link compares the replica with its own region, whose state may be behind the primary's. */
-    if (is_fed_here && group_is_led_by(listing->group, context->region)) {
-        *ret = op_link_out(context, listing->secret, link);
-    } else {
+    *ret = op_link_out(context, listing->secret, link);
+    if (link->failure == REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY) {
         ret->message = arena_printf(
             context->arena,
-            "Region %s feeds this replica. Its status is known only in that region, and only while "
-            "that region is the primary of failover group %s.",
-            replica->via, listing->group->config->name);
+            "%s If a former primary of failover group %s made that replica, region %s does not "
+            "know yet that the primary can move. Finish that region's upgrade, and repeat "
+            "ReplicateSecretToRegions while the former primary is running.",
+            ret->message, group->config->name, replica->region);
     }
     return true;
 }

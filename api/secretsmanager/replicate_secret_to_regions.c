@@ -1,5 +1,7 @@
 /* ReplicateSecretToRegions: adds replica regions to a primary secret, or retries failed regions. */
 #include "api/secretsmanager/op_group.h"
+#include "api/secretsmanager/op_reseal.h"
+#include "storage/group_keys.h"
 
 #include <string.h>
 
@@ -28,23 +30,39 @@ const struct op op_secretsmanager_replicate_secret_to_regions = {
     .event = event,
 };
 
-/* A caller who addresses another member of a failover group can name this region as a replica. The
- * command then changes this region's key, which no replication would check afterwards. */
-static enum errc check_own_key(struct op_context *context, const Redoubt__LinksAdd *message) {
-    for (size_t i = 0; i < message->n_targets; i++) {
-        const Redoubt__ReplicaTarget *target = message->targets[i];
-        if (target->kms_key_id != NULL && strcmp(target->region, context->region) == 0) {
-            const Redoubt__SecretRef *ref =
-                op_ref(context, context->secret->name, context->secret->suffix);
-            const char *key_id = NULL;
-            struct op_command unused;
-            const enum errc rc = ref != NULL
-                                     ? op_resolve_key(context, target->kms_key_id, &key_id, &unused)
-                                     : op_no_memory(context);
-            return rc == OK ? op_check_key(context, ref, key_id) : rc;
+/* Returns the target that names this region, or NULL. Only a caller who addresses another member of
+ * a failover group can name this region. */
+static const Redoubt__ReplicaTarget *own_target(const struct op_context *context,
+                                                const Redoubt__LinksAdd *message) {
+    for (size_t i = 0; op_is_for_other_member(context) && i < message->n_targets; i++) {
+        if (strcmp(message->targets[i]->region, context->region) == 0) {
+            return message->targets[i];
         }
     }
-    return OK;
+    return NULL;
+}
+
+/* No replication encrypts the primary's values under its new key, so the command brings them. */
+static enum errc change_own_key(struct op_context *context, const Redoubt__ReplicaTarget *target,
+                                Redoubt__LinksAdd *message, struct op_command *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const Redoubt__Secret *secret = context->secret;
+    const char *key = op_kms_key_id(target->kms_key_id);
+    const char *key_id = NULL;
+    enum errc rc = view_groups(context->view, &groups);
+    const Redoubt__Group *group = op_group_in(context, groups, secret->name, secret);
+
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    if (group == NULL ||
+        !group_key_requested(group->config, secret->group, context->region, &key)) {
+        return OK;
+    }
+    rc = op_resolve_key(context, op_kms_key_id(key), &key_id, ret);
+    return rc == OK && key_id != NULL
+               ? op_reseal(context, secret, key_id, &message->reseals, &message->n_reseals)
+               : rc;
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
@@ -69,8 +87,10 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
                                              .secret = context->secret,
                                              .added = message->targets,
                                              .n_added = message->n_targets};
-    rc = check_own_key(context, message);
-    return rc == OK ? op_group_plan_reply(context, &change, ret) : rc;
+    const Redoubt__ReplicaTarget *own = own_target(context, message);
+
+    rc = own != NULL ? change_own_key(context, own, message, ret) : OK;
+    return rc == OK && !ret->prerequisite ? op_group_plan_reply(context, &change, ret) : rc;
 }
 
 static const char *event(const void *in) {

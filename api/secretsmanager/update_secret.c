@@ -6,10 +6,7 @@
  * ones. */
 #include "api/access/key_access.h"
 #include "api/secretsmanager/op_group.h"
-#include "model/stages.h"
-#include "storage/vault.h"
-
-#include <string.h>
+#include "api/secretsmanager/op_reseal.h"
 
 #define IN(X)                                                                                      \
     OP_SECRET_ID(X)                                                                                \
@@ -40,101 +37,6 @@ const struct op op_secretsmanager_update_secret = {
     .reply = op_changed_reply,
 };
 
-/* --- Values under a new key ------------------------------------------------------------------ */
-
-enum { RESEALS_MAX = 3 };
-
-static bool is_in_use(const Redoubt__Version *version) {
-    for (size_t i = 0; i < version->n_stages; i++) {
-        const char *stage = version->stages[i];
-
-        if (strcmp(stage, STAGE_CURRENT) == 0 || strcmp(stage, STAGE_PENDING) == 0 ||
-            strcmp(stage, STAGE_PREVIOUS) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The version's value in clear. ERR_DECRYPTION_FAILURE: it does not open, or not for this caller,
- * or is not there; that is no failure of the call, so nothing is said about it. */
-static enum errc reseal_open(struct op_context *context, const struct vault_place *place,
-                             const char *key_id, struct secret *ret) {
-    Redoubt__Sealed *sealed = NULL;
-    Redoubt__Sealed allowed;
-    enum errc rc =
-        view_value(context->view, place->account, place->name, place->version_id, &sealed);
-
-    if (rc == OK) {
-        rc = sealed != NULL ? key_access_to_open(context, place, sealed, &allowed)
-                            : ERR_DECRYPTION_FAILURE;
-    }
-    if (rc == OK) { /* it is sealed again in the caller's name, too */
-        rc = key_access_to_seal(context, place, key_id);
-    }
-    if (rc == OK) {
-        rc = vault_open(context->keyring, context->view, place, &allowed, ret, NULL);
-    }
-    redoubt__sealed__free_unpacked(sealed, NULL);
-    if (rc == ERR_ACCESS_DENIED) {
-        *context->err = (struct err){.code = OK};
-        return ERR_DECRYPTION_FAILURE;
-    }
-    return rc == OK || rc == ERR_DECRYPTION_FAILURE ? rc : err_default(context->err, rc);
-}
-
-/* The version sealed under `key_id`, behind the others of the command. Nothing for one that does
- * not open. */
-static enum errc reseal_version(struct op_context *context, const Redoubt__Version *version,
-                                const char *key_id, Redoubt__SecretUpdate *update) {
-    const struct vault_place place =
-        op_place(context, update->ref->name, update->ref->suffix, version->id);
-    Redoubt__Reseal *reseal = arena_alloc(context->arena, sizeof(*reseal));
-    Redoubt__NewValue *sealed = NULL;
-    struct secret bytes = {.data = NULL};
-    const struct op_value value = {.bytes = &bytes, .kind = version->kind};
-    enum errc rc = reseal_open(context, &place, key_id, &bytes);
-
-    if (rc == OK) {
-        rc = op_seal_own(context, update->ref, version->id, key_id, value, &sealed);
-    }
-    secret_fini(&bytes);
-    if (rc != OK) {
-        return rc == ERR_DECRYPTION_FAILURE ? OK : rc;
-    }
-    if (reseal == NULL) {
-        return op_no_memory(context);
-    }
-    redoubt__reseal__init(reseal);
-    reseal->version_id = sealed->version_id;
-    reseal->sealed = sealed->sealed;
-    reseal->has_digest = true;
-    reseal->digest = sealed->digest;
-    update->reseals[update->n_reseals++] = reseal;
-    return OK;
-}
-
-static enum errc reseal_versions(struct op_context *context, const Redoubt__Secret *secret,
-                                 const char *key_id, Redoubt__SecretUpdate *update) {
-    enum errc rc = OK;
-
-    update->reseals = arena_alloc(context->arena, RESEALS_MAX * sizeof(Redoubt__Reseal *));
-    if (update->reseals == NULL) {
-        return op_no_memory(context);
-    }
-    for (size_t i = 0; rc == OK && i < secret->n_versions && update->n_reseals < RESEALS_MAX; i++) {
-        const Redoubt__Version *version = secret->versions[i];
-
-        if (version->has_kind && is_in_use(version) &&
-            (version->key_id == NULL || strcmp(version->key_id, key_id) != 0)) {
-            rc = reseal_version(context, version, key_id, update);
-        }
-    }
-    return rc;
-}
-
-/* --- The command ------------------------------------------------------------------------------ */
-
 /* A replica takes a key and nothing else; the rest is for its primary's region. */
 static enum errc prepare_check_state(struct op_context *context, const struct in *in,
                                      const Redoubt__Secret *secret) {
@@ -152,13 +54,10 @@ static enum errc prepare_check_state(struct op_context *context, const struct in
 static enum errc prepare_values(struct op_context *context, const struct in *in,
                                 const Redoubt__Secret *secret, struct op_value value,
                                 const char *key_id, Redoubt__SecretUpdate *update) {
-    enum errc rc;
-
     if (value.bytes != NULL) {
         return op_seal(context, update->ref, in->token, key_id, value, &update->value);
     }
-    rc = op_check_key(context, update->ref, key_id);
-    return rc == OK ? reseal_versions(context, secret, key_id, update) : rc;
+    return op_reseal(context, secret, key_id, &update->reseals, &update->n_reseals);
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {

@@ -1,9 +1,12 @@
 #include "state/commands/account_links.h"
 
 #include "model/secret_id.h"
+#include "state/commands/group_copies.h"
+#include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "storage/account_link.h"
+#include "storage/groups.h"
 
 #include <string.h>
 
@@ -16,11 +19,15 @@ bool account_link_refuses_deletion(const struct apply_context *context, const ch
     const Redoubt__AccountLink *link = secret->account_link;
     char arn[ARN_MAX], copy[ARN_MAX];
 
-    if (link == NULL) {
+    if (link != NULL) {
+        secret_arn(copy, sizeof(copy), context->region, link->account, link->name, link->suffix);
+    } else if (secret->group != NULL && secret->group->n_copies > 0) {
+        const Redoubt__GroupCopy *entry = secret->group->copies[0];
+        secret_arn(copy, sizeof(copy), entry->region, entry->account, entry->name, entry->suffix);
+    } else {
         return false;
     }
     secret_arn(arn, sizeof(arn), context->region, account, secret->name, secret->suffix);
-    secret_arn(copy, sizeof(copy), context->region, link->account, link->name, link->suffix);
     refuse(result, ERR_INVALID_PARAMETER,
            "You can't delete secret %s that still has the cross-account replica %s.", arn, copy);
     return true;
@@ -47,19 +54,36 @@ static bool show_the_same(const Redoubt__Secret *a, const Redoubt__Secret *b) {
     return do_show;
 }
 
-/* A link without a role copies a change with the permissions of the caller who made it. A change
- * that arrives from another member of a failover group has no such check, because that member does
- * not have the link or the copy's key. Returns the copy's failure in that case, and otherwise NULL.
- */
-static const char *refusal_of_arrival(const struct apply_context *context,
-                                      const Redoubt__Secret *secret) {
-    if (secret->group == NULL || context->group != NULL || secret->account_link->role_arn != NULL) {
-        return NULL;
+bool account_copy_is_made_for(const Redoubt__Secret *copy, const char *account,
+                              const Redoubt__Secret *primary) {
+    const Redoubt__AccountOrigin *origin = copy->account_origin;
+
+    return origin != NULL && strcmp(origin->account, account) == 0 &&
+           strcmp(origin->name, primary->name) == 0 && strcmp(origin->suffix, primary->suffix) == 0;
+}
+
+void account_link_create(struct txn *txn, const struct apply_context *context,
+                         Redoubt__Secret *secret, const Redoubt__SecretRef *ref,
+                         Redoubt__Secret *copy) {
+    Redoubt__AccountLink *link = message_new(&redoubt__account_link__descriptor);
+
+    text_set(&link->account, ref->account);
+    text_set(&link->name, ref->name);
+    text_set(&link->suffix, ref->suffix);
+    FIELD_SET(link, generation, (context->seq << LINK_PLACE_BITS) + context->generations);
+    link->has_acked_revision = true;
+    link->has_detached = link->detached = copy == NULL;
+    secret->account_link = link;
+    if (copy != NULL) {
+        FIELD_SET(copy->account_origin, generation, link->generation);
+        txn_put_secret(txn, ref->account, copy);
     }
-    return "Replication failed: The secret was changed in another region of its failover group, "
-           "which cannot check the caller's permission to use the replica's KMS key. Call "
-           "AssociateCrossAccountReplica again. With ReplicationRoleARN, the replica follows the "
-           "changes of every region.";
+}
+
+void account_link_end(struct txn *txn, const char *account, Redoubt__Secret *secret) {
+    redoubt__account_link__free_unpacked(secret->account_link, NULL);
+    secret->account_link = NULL;
+    txn_delete_copying(txn, account, secret->name);
 }
 
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
@@ -68,11 +92,20 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
     Redoubt__AccountLink *link = secret->account_link;
     AUTO(secret_release) Redoubt__Secret *former = NULL;
 
-    if (link == NULL || link->detached) {
+    if (link == NULL && (secret->group == NULL || secret->group->n_copies == 0)) {
         return;
     }
     former = state_secret(txn, account, secret->name);
-    if (former != NULL && show_the_same(former, secret)) {
+    const bool is_changed = former == NULL || !show_the_same(former, secret);
+
+    if (secret->group != NULL && context->group == NULL) {
+        group_follow_copy(txn, context, account, secret, former, is_changed);
+        return;
+    }
+    if (is_changed) {
+        group_note_writer(context, secret);
+    }
+    if (!is_changed || link == NULL || link->detached) {
         return;
     }
     if (leave != NULL && leave->generation != link->generation) {
@@ -84,7 +117,8 @@ void account_link_follow(struct txn *txn, const struct apply_context *context, c
     link->revision = secret->revision;
     link->has_by_service = true;
     link->by_service = leave == NULL;
-    text_set(&link->failure, leave != NULL ? leave->refusal : refusal_of_arrival(context, secret));
+    link->has_by_writer = link->by_writer = false;
+    text_set(&link->failure, leave != NULL ? leave->refusal : NULL);
     txn_put_copying(txn, account, secret->name, link->failure != NULL, context->now_ms);
 }
 

@@ -18,10 +18,20 @@ void refuse_copy(Redoubt__Result *result);
 bool account_link_refuses_deletion(const struct apply_context *context, const char *account,
                                    const Redoubt__Secret *secret, Redoubt__Result *result);
 
+/* Returns true if the owner of `copy` has created it for `primary`, which belongs to `account`. */
+bool account_copy_is_made_for(const Redoubt__Secret *copy, const char *account,
+                              const Redoubt__Secret *primary);
+/* Links `secret` to the copy that `ref` names, and writes the copy. If `copy` is NULL, the link is
+ * detached. The caller stores `secret` after this function and after the next. */
+void account_link_create(struct txn *txn, const struct apply_context *context,
+                         Redoubt__Secret *secret, const Redoubt__SecretRef *ref,
+                         Redoubt__Secret *copy);
+void account_link_end(struct txn *txn, const char *account, Redoubt__Secret *secret);
+
 /* Call this before storing a secret with a new revision. If the change affects the copy, the copy
  * is marked as pending. It is marked as failed instead if the permission check for the copy
- * (context->copy_leave) was refused, or if the link has no role and the change comes from another
- * member of the secret's failover group (context->group is NULL). */
+ * (context->copy_leave) was refused. For a change from another member of the secret's failover
+ * group (context->group is NULL), the copier checks the permissions (group_copies.h). */
 void account_link_follow(struct txn *txn, const struct apply_context *context, const char *account,
                          Redoubt__Secret *secret);
 

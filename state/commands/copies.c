@@ -2,6 +2,8 @@
  * region. See docs/reference/aws.md 4.7. */
 #include "state/commands/account_links.h"
 #include "state/commands/apply.h"
+#include "state/commands/group_changes.h"
+#include "state/commands/group_copies.h"
 #include "state/commands/link_message.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
@@ -59,18 +61,10 @@ static bool is_linked_to(const Redoubt__AccountLink *link, const Redoubt__Secret
            strcmp(link->name, copy->name) == 0 && strcmp(link->suffix, copy->suffix) == 0;
 }
 
-static bool is_made_for(const Redoubt__Secret *copy, const Redoubt__SecretRef *primary,
-                        const char *suffix) {
-    const Redoubt__AccountOrigin *origin = copy->account_origin;
-
-    return origin != NULL && strcmp(origin->account, primary->account) == 0 &&
-           strcmp(origin->name, primary->name) == 0 && strcmp(origin->suffix, suffix) == 0;
-}
-
 /* Refuses to add a second copy. A copy that was promoted (detached) still occupies the secret's
  * only slot until it is disassociated. */
-static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *result) {
-    if (link->detached) {
+static void refuse_second(bool is_detached, Redoubt__Result *result) {
+    if (is_detached) {
         refuse(result, ERR_INVALID_REQUEST,
                "The cross-account replica of this secret is detached. Disassociate it before you "
                "associate another one.");
@@ -79,36 +73,56 @@ static void refuse_second(const Redoubt__AccountLink *link, Redoubt__Result *res
     }
 }
 
-static void link_new(const struct apply_context *context, const Redoubt__CopyLink *add,
-                     Redoubt__Secret *secret, Redoubt__Secret *copy) {
-    Redoubt__AccountLink *link = message_new(&redoubt__account_link__descriptor);
-
-    text_set(&link->account, add->copy->account);
-    text_set(&link->name, copy->name);
-    text_set(&link->suffix, copy->suffix);
-    link->has_generation = true;
-    link->generation = (context->seq << LINK_PLACE_BITS) + context->generations;
-    link->has_acked_revision = true;
-    secret->account_link = link;
-    copy->account_origin->has_generation = true;
-    copy->account_origin->generation = link->generation;
-}
-
 static void link_try(struct txn *txn, const Redoubt__CopyLink *add, Redoubt__Secret *secret) {
     Redoubt__AccountLink *link = secret->account_link;
 
     text_set(&link->failure, NULL);
     link->has_by_service = false;
     link->by_service = false;
+    link->has_by_writer = link->by_writer = false;
     link->has_revision = true;
     link->revision = secret->revision;
     txn_put_copying(txn, add->ref->account, secret->name, false, add->now_ms);
 }
 
+/* Links the secret to a copy in this region. Returns false after a refusal. */
+static bool link_locally(struct txn *txn, const struct apply_context *context,
+                         const Redoubt__CopyLink *add, Redoubt__Secret *secret,
+                         Redoubt__Result *result) {
+    AUTO(secret_release) Redoubt__Secret *copy = secret_find(txn, add->copy);
+
+    if (copy == NULL) {
+        refuse_default(result, ERR_RESOURCE_NOT_FOUND);
+        return false;
+    }
+    if (!account_copy_is_made_for(copy, add->ref->account, secret)) {
+        refuse(result, ERR_INVALID_REQUEST, ACCOUNT_COPY_HAS_OTHER_PRIMARY);
+        return false;
+    }
+    if (secret->account_link == NULL) {
+        account_link_create(txn, context, secret, add->copy, copy);
+    } else if (!is_linked_to(secret->account_link, add->copy) || secret->account_link->detached) {
+        refuse_second(secret->account_link->detached, result);
+        return false;
+    }
+    if (add->role_arn != NULL) {
+        text_set(&secret->account_link->role_arn, add->role_arn);
+    }
+    if (secret->account_link->acked_revision == 0 ||
+        account_link_status(secret->account_link) != ACCOUNT_IN_SYNC) {
+        link_try(txn, add, secret);
+    }
+    return true;
+}
+
+/* Returns the region that has the copy. */
+static const char *region_of(const struct apply_context *context, const Redoubt__SecretRef *copy) {
+    return copy->signed_region != NULL ? copy->signed_region : context->region;
+}
+
 void copy_link_apply(struct txn *txn, const struct apply_context *context,
                      const Redoubt__CopyLink *add, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
-    AUTO(secret_release) Redoubt__Secret *copy = NULL;
 
     if (!ref_is_valid(add->ref) || !whole_ref_is_valid(add->copy) ||
         !text_is_at_most(add->role_arn, LIMIT_ROLE_ARN) ||
@@ -120,31 +134,24 @@ void copy_link_apply(struct txn *txn, const struct apply_context *context,
     if (secret == NULL) {
         return;
     }
-    copy = secret_find(txn, add->copy);
-    if (copy == NULL) {
-        refuse_default(result, ERR_RESOURCE_NOT_FOUND);
+    const char *region = region_of(context, add->copy);
+    const Redoubt__GroupCopy *entry = grouped_copy(secret->group, region);
+
+    if (strcmp(region, context->region) == 0) {
+        if (!link_locally(txn, context, add, secret, result)) {
+            return;
+        }
+    } else if (context->group == NULL || strcmp(region, context->signed_region) != 0) {
+        refuse_default(result, ERR_NOT_PRIMARY); /* the copy's region has just left the group */
+        return;
+    } else if (entry != NULL && !group_copy_is(entry, add->copy)) {
+        refuse_second(false, result);
         return;
     }
-    if (!is_made_for(copy, add->ref, secret->suffix)) {
-        refuse(result, ERR_INVALID_REQUEST,
-               "Replica secret is setup with a different cross-account primary secret ARN");
-        return;
+    if (context->group != NULL) {
+        group_copy_request(txn, context, secret, region, add->copy, add->role_arn);
     }
-    if (secret->account_link == NULL) {
-        link_new(context, add, secret, copy);
-        txn_put_secret(txn, add->copy->account, copy);
-    } else if (!is_linked_to(secret->account_link, add->copy) || secret->account_link->detached) {
-        refuse_second(secret->account_link, result);
-        return;
-    }
-    if (add->role_arn != NULL) {
-        text_set(&secret->account_link->role_arn, add->role_arn);
-    }
-    if (secret->account_link->acked_revision == 0 ||
-        account_link_status(secret->account_link) != ACCOUNT_IN_SYNC) {
-        link_try(txn, add, secret);
-    }
-    txn_put_secret(txn, add->ref->account, secret);
+    secret_store(txn, context, add->ref->account, secret);
     result_set_secret(result, secret);
 }
 
@@ -161,15 +168,22 @@ void copy_unlink_apply(struct txn *txn, const struct apply_context *context,
     if (secret == NULL) {
         return;
     }
-    if (!is_linked_to(secret->account_link, remove->copy)) {
+    const char *region = region_of(context, remove->copy);
+    const bool is_local = strcmp(region, context->region) == 0;
+
+    if (is_local ? !is_linked_to(secret->account_link, remove->copy)
+                 : !group_copy_is(grouped_copy(secret->group, region), remove->copy)) {
         refuse(result, ERR_INVALID_REQUEST,
                "The secret isn't associated with that cross-account replica.");
         return;
     }
-    redoubt__account_link__free_unpacked(secret->account_link, NULL);
-    secret->account_link = NULL;
-    txn_put_secret(txn, remove->ref->account, secret);
-    txn_delete_copying(txn, remove->ref->account, secret->name);
+    if (is_local) {
+        account_link_end(txn, remove->ref->account, secret);
+    }
+    if (secret->group != NULL) {
+        group_copy_remove(secret->group, region);
+    }
+    secret_store(txn, context, remove->ref->account, secret);
     result_set_secret(result, secret);
 }
 
@@ -194,14 +208,34 @@ static void drop_values(struct txn *txn, const char *account, const Redoubt__Sec
     }
 }
 
+/* A failover can give a version another value, and with it another revision. If that value is not
+ * in this command, the version keeps its old revision so that the copier still sends the value.
+ * Returns true if there is such a version. */
+static bool keep_outdated(Redoubt__Secret *shipped, const Redoubt__Secret *copy,
+                          const Redoubt__CopyPut *put) {
+    bool has_outdated = false;
+
+    for (size_t i = 0; i < shipped->n_versions; i++) {
+        Redoubt__Version *version = shipped->versions[i];
+        const Redoubt__Version *mine = shipped_stored(copy, version);
+        if (mine != NULL && mine->revision != version->revision &&
+            shipped_value(put->values, put->n_values, version->id) == NULL) {
+            version->revision = mine->revision;
+            has_outdated = true;
+        }
+    }
+    return has_outdated;
+}
+
 /* Updates `copy` to match its primary, but keeps the copy's own KMS key, tags and policy. Returns
  * false if the values of some versions have not arrived yet. */
 static bool copy_become(struct txn *txn, const struct apply_context *context, const char *account,
-                        Redoubt__Secret *copy, const Redoubt__CopyPut *put) {
+                        Redoubt__Secret *copy, const Redoubt__CopyPut *put, bool is_in_group) {
     AUTO(secret_release) Redoubt__Secret *shipped = message_copy(&put->secret->base);
     Redoubt__Version **versions = copy->versions;
     const size_t n_versions = copy->n_versions;
     const bool is_whole = shipped_leave_out_missing(shipped, put->values, put->n_values, copy) == 0;
+    const bool has_outdated = is_in_group && keep_outdated(shipped, copy, put);
 
     drop_values(txn, account, copy, put->secret);
     for (size_t i = 0; i < put->n_values; i++) {
@@ -226,7 +260,7 @@ static bool copy_become(struct txn *txn, const struct apply_context *context, co
         copy->revision = put->revision;
     }
     txn_put_secret(txn, account, copy);
-    return is_whole;
+    return is_whole && !has_outdated;
 }
 
 static void note_failure(struct txn *txn, const Redoubt__CopyPut *put, Redoubt__Secret *primary) {
@@ -260,7 +294,7 @@ void copy_put_apply(struct txn *txn, const struct apply_context *context,
     result_set_secret(result, primary);
     if (put->failure != NULL) {
         note_failure(txn, put, primary);
-    } else if (copy_become(txn, context, link->account, copy, put)) {
+    } else if (copy_become(txn, context, link->account, copy, put, primary->group != NULL)) {
         link->acked_revision = put->revision;
         txn_put_secret(txn, put->ref->account, primary);
         if (link->acked_revision == link->revision) {

@@ -1,6 +1,7 @@
 #include "state/commands/group_adoption.h"
 
 #include "state/commands/group_changes.h"
+#include "state/commands/group_copies.h"
 #include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/lives.h"
@@ -20,27 +21,80 @@ static void note_links(const struct apply_context *context, Redoubt__Secret *sec
         Redoubt__GroupReplica *replica = grouped_replica_put(secret, links->items[i]->region);
         text_set(&replica->kms_key_id, links->items[i]->kms_key_id);
         text_set(&replica->via, context->region);
+        FIELD_SET(replica, epoch_ms, context->group->epoch->began_ms);
     }
 }
 
-/* A replica in a member needs no link. A replica whose link was in a removed member gets one from
- * this region. Returns true if the secret has changed. */
+static bool is_claimed(const Redoubt__Group *group, const Redoubt__GroupReplica *replica) {
+    return replica->via == NULL || (strcmp(replica->via, group->epoch->region) == 0 &&
+                                    replica->epoch_ms == group->epoch->began_ms);
+}
+
+bool group_must_claim(const Redoubt__Group *group, const Redoubt__Secret *secret) {
+    for (size_t i = 0; secret->group != NULL && i < secret->group->n_replicas; i++) {
+        if (!is_claimed(group, secret->group->replicas[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Makes this region feed a replica outside the group. A link of an earlier epoch is replaced,
+ * because another member may have fed the replica since. */
+static void claim_replica(struct txn *txn, const struct apply_context *context,
+                          const Redoubt__Secret *secret, Redoubt__GroupReplica *replica) {
+    const char *account = context->group->config->account;
+    AUTO(link_release)
+    Redoubt__Link *link = state_link(txn, account, secret->name, replica->region);
+
+    text_set(&replica->via, context->region);
+    FIELD_SET(replica, epoch_ms, context->group->epoch->began_ms);
+    if (link != NULL) {
+        group_drop_link(txn, account, secret, link);
+    }
+    group_create_link(txn, context, account, secret, replica->region, replica->kms_key_id);
+}
+
+/* A replica in a member needs no link, and any other replica needs one from this region. Returns
+ * true if the secret has changed. */
 static bool review_replicas(struct txn *txn, const struct apply_context *context,
-                            const Redoubt__GroupConfig *config, Redoubt__Secret *secret,
-                            Redoubt__GroupChange *change) {
+                            Redoubt__Secret *secret, Redoubt__GroupChange *change) {
     bool is_changed = false;
 
     for (size_t i = 0; i < secret->group->n_replicas; i++) {
         Redoubt__GroupReplica *replica = secret->group->replicas[i];
-        if (replica->via != NULL && group_find_member(config, replica->region) != NULL) {
+        if (replica->via != NULL && group_serves_region(context, replica->region)) {
             text_set(&replica->via, NULL);
             change->replicated_to[change->n_replicated_to++] = replica->region;
             is_changed = true;
-        } else if (replica->via != NULL && group_find_member(config, replica->via) == NULL) {
-            text_set(&replica->via, context->region);
-            group_create_link(txn, context, config->account, secret, replica->region,
-                              replica->kms_key_id);
+        } else if (!is_claimed(context->group, replica)) {
+            claim_replica(txn, context, secret, replica);
             is_changed = true;
+        }
+    }
+    return is_changed;
+}
+
+/* Drops the links to members. The other links are sent again if their replicas do not know the
+ * present members, which needs a new revision. Returns true in that case. */
+static bool review_links(struct txn *txn, const struct apply_context *context,
+                         Redoubt__Secret *secret, const struct view_links *links) {
+    const char *account = context->group->config->account;
+    bool is_changed = false;
+
+    for (size_t i = 0; i < links->n; i++) {
+        if (group_serves_region(context, links->items[i]->region)) {
+            group_drop_link(txn, account, secret, links->items[i]);
+        } else {
+            is_changed = group_describe_link(context, secret, links->items[i]) || is_changed;
+        }
+    }
+    if (is_changed) {
+        secret_raise_revision(txn, context, account, secret);
+    }
+    for (size_t i = 0; is_changed && i < links->n; i++) {
+        if (!group_serves_region(context, links->items[i]->region)) {
+            link_put_dirty(txn, context, account, secret, links->items[i]);
         }
     }
     return is_changed;
@@ -48,28 +102,27 @@ static bool review_replicas(struct txn *txn, const struct apply_context *context
 
 void group_adopt_secret(struct txn *txn, const struct apply_context *context,
                         const Redoubt__Group *group, Redoubt__Secret *secret) {
-    const Redoubt__GroupConfig *config = group->config;
+    const char *account = group->config->account;
     const bool is_new = secret->group == NULL;
     Redoubt__GroupChange change = group_change_of(secret->name, context->now_ms, false);
-    struct view_links links = secret_links(txn, config->account, secret);
+    struct view_links links = secret_links(txn, account, secret);
+    struct apply_context in_group = *context;
     char *replicated_to[LIMIT_GROUP_MEMBERS];
 
-    if (is_new) {
-        struct apply_context in_group = *context;
-        in_group.group = group;
-        group_note_key(&in_group, secret, NULL);
-        note_links(context, secret, &links);
-    }
-    for (size_t i = 0; i < links.n; i++) {
-        if (group_find_member(config, links.items[i]->region) != NULL) {
-            group_drop_link(txn, config->account, secret, links.items[i]);
-        }
-    }
-    view_links_free(&links);
+    in_group.group = group;
     change.replicated_to = replicated_to;
-    if (review_replicas(txn, context, config, secret, &change) || is_new) {
+    if (is_new) {
+        group_note_key(&in_group, secret, NULL);
+        note_links(&in_group, secret, &links);
+    }
+    bool is_changed = review_links(txn, &in_group, secret, &links);
+
+    view_links_free(&links);
+    is_changed = review_replicas(txn, &in_group, secret, &change) || is_changed;
+    is_changed = group_review_copies(txn, &in_group, secret, is_new) || is_changed;
+    if (is_changed || is_new) {
         group_log_append(txn, group->id, &change, secret);
-        txn_put_secret(txn, config->account, secret);
+        txn_put_secret(txn, account, secret);
     }
 }
 
@@ -94,7 +147,9 @@ static void link_unless_linked(struct txn *txn, const struct apply_context *cont
 static void become_primary(struct txn *txn, const struct apply_context *context,
                            const Redoubt__Group *group, Redoubt__Secret *secret) {
     const Redoubt__GroupConfig *config = group->config;
+    struct apply_context in_group = *context;
 
+    in_group.group = group;
     /* An ordinary secret that is scheduled for deletion cannot have replicas. */
     for (size_t i = 0; !secret->has_deletion_ms && i < config->n_members; i++) {
         const char *region = config->members[i]->region;
@@ -102,10 +157,9 @@ static void become_primary(struct txn *txn, const struct apply_context *context,
                            link_key(group, secret, region));
     }
     for (size_t i = 0; i < secret->group->n_replicas; i++) {
-        const Redoubt__GroupReplica *replica = secret->group->replicas[i];
-        if (replica->via != NULL && strcmp(replica->via, context->region) != 0) {
-            link_unless_linked(txn, context, config->account, secret, replica->region,
-                               replica->kms_key_id);
+        Redoubt__GroupReplica *replica = secret->group->replicas[i];
+        if (!is_claimed(group, replica) && !group_serves_region(&in_group, replica->region)) {
+            claim_replica(txn, &in_group, secret, replica);
         }
     }
 }

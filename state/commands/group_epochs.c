@@ -268,6 +268,7 @@ void group_take_over(struct group_work *work) {
     FIELD_SET(group, is_settling, log->pending > 0);
     FIELD_SET(group, is_confirmed, true);
     note_missed(work);
+    text_set(&log->claim_after, "");
     /* The first page goes out before a member has reported its cursor in the new epoch. If this
      * guess is too high, the member ignores the page and reports the true cursor. */
     for (size_t i = 0; i < log->n_peers; i++) {

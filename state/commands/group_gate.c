@@ -10,8 +10,7 @@
 
 /* These commands change only fields that each member keeps for itself. */
 static bool is_local(uint16_t type) {
-    return type == COMMAND_SECRET_TOUCH || type == COMMAND_COPY_LINK ||
-           type == COMMAND_COPY_UNLINK || type == COMMAND_COPY_PUT;
+    return type == COMMAND_SECRET_TOUCH || type == COMMAND_COPY_PUT;
 }
 
 /* Every command that changes one secret names it in the field `ref`. A new command is therefore
@@ -71,7 +70,8 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
         return;
     }
     /* The scan that adopts or releases the secrets may not have reached this one yet. */
-    if (secret != NULL && (role == GROUP_PRIMARY) != (secret->group != NULL)) {
+    if (secret != NULL &&
+        ((role == GROUP_PRIMARY) != (secret->group != NULL) || group_must_claim(group, secret))) {
         AUTO(secret_release) Redoubt__Secret *whole = state_secret(txn, ref->account, ref->name);
         (role == GROUP_PRIMARY ? group_adopt_secret : group_release_secret)(txn, context, group,
                                                                             whole);

@@ -1,9 +1,11 @@
 #include "state/commands/group_replicas.h"
 
 #include "state/commands/group_changes.h"
+#include "state/commands/group_work.h"
 #include "state/commands/links.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
+#include "storage/group_keys.h"
 #include "storage/group_role.h"
 
 #include <string.h>
@@ -65,14 +67,16 @@ bool group_add_replicas(const struct apply_context *context, Redoubt__Secret *se
     (void)grouped_replica_put(secret, context->signed_region);
     for (size_t i = 0; i < n; i++) {
         Redoubt__GroupReplica *replica = grouped_replica_put(secret, targets[i]->region);
+        const char *own_key = kms_key_or_default(targets[i]->kms_key_id);
+        if (strcmp(replica->region, context->region) == 0 &&
+            group_key_requested(context->group->config, secret->group, context->region, &own_key)) {
+            text_set(&secret->kms_key_id, kms_key_or_default(own_key));
+        }
         text_set(&replica->kms_key_id, kms_key_or_default(targets[i]->kms_key_id));
         FIELD_SET(replica, requests, replica->requests + 1);
-        if (group_find_member(context->group->config, replica->region) == NULL &&
-            replica->via == NULL) {
+        if (group_find_member(context->group->config, replica->region) == NULL) {
             text_set(&replica->via, context->region);
-        }
-        if (strcmp(replica->region, context->region) == 0 && replica->kms_key_id != NULL) {
-            text_set(&secret->kms_key_id, replica->kms_key_id);
+            FIELD_SET(replica, epoch_ms, context->group->epoch->began_ms);
         }
     }
     return true;
@@ -98,13 +102,42 @@ bool group_remove_replicas(const struct apply_context *context, Redoubt__Secret 
     return true;
 }
 
-bool group_serves_region(const struct apply_context *context, const Redoubt__Secret *secret,
-                         const char *region) {
-    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, region);
+bool group_serves_region(const struct apply_context *context, const char *region) {
+    return context->group != NULL && group_find_member(context->group->config, region) != NULL;
+}
 
-    return context->group != NULL &&
-           (group_find_member(context->group->config, region) != NULL ||
-            (replica != NULL && !texts_are_equal(replica->via, context->region)));
+bool group_describe_link(const struct apply_context *context, const Redoubt__Secret *secret,
+                         Redoubt__Link *link) {
+    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, link->region);
+
+    if (context->group == NULL || replica == NULL || replica->via == NULL) {
+        return false;
+    }
+    const Redoubt__GroupConfig *config = context->group->config;
+    bool is_changed = link->epoch_ms != replica->epoch_ms || link->n_feeders != config->n_members;
+
+    for (size_t i = 0; !is_changed && i < config->n_members; i++) {
+        is_changed = strcmp(link->feeders[i], config->members[i]->region) != 0;
+    }
+    FIELD_SET(link, epoch_ms, replica->epoch_ms);
+    texts_free(&link->feeders, &link->n_feeders);
+    link->feeders = must_calloc(config->n_members, sizeof(char *));
+    for (size_t i = 0; i < config->n_members; i++) {
+        link->feeders[link->n_feeders++] = text_dup(config->members[i]->region);
+    }
+    return is_changed;
+}
+
+void group_forget_replica(struct txn *txn, const struct apply_context *context, const char *account,
+                          Redoubt__Secret *secret, const char *region) {
+    AUTO(groups_release) Redoubt__Groups *groups = secret->group != NULL ? state_groups(txn) : NULL;
+    struct apply_context in_group = *context;
+
+    in_group.group = groups_find_secret(groups, account, secret->name);
+    if (group_role(in_group.group, context->region, secret) == GROUP_PRIMARY) {
+        replica_remove(secret->group, region);
+        secret_store(txn, &in_group, account, secret);
+    }
 }
 
 bool group_replicas_overflow(const struct apply_context *context, const Redoubt__Secret *secret,
@@ -157,17 +190,42 @@ static bool is_fed_by(const Redoubt__GroupReplica *replica, const char *region) 
     return replica != NULL && texts_are_equal(replica->via, region);
 }
 
+/* A region that cannot follow another sender depends on the former primary's link. */
+static bool is_still_needed(const Redoubt__Link *link) {
+    return !link->is_movable &&
+           (!link->has_failure ||
+            (link->acked_revision > 0 && link->failure != REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY));
+}
+
+bool group_drop_superseded_link(struct txn *txn, const struct apply_context *context,
+                                const char *account, const Redoubt__Secret *secret,
+                                const Redoubt__Link *link) {
+    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, link->region);
+
+    if (replica == NULL || replica->via == NULL || is_fed_by(replica, context->region) ||
+        is_still_needed(link)) {
+        return false;
+    }
+    group_drop_link(txn, account, secret, link);
+    return true;
+}
+
 void group_follow_links(struct txn *txn, const struct apply_context *context,
                         const Redoubt__Group *group, const Redoubt__Secret *secret,
                         const Redoubt__Grouped *former) {
     const char *account = group->config->account;
     struct view_links links = secret_links(txn, account, secret);
+    struct apply_context in_group = *context;
 
+    in_group.group = group;
     for (size_t i = 0; i < links.n; i++) {
         Redoubt__Link *link = links.items[i];
         const Redoubt__GroupReplica *replica = grouped_replica(secret->group, link->region);
-        if (!is_fed_by(replica, context->region)) {
+        if (replica == NULL || replica->via == NULL) {
             end_link(txn, context, group, secret, link);
+            continue;
+        }
+        if (group_drop_superseded_link(txn, context, account, secret, link)) {
             continue;
         }
         if (!texts_are_equal(link->kms_key_id, replica->kms_key_id)) {
@@ -182,12 +240,17 @@ void group_follow_links(struct txn *txn, const struct apply_context *context,
         AUTO(link_release) Redoubt__Link *link = NULL;
         /* A link that a promotion has ended returns only with a new request. */
         if (!is_fed_by(replica, context->region) ||
-            (is_fed_by(before, context->region) && before->requests == replica->requests)) {
+            (is_fed_by(before, context->region) && before->requests == replica->requests &&
+             before->epoch_ms == replica->epoch_ms)) {
             continue;
         }
         link = state_link(txn, account, secret->name, replica->region);
-        if (link == NULL) {
-            group_create_link(txn, context, account, secret, replica->region, replica->kms_key_id);
+        if (link != NULL && link->epoch_ms < replica->epoch_ms) {
+            group_drop_link(txn, account, secret, link); /* a restore has brought it back */
+        }
+        if (link == NULL || link->epoch_ms < replica->epoch_ms) {
+            group_create_link(txn, &in_group, account, secret, replica->region,
+                              replica->kms_key_id);
         }
     }
 }

@@ -184,6 +184,28 @@ static bool may_scan(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                              group_role(group, region, NULL) == GROUP_PRIMARY);
 }
 
+static bool may_claim(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                      const char *region) {
+    return log->claim_after != NULL && group_role(group, region, NULL) == GROUP_PRIMARY;
+}
+
+/* A new primary takes over the replicas outside the group, a chunk of secrets at a time. */
+static void claim_replicas(struct group_work *work) {
+    const Redoubt__GroupConfig *config = work->group->config;
+    AUTO(chunk_fini) struct chunk chunk = {.n = 0};
+
+    CHECK(view_each_prefixed(txn_view(work->txn), config->account, config->prefix,
+                             work->log->claim_after, collect_secret, &chunk) == OK);
+    for (size_t i = 0; i < chunk.n; i++) {
+        AUTO(secret_release) Redoubt__Secret *secret = secret_named(work, chunk.rows[i].name);
+        if (group_must_claim(work->group, secret)) {
+            group_adopt_secret(work->txn, work->context, work->group, secret);
+        }
+    }
+    text_set(&work->log->claim_after,
+             chunk.n == LIMIT_GROUP_STEP ? chunk.rows[chunk.n - 1].name : NULL);
+}
+
 /* The primary of a deleted group stays for a while, in order to notify the other members. */
 static bool may_retire(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                        const char *region, int64_t now_ms) {
@@ -247,9 +269,9 @@ bool group_is_busy(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
 bool group_step_is_due(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                        const char *region, int64_t now_ms) {
     return log->waiting_ms == 0 || group->has_rewind_to || group->is_settling ||
-           may_scan(group, log, region) || may_retire(group, log, region, now_ms) ||
-           handover_has_expired(group, now_ms) || group_may_confirm(group, log, now_ms) ||
-           group_may_take_over(group, log, region, now_ms);
+           may_scan(group, log, region) || may_claim(group, log, region) ||
+           may_retire(group, log, region, now_ms) || handover_has_expired(group, now_ms) ||
+           group_may_confirm(group, log, now_ms) || group_may_take_over(group, log, region, now_ms);
 }
 
 void group_advance(struct group_work *work) {
@@ -289,6 +311,9 @@ void group_step_apply(struct txn *txn, const struct apply_context *context,
         refuse_malformed(result);
     } else if (work.group != NULL) {
         group_advance(&work);
+        if (may_claim(work.group, work.log, context->region)) {
+            claim_replicas(&work);
+        }
         if (may_retire(work.group, work.log, context->region, context->now_ms)) {
             retire(&work);
         }

@@ -1,6 +1,7 @@
 #include "state/commands/group_valid.h"
 
 #include "base/limits.h"
+#include "state/commands/group_copies.h"
 #include "state/commands/shipped_values.h"
 #include "state/commands/valid.h"
 #include "storage/group_role.h"
@@ -97,7 +98,7 @@ bool group_page_is_valid(const Redoubt__GroupPage *page) {
 
 bool grouped_is_valid(const Redoubt__Grouped *grouped) {
     bool is_valid =
-        grouped != NULL && !grouped->is_suspect &&
+        grouped != NULL && !grouped->is_suspect && group_copies_are_valid(grouped) &&
         grouped->n_replicas <= LIMIT_REPLICAS + LIMIT_GROUP_MEMBERS &&
         (grouped->key == NULL || regional_name_is_valid(grouped->key, LIMIT_KMS_KEY_ID));
 

@@ -21,6 +21,12 @@ bool secret_is_replica_of_item(const Redoubt__Secret *secret, const struct inbou
            strcmp(secret->suffix, item->suffix) == 0;
 }
 
+bool item_takes_over(const Redoubt__Secret *secret, const struct inbound *in,
+                     const Redoubt__InboundItem *item) {
+    return secret != NULL && strcmp(secret->suffix, item->suffix) == 0 &&
+           origin_yields_to(secret->replica_of, in->from, item->epoch_ms);
+}
+
 bool secret_is_promoted_from_item(const Redoubt__Secret *secret, const struct inbound *in,
                                   const Redoubt__InboundItem *item) {
     return secret != NULL && origin_is(secret->promoted_from, in->from) &&
@@ -51,10 +57,20 @@ static bool keeps_overwritten(const struct inbound *in) {
     return in->context->level >= LEVEL_OF_OVERWRITTEN;
 }
 
+static bool feeders_are_valid(const Redoubt__InboundItem *item) {
+    bool is_valid = item->n_feeders <= LIMIT_GROUP_MEMBERS;
+
+    for (size_t i = 0; is_valid && i < item->n_feeders; i++) {
+        is_valid = region_name_is_valid(item->feeders[i]);
+    }
+    return is_valid;
+}
+
 static bool upsert_is_valid(const Redoubt__InboundItem *item) {
     const Redoubt__Secret *secret = item->secret;
 
     return item->has_revision && item->revision <= INT64_MAX && shipped_secret_is_valid(secret) &&
+           feeders_are_valid(item) &&
            (secret->name == NULL || strcmp(secret->name, item->name) == 0) &&
            (secret->suffix == NULL || strcmp(secret->suffix, item->suffix) == 0) &&
            shipped_values_are_valid(secret, item->values, item->n_values);
@@ -84,8 +100,15 @@ static void set_origin(Redoubt__Secret *secret, const char *region,
     origin->generation = item->generation;
     origin->has_revision = true;
     origin->revision = item->revision;
+    origin->has_epoch_ms = item->has_epoch_ms;
+    origin->epoch_ms = item->epoch_ms;
+    origin->feeders = item->n_feeders > 0 ? must_calloc(item->n_feeders, sizeof(char *)) : NULL;
+    for (size_t i = 0; i < item->n_feeders; i++) {
+        origin->feeders[origin->n_feeders++] = text_dup(item->feeders[i]);
+    }
     if (is_part(item)) {
-        bool is_same = base != NULL && base->replica_of->generation == item->generation;
+        bool is_same = base != NULL && origin_is(base->replica_of, region) &&
+                       base->replica_of->generation == item->generation;
         origin->revision = is_same ? base->replica_of->revision : 0;
         origin->has_part_revision = true;
         origin->part_revision = item->revision;
@@ -150,11 +173,24 @@ static void put_replica(const struct inbound *in, const Redoubt__InboundItem *it
     }
 }
 
+/* Returns true if the replica was fed in an earlier epoch of a failover group. It may then have
+ * changes that a failover has lost, and its revisions say nothing about the item's. */
+static bool begins_epoch(const struct inbound *in, const Redoubt__InboundItem *item,
+                         const Redoubt__Secret *replica) {
+    const Redoubt__Origin *origin = replica->replica_of;
+
+    return origin->epoch_ms != 0 &&
+           sender_is_later(item->epoch_ms, in->from, origin->epoch_ms, origin->region);
+}
+
 /* Returns true if applying the item would destroy a value that only the replica `base` has. A
  * version that the item omits is assumed to have been pruned by the primary, and is ignored unless
- * item->is_only_copy is set. */
-static bool destroys_value(const Redoubt__InboundItem *item, const Redoubt__Secret *base) {
-    for (size_t i = 0; item->is_only_copy && i < base->n_versions; i++) {
+ * item->is_only_copy is set or the item begins an epoch. */
+static bool destroys_value(const struct inbound *in, const Redoubt__InboundItem *item,
+                           const Redoubt__Secret *base) {
+    const bool may_be_only_copy = item->is_only_copy || begins_epoch(in, item, base);
+
+    for (size_t i = 0; may_be_only_copy && i < base->n_versions; i++) {
         const Redoubt__Version *mine = base->versions[i];
         if (mine->has_kind && shipped_stored(item->secret, mine) == NULL) {
             return true;
@@ -189,7 +225,7 @@ static Redoubt__Verdict apply_upsert(const struct inbound *in, const Redoubt__In
     if (values_are_missing(item, base)) {
         return REDOUBT__VERDICT__VERDICT_NEED_VALUES;
     }
-    if (base != NULL && keeps_overwritten(in) && destroys_value(item, base)) {
+    if (base != NULL && keeps_overwritten(in) && destroys_value(in, item, base)) {
         if (!overwritten_has_room(in->txn, item->account)) {
             return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
         }
@@ -285,7 +321,7 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
         return REDOUBT__VERDICT__VERDICT_REFUSED;
     }
     switch (tombstone_judge(in->txn, item->account, item->name, item->suffix, in->from,
-                            item->generation)) {
+                            item->generation, item->epoch_ms)) {
     case TOMBSTONE_NONE:
         break;
     case TOMBSTONE_DEAD:
@@ -311,6 +347,9 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
     if (origin == NULL) {
         return judge_standalone(in, item, local, place);
     }
+    if (item_takes_over(local, in, item)) {
+        return apply_upsert(in, item, local, place);
+    }
     if (!origin_is(origin, in->from)) {
         return REDOUBT__VERDICT__VERDICT_OTHER_PRIMARY;
     }
@@ -322,7 +361,8 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
          (item->revision <= origin->revision || item->revision < origin->part_revision))) {
         return REDOUBT__VERDICT__VERDICT_STALE;
     }
-    if (in->context->level >= LEVEL_OF_LIVES && has_lost_change(item, origin)) {
+    if (in->context->level >= LEVEL_OF_LIVES && !begins_epoch(in, item, local) &&
+        has_lost_change(item, origin)) {
         return REDOUBT__VERDICT__VERDICT_LOST_CHANGE;
     }
     return apply_upsert(in, item, local, place);

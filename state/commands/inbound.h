@@ -26,6 +26,9 @@ Redoubt__Verdict inbound_upsert(const struct inbound *in, const Redoubt__Inbound
 /* The local secret has this suffix and is a replica of the sender's. */
 bool secret_is_replica_of_item(const Redoubt__Secret *secret, const struct inbound *in,
                                const Redoubt__InboundItem *item);
+/* Returns true if the sender takes the replica over from an earlier primary of a failover group. */
+bool item_takes_over(const Redoubt__Secret *secret, const struct inbound *in,
+                     const Redoubt__InboundItem *item);
 /* The local secret has this suffix and was promoted from the sender's. */
 bool secret_is_promoted_from_item(const Redoubt__Secret *secret, const struct inbound *in,
                                   const Redoubt__InboundItem *item);

@@ -3,6 +3,7 @@
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/contact.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/inbound.h"
 #include "state/commands/links.h"
 #include "state/commands/overwritten.h"
@@ -35,20 +36,21 @@ static Redoubt__Verdict apply_remove(const struct inbound *in, const Redoubt__In
                                      size_t place) {
     AUTO(secret_release)
     Redoubt__Secret *local = state_secret(in->txn, item->account, item->name);
+    const bool takes_over = item_takes_over(local, in, item);
 
-    if (secret_is_replica_of_item(local, in, item)) {
-        if (local->replica_of->generation > item->generation) {
+    if (takes_over || secret_is_replica_of_item(local, in, item)) {
+        if (!takes_over && local->replica_of->generation > item->generation) {
             return REDOUBT__VERDICT__VERDICT_STALE;
         }
         /* No verdict can fail a delete notice, so the limits on keeping do not apply to it. */
-        if (item->is_only_copy && in->context->level >= LEVEL_OF_OVERWRITTEN) {
+        if ((item->is_only_copy || takes_over) && in->context->level >= LEVEL_OF_OVERWRITTEN) {
             *in->kept_bytes +=
                 overwritten_keep(in->txn, in->context, item->account, local, in->from, place);
         }
         txn_delete_secret(in->txn, item->account, local);
     }
     tombstone_raise(in->txn, item->account, item->name, item->suffix, in->from, item->generation,
-                    false, in->now_ms);
+                    item->epoch_ms, false, in->now_ms);
     return secret_is_promoted_from_item(local, in, item) ? REDOUBT__VERDICT__VERDICT_PROMOTED
                                                          : REDOUBT__VERDICT__VERDICT_APPLIED;
 }
@@ -90,6 +92,9 @@ static Redoubt__Verdict apply_promoted(const struct inbound *in, const Redoubt__
     }
     if (is_ours) {
         note_successor(in, item, local, has_ended);
+    }
+    if (has_ended) {
+        group_forget_replica(in->txn, in->context, item->account, local, in->from);
     }
     /* A notice of our own and the day of a read speak of a link of theirs. */
     if (entry != NULL && entry->kind != REDOUBT__OUTBOX_KIND__OUTBOX_PROMOTED &&
@@ -162,6 +167,7 @@ static Redoubt__ItemVerdict *verdict_new(const struct inbound *in, const Redoubt
     }
     local = state_secret(in->txn, item->account, item->name);
     if (secret_is_replica_of_item(local, in, item)) {
+        answer->has_is_movable = answer->is_movable = local->replica_of->n_feeders > 0;
         answer->has_have_generation = true;
         answer->have_generation = local->replica_of->generation;
         answer->has_have_revision = true;

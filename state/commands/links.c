@@ -4,6 +4,7 @@
 #include "model/secret_id.h"
 #include "state/commands/account_links.h"
 #include "state/commands/group_changes.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/link_message.h"
 #include "state/commands/lives.h"
 #include "state/commands/parts.h"
@@ -162,6 +163,7 @@ void link_create(struct txn *txn, const struct apply_context *context, const cha
     link->force = force;
     link->has_acked_revision = true;
     link->acked_revision = 0;
+    (void)group_describe_link(context, secret, link);
     link_put_dirty(txn, context, account, secret, link);
     redoubt__link__free_unpacked(link, NULL);
 }

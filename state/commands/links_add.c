@@ -6,12 +6,14 @@
 #include "state/commands/lives.h"
 #include "state/commands/parts.h"
 #include "state/commands/refuse.h"
+#include "state/commands/reseals.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 
 static bool add_is_valid(const Redoubt__LinksAdd *add) {
     return ref_is_valid(add->ref) && add->n_targets > 0 &&
+           reseals_are_valid(add->reseals, add->n_reseals) &&
            time_is_valid(add->has_now_ms, add->now_ms);
 }
 
@@ -71,7 +73,7 @@ static bool add_links(struct txn *txn, const struct apply_context *context,
         const Redoubt__ReplicaTarget *target = add->targets[i];
         AUTO(link_release)
         Redoubt__Link *link = state_link(txn, account, secret->name, target->region);
-        if (group_serves_region(context, secret, target->region)) {
+        if (group_serves_region(context, target->region)) {
             continue;
         }
         if (link != NULL && force && link_is_dead(context, link)) {
@@ -116,6 +118,9 @@ void links_add_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     is_changed = group_add_replicas(context, secret, add->targets, add->n_targets);
+    if (is_changed) {
+        reseals_apply(txn, account, secret, add->reseals, add->n_reseals);
+    }
     is_changed = add_links(txn, context, add, secret) || is_changed;
     links = secret_links(txn, account, secret);
     if (is_changed) {

@@ -36,6 +36,8 @@ void link_bury(struct txn *txn, const struct apply_context *context, const char 
     }
     entry = outbox_entry(REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE, link->generation);
     outbox_date(&entry, present, context->now_ms);
+    entry.has_epoch_ms = link->has_epoch_ms;
+    entry.epoch_ms = link->epoch_ms;
     /* After these failures the replica may have changes that this region has lost. */
     entry.has_is_only_copy = entry.is_only_copy =
         context->level >= LEVEL_OF_OVERWRITTEN &&

@@ -6,6 +6,7 @@
 #include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/contact.h"
+#include "state/commands/group_replicas.h"
 #include "state/commands/links.h"
 #include "state/commands/parts.h"
 #include "state/commands/promotion.h"
@@ -98,6 +99,8 @@ static void record_taken(const struct outcome *outcome) {
 
     link->has_force = false;
     link->force = false;
+    link->has_is_movable = link->is_movable =
+        link->has_epoch_ms && outcome->item->verdict->is_movable;
     record_day(link, outcome->item->verdict);
     if (outcome->context->level >= LEVEL_OF_REPLICA_KEYS) {
         record_key(link, outcome->item->verdict);
@@ -192,6 +195,8 @@ static void record_promoted(const struct outcome *outcome) {
     told.has_told_ms = true;
     told.told_ms = outcome->batch->now_ms;
     successor_note(outcome->txn, outcome->context, item->account, outcome->secret, &told, true);
+    group_forget_replica(outcome->txn, outcome->context, item->account, outcome->secret,
+                         outcome->batch->region);
 }
 
 /* A value that we thought was there is not: send all of them. */
@@ -228,10 +233,14 @@ static void outcome_upsert(struct txn *txn, const struct apply_context *context,
         record_have(&outcome, verdict);
     } else if (verdict == REDOUBT__VERDICT__VERDICT_PROMOTED) {
         record_promoted(&outcome);
+        return;
     } else if (verdict == REDOUBT__VERDICT__VERDICT_NEED_VALUES) {
         record_need(&outcome);
     } else {
         record_failure(&outcome, verdict);
+    }
+    if (link->has_failure || link->acked_revision == secret->revision) {
+        (void)group_drop_superseded_link(txn, context, item->account, secret, link);
     }
 }
 

@@ -140,7 +140,7 @@ void secret_create_apply(struct txn *txn, const struct apply_context *context,
     (void)group_add_replicas(context, secret, create->targets, create->n_targets);
     secret_store(txn, context, account, secret);
     for (size_t i = 0; i < create->n_targets; i++) {
-        if (!group_serves_region(context, secret, create->targets[i]->region)) {
+        if (!group_serves_region(context, create->targets[i]->region)) {
             link_create(txn, context, account, secret, create->targets[i], i,
                         create->has_force_overwrite && create->force_overwrite);
         }

@@ -181,7 +181,7 @@ void secret_import_apply(struct txn *txn, const struct apply_context *context,
         secret_put_changed(txn, context, account, secret, secret->changed_ms);
     }
     for (size_t i = 0; i < import->n_targets; i++) {
-        if (!group_serves_region(context, secret, import->targets[i]->region)) {
+        if (!group_serves_region(context, import->targets[i]->region)) {
             link_create(txn, context, account, secret, import->targets[i], i,
                         import->has_force_overwrite && import->force_overwrite);
         }

@@ -11,18 +11,14 @@
 #include "state/commands/links.h"
 #include "state/commands/refuse.h"
 #include "state/commands/replica_key.h"
+#include "state/commands/reseals.h"
 #include "state/commands/rotation_work.h"
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
 #include "state/commands/version_put.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-/* Versions that can be sealed anew: those with AWSCURRENT, AWSPENDING and AWSPREVIOUS. And bytes of
- * a character. */
-enum { RESEALS_MAX = 3, UTF8_MAX = 4 };
+enum { UTF8_MAX = 4 }; /* the bytes of one character */
 
 static bool update_is_valid(const Redoubt__SecretUpdate *update) {
     if (!ref_is_valid(update->ref) ||
@@ -31,71 +27,16 @@ static bool update_is_valid(const Redoubt__SecretUpdate *update) {
         !text_is_at_most(update->signed_kms_key_id, LIMIT_KMS_KEY_ID) ||
         !text_is_at_most(update->type, UTF8_MAX * LIMIT_TYPE) ||
         (update->value != NULL && !new_value_is_valid(update->value)) ||
-        update->n_reseals > RESEALS_MAX || !time_is_valid(update->has_now_ms, update->now_ms)) {
+        !reseals_are_valid(update->reseals, update->n_reseals) ||
+        !time_is_valid(update->has_now_ms, update->now_ms)) {
         return false;
-    }
-    for (size_t i = 0; i < update->n_reseals; i++) {
-        if (!reseal_is_valid(update->reseals[i])) {
-            return false;
-        }
     }
     return update->n_reseals == 0 || update->kms_key_id != NULL;
 }
 
-/* ---- Values under a new key ---- */
-
-/* `former` goes behind the ciphertexts that `sealed` keeps; not when it is under the same key, or
- * when there are enough. Takes `former`. */
-static void keep_one(Redoubt__Sealed *sealed, Redoubt__Sealed *former) {
-    if (strcmp(former->key_id, sealed->key_id) == 0 || sealed->n_others == LIMIT_FORMER_KEYS) {
-        redoubt__sealed__free_unpacked(former, NULL);
-    } else {
-        sealed->others[sealed->n_others++] = former;
-    }
-}
-
-/* What opened the value until now, newest first. Takes `former`. */
-static void keep_former(Redoubt__Sealed *sealed, Redoubt__Sealed *former) {
-    Redoubt__Sealed **others = former->others;
-    size_t n = former->n_others;
-
-    former->others = NULL;
-    former->n_others = 0;
-    sealed->others = must_calloc(LIMIT_FORMER_KEYS, sizeof(*sealed->others));
-    keep_one(sealed, former);
-    for (size_t i = 0; i < n; i++) {
-        keep_one(sealed, others[i]);
-    }
-    free(others);
-}
-
-/* A version that is gone, or holds another value by now, stays as it is; so does one that is sealed
- * under this key already. */
-static void reseal(struct txn *txn, const char *account, const Redoubt__Secret *secret,
-                   const Redoubt__Reseal *reseal) {
-    Redoubt__Version *version = version_find(secret, reseal->version_id);
-    AUTO(sealed_release) Redoubt__Sealed *sealed = NULL;
-    Redoubt__Sealed *former;
-
-    if (version == NULL || !version_has_digest(version, &reseal->digest)) {
-        return;
-    }
-    former = state_value(txn, account, secret->name, version->id);
-    if (former == NULL || strcmp(former->key_id, reseal->sealed->key_id) == 0) {
-        redoubt__sealed__free_unpacked(former, NULL);
-        return;
-    }
-    sealed = message_copy(&reseal->sealed->base);
-    keep_former(sealed, former);
-    version_set_keys(version, sealed);
-    txn_put_value(txn, account, secret->name, version->id, sealed);
-}
-
 static void set_key(struct txn *txn, const Redoubt__SecretUpdate *update, Redoubt__Secret *secret) {
     text_set(&secret->kms_key_id, kms_key_or_default(update->kms_key_id));
-    for (size_t i = 0; i < update->n_reseals; i++) {
-        reseal(txn, update->ref->account, secret, update->reseals[i]);
-    }
+    reseals_apply(txn, update->ref->account, secret, update->reseals, update->n_reseals);
 }
 
 /* ---- The two kinds of secrets ---- */

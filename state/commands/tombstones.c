@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "state/commands/state.h"
+#include "storage/origin.h"
 
 #include <string.h>
 
@@ -18,15 +19,25 @@ static Redoubt__Tombstone *tombstone_by(Redoubt__Tombstone *record, const char *
     return NULL;
 }
 
+static bool is_superseded(const Redoubt__Tombstone *record, const char *region, int64_t epoch_ms) {
+    for (size_t i = 0; record != NULL && epoch_ms != 0 && i <= record->n_others; i++) {
+        const Redoubt__Tombstone *tombstone = i < record->n_others ? record->others[i] : record;
+        if (sender_is_later(tombstone->epoch_ms, tombstone->region, epoch_ms, region)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum tombstone_verdict tombstone_judge(struct txn *txn, const char *account, const char *name,
-                                       const char *suffix, const char *region,
-                                       uint64_t generation) {
+                                       const char *suffix, const char *region, uint64_t generation,
+                                       int64_t epoch_ms) {
     AUTO(tombstone_release)
     Redoubt__Tombstone *record = state_tombstone(txn, account, name, suffix);
     const Redoubt__Tombstone *tombstone = record == NULL ? NULL : tombstone_by(record, region);
 
     if (tombstone == NULL || tombstone->generation < generation) {
-        return TOMBSTONE_NONE;
+        return is_superseded(record, region, epoch_ms) ? TOMBSTONE_DEAD : TOMBSTONE_NONE;
     }
     return tombstone->promoted ? TOMBSTONE_PROMOTED : TOMBSTONE_DEAD;
 }
@@ -63,7 +74,8 @@ static Redoubt__Tombstone *tombstone_add(Redoubt__Tombstone *record, const char 
 }
 
 void tombstone_raise(struct txn *txn, const char *account, const char *name, const char *suffix,
-                     const char *region, uint64_t generation, bool promoted, int64_t now_ms) {
+                     const char *region, uint64_t generation, int64_t epoch_ms, bool promoted,
+                     int64_t now_ms) {
     AUTO(tombstone_release)
     Redoubt__Tombstone *record = state_tombstone(txn, account, name, suffix);
     Redoubt__Tombstone *tombstone;
@@ -82,6 +94,10 @@ void tombstone_raise(struct txn *txn, const char *account, const char *name, con
         }
     }
     tombstone_set(tombstone, generation, promoted, now_ms);
+    if (epoch_ms > tombstone->epoch_ms) {
+        tombstone->has_epoch_ms = true;
+        tombstone->epoch_ms = epoch_ms;
+    }
     txn_put_tombstone(txn, account, name, suffix, record);
 }
 
@@ -91,7 +107,7 @@ void secret_bury(struct txn *txn, const char *account, const Redoubt__Secret *se
 
     if (origin != NULL) {
         tombstone_raise(txn, account, secret->name, secret->suffix, origin->region,
-                        origin->generation, true, now_ms);
+                        origin->generation, origin->epoch_ms, true, now_ms);
     }
     txn_delete_secret(txn, account, secret);
 }

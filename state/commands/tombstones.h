@@ -14,13 +14,16 @@
 enum tombstone_verdict { TOMBSTONE_NONE, TOMBSTONE_DEAD, TOMBSTONE_PROMOTED };
 
 /* Returns whether the link with this `generation` from `region` has ended, and if so, whether it
- * ended by a promotion. */
+ * ended by a promotion. A link of a failover group (`epoch_ms` is not 0) has also ended if a link
+ * of a later epoch has. */
 enum tombstone_verdict tombstone_judge(struct txn *txn, const char *account, const char *name,
-                                       const char *suffix, const char *region, uint64_t generation);
+                                       const char *suffix, const char *region, uint64_t generation,
+                                       int64_t epoch_ms);
 /* Marks all links from `region` with a generation of at most `generation` as ended. Never lowers
  * the generation of an existing tombstone. */
 void tombstone_raise(struct txn *txn, const char *account, const char *name, const char *suffix,
-                     const char *region, uint64_t generation, bool promoted, int64_t now_ms);
+                     const char *region, uint64_t generation, int64_t epoch_ms, bool promoted,
+                     int64_t now_ms);
 /* Deletes a standalone secret and its values. A secret that was promoted leaves a tombstone. The
  * caller must remove the secret's links first. */
 void secret_bury(struct txn *txn, const char *account, const Redoubt__Secret *secret,

@@ -71,7 +71,7 @@ needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariad
 needs("systemd;libseccomp2" sandbox)
 needs("softhsm2;opensc" root_key)
 needs(valgrind budget)
-needs(libinih-dev groups upgrade) # to build release 0.1.0
+needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)
 needs(mount audit authorities proxies backup_targets databases full_disk monitoring runbooks_machines)

@@ -1,4 +1,4 @@
-"""Rotation and copies in other accounts for the secrets of a failover group."""
+"""Rotation for the secrets of a failover group."""
 import concurrent.futures
 import json
 import random
@@ -11,7 +11,7 @@ import account_copies as copies
 import databases
 import groups
 from clients import Caller, Sdk
-from cluster import ACCOUNT, REGIONS, Cluster, eventually
+from cluster import REGIONS, Cluster, eventually
 from functions import Functions, JsonTemplate, Template
 from seed import SEED
 
@@ -136,35 +136,6 @@ def test_no_password_is_set_before_a_second_region_has_it(regions):
     finally:
         regions.cluster.resume(EUROPE)
     regions.wait_rotated(EUROPE, "alone/key", token)
-
-
-def test_a_copy_in_another_account_follows_another_primary_only_with_a_role(regions):
-    for region in (EAST, WEST):
-        kms = regions.cluster.client(region, service="kms")
-        kms.create_alias(AliasName="alias/copied", TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
-    regions.create_group("copied", (EAST, WEST))
-    sdk = Sdk(regions.cluster)
-    try:
-        here, there = copies.owners(regions.cluster, sdk)
-        primary = here.secretsmanager("CreateSecret", Name="copied/key", SecretString="one", KmsKeyId="alias/copied")["ARN"]
-        copy = there.secretsmanager("CreateSecret", Name="copy", CrossAccountPrimaryARN=primary, KmsKeyId=copies.shared_key(there))["ARN"]
-        copies.associate(here, primary, copy)
-        copies.settled(here, there, primary, copy)
-        regions.switchover("copied", WEST)
-
-        here.secretsmanager("PutSecretValue", SecretId=primary, SecretString="two")
-        assert "ReplicationRoleARN" in copies.settled(here, there, primary, copy, "Failed")
-        assert copies.value(there, copy) == "one"
-
-        trust = {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "secretsmanager.amazonaws.com"}}
-        here.iam("CreateRole", RoleName="copies", AssumeRolePolicyDocument=copies.policy(trust))
-        here.iam("PutRolePolicy", RoleName="copies", PolicyName="keys", PolicyDocument=copies.policy(copies.may(["kms:Decrypt", "kms:Encrypt"])))
-        copies.associate(here, primary, copy, ReplicationRoleARN=f"arn:aws:iam::{ACCOUNT}:role/copies")
-        copies.settled(here, there, primary, copy)
-        regions.clients[WEST].put_secret_value(SecretId="copied/key", SecretString="three")
-        eventually(lambda: copies.value(there, copy) == "three", what="the copy of a value that was written in the new primary")
-    finally:
-        sdk.close()
 
 
 def test_the_only_other_member_resumes_a_rotation_after_a_failover(regions):

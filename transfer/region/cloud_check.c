@@ -154,6 +154,11 @@ static bool judge(const struct cloud_context *context, const struct pair *pair,
         return true;
     }
     replica_fingerprint(there, found);
+    if (mark.epoch_ms != 0 && mark.epoch_ms < pair->link->epoch_ms) {
+        /* A write of the failover group's former primary has arrived late. */
+        ret->verdict = REDOUBT__VERDICT__VERDICT_NEED_VALUES;
+        return true;
+    }
     if (strcmp(mark.region, context->region) != 0 ||
         strcmp(mark.suffix, pair->secret->suffix) != 0 ||
         (mark.fingerprint[0] != '\0' && strcmp(found, mark.fingerprint) != 0)) {

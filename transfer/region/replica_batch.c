@@ -67,6 +67,7 @@ static void begin_item(struct replica_memo *memo, const Redoubt__WireItem *item,
     }
     if (!memo->has_mark && link->acked_revision > 0) {
         memo->has_mark = true;
+        memo->epoch_ms = item->epoch_ms;
         memo->mark = (struct replica_progress){
             .generation = item->generation, .revision = link->acked_revision, .is_complete = true};
     }
@@ -156,6 +157,7 @@ static enum errc write_item(const struct replica_batch *batch, const Redoubt__Wi
         }
         schedule(batch, memo, link, ret->verdict);
     }
+    ret->has_is_movable = ret->is_movable = item->epoch_ms != 0;
     ret->verdict = recordable(context, memo, link, ret->verdict);
     return OK;
 }

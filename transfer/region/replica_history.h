@@ -51,6 +51,7 @@ struct replica_memo {
     bool is_unseen;   /* the replica is new, and no read has shown it yet */
     bool is_reopened; /* `mark` begins a rewrite of a revision that was already complete */
     struct replica_progress mark;
+    int64_t epoch_ms; /* the Link.epoch_ms in that mark */
     struct replica_facts facts;
     bool has_seen_others; /* a read has shown a change by somebody else, last at `others_ms` */
     uint64_t others_ms;

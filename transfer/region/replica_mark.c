@@ -34,14 +34,23 @@ static bool take_number(const char **at, uint64_t *ret) {
     return *end == '\0';
 }
 
-/* Parses "FINGERPRINT/KEY", in which either part may be missing. */
-static bool take_prints(const char *text, struct replica_mark *ret) {
-    if (*text == '/') {
-        text++;
-    } else if (*text != '\0' && !take_part(&text, ret->fingerprint, sizeof(ret->fingerprint))) {
-        return false;
+static bool take_optional_part(const char **at, char *out, size_t size) {
+    if (**at == '/') {
+        (*at)++;
+        return true;
     }
-    return *text == '\0' || take_part(&text, ret->key, sizeof(ret->key));
+    return **at == '\0' || take_part(at, out, size);
+}
+
+/* Parses "FINGERPRINT/KEY/EPOCH", in which any part may be missing. */
+static bool take_prints(const char *text, struct replica_mark *ret) {
+    uint64_t epoch_ms = 0;
+    const bool is_valid = take_optional_part(&text, ret->fingerprint, sizeof(ret->fingerprint)) &&
+                          take_optional_part(&text, ret->key, sizeof(ret->key)) &&
+                          (*text == '\0' || take_number(&text, &epoch_ms));
+
+    ret->epoch_ms = epoch_ms <= INT64_MAX ? (int64_t)epoch_ms : 0;
+    return is_valid;
 }
 
 static bool parse(const char *text, struct replica_mark *ret) {
@@ -63,12 +72,16 @@ bool replica_mark_read(const Redoubt__Secret *secret, struct replica_mark *ret) 
 }
 
 void replica_mark_write(const struct replica_mark *mark, char out[REPLICA_MARK]) {
-    const bool has_key = mark->key[0] != '\0';
+    const bool has_key = mark->key[0] != '\0' || mark->epoch_ms != 0;
+    char epoch[2 * sizeof(uint64_t) + 2] = "";
 
-    (void)snprintf(out, REPLICA_MARK, "%s/%s/%s/%" PRIx64 "/%" PRIx64 "%s%s%s%s", mark->region,
+    if (mark->epoch_ms != 0) {
+        (void)snprintf(epoch, sizeof(epoch), "/%" PRIx64, (uint64_t)mark->epoch_ms);
+    }
+    (void)snprintf(out, REPLICA_MARK, "%s/%s/%s/%" PRIx64 "/%" PRIx64 "%s%s%s%s%s", mark->region,
                    mark->account, mark->suffix, mark->generation, mark->revision,
                    mark->fingerprint[0] != '\0' || has_key ? "/" : "", mark->fingerprint,
-                   has_key ? "/" : "", mark->key);
+                   has_key ? "/" : "", mark->key, epoch);
 }
 
 void replica_key(const char *kms_key_id, char out[REPLICA_KEY + 1]) {

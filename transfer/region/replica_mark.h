@@ -25,6 +25,7 @@ struct replica_mark {
     char fingerprint[REPLICA_FINGERPRINT + 1];
     /* A hexadecimal hash of the KMS key that Redoubt last set on the replica; "" if unknown. */
     char key[REPLICA_KEY + 1];
+    int64_t epoch_ms; /* Link.epoch_ms of a failover group's secret; otherwise 0 */
 };
 
 /* Returns false if the secret has no mark, or the mark is malformed. */

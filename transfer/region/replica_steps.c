@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "crypto/digest.h"
 #include "state/commands/secret_ops.h"
+#include "storage/origin.h"
 #include "storage/vault.h"
 #include "transfer/aws/service_lag.h"
 #include "transfer/aws/service_secret.h"
@@ -111,11 +112,29 @@ static bool is_behind(const struct writing *writing) {
     if (writing->write->is_copy) {
         return writing->there == NULL;
     }
+    if (writing->is_marked && writing->mark.epoch_ms > memo->epoch_ms) {
+        return false; /* a later primary of the secret's failover group has written the mark */
+    }
     if (!writing_is_ours(writing)) {
         return memo->is_unseen || writing_may_lag(writing);
     }
     return replica_progress_is_before(&found, &memo->mark) ||
            (memo->is_reopened && found.is_complete);
+}
+
+/* A replica that an earlier primary of the secret's failover group has written counts as this
+ * region's own, with a generation below that of every link. */
+static void inherit_mark(struct writing *writing) {
+    const Redoubt__WireItem *item = writing->item;
+    struct replica_mark *mark = &writing->mark;
+
+    if (writing->is_marked && strcmp(mark->region, writing->write->region) != 0 &&
+        strcmp(mark->account, item->account) == 0 && strcmp(mark->suffix, item->suffix) == 0 &&
+        (mark->epoch_ms != 0 || feeders_have(item->feeders, item->n_feeders, mark->region)) &&
+        sender_is_later(item->epoch_ms, writing->write->region, mark->epoch_ms, mark->region)) {
+        (void)snprintf(mark->region, sizeof(mark->region), "%s", writing->write->region);
+        mark->generation = mark->revision = 0;
+    }
 }
 
 enum errc writing_look(struct writing *writing) {
@@ -132,6 +151,7 @@ enum errc writing_look(struct writing *writing) {
     }
     if (writing->there != NULL) {
         writing->is_marked = replica_mark_read(writing->there->record, &writing->mark);
+        inherit_mark(writing);
         labels_load(writing->there->record, &writing->labels);
     }
     if (is_behind(writing)) {
@@ -211,7 +231,9 @@ static uint64_t marked_revision(const struct writing *writing) {
 static void write_mark(const struct writing *writing, const char *found, char out[REPLICA_MARK]) {
     const uint64_t generation =
         writing->write->is_copy ? COPY_GENERATION : writing->item->generation;
-    struct replica_mark mark = {.generation = generation, .revision = marked_revision(writing)};
+    struct replica_mark mark = {.generation = generation,
+                                .revision = marked_revision(writing),
+                                .epoch_ms = writing->item->epoch_ms};
 
     (void)snprintf(mark.region, sizeof(mark.region), "%s", writing->write->region);
     (void)snprintf(mark.account, sizeof(mark.account), "%s", writing->item->account);
@@ -225,6 +247,7 @@ static void remember_mark(struct writing *writing, uint64_t revision, bool is_co
     struct replica_memo *memo = writing->memo;
 
     memo->has_mark = true;
+    memo->epoch_ms = writing->item->epoch_ms;
     memo->is_unseen = !writing_is_ours(writing);
     memo->is_reopened = !is_complete && !memo->is_unseen && writing->mark.revision == revision &&
                         writing->mark.generation == writing->item->generation;

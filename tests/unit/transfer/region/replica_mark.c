@@ -58,13 +58,15 @@ static void test_what_is_written_is_read(void **state) {
 
     sample_init(&sample);
     sample.tags[1].value = value;
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 8; i++) {
         memset(mark.fingerprint, 0, sizeof(mark.fingerprint)); /* all of it is compared */
         (void)snprintf(mark.fingerprint, sizeof(mark.fingerprint), "%s",
                        i % 2 == 0 ? "" : "0123456789abcdef");
-        if (i == 2) {
+        memset(mark.key, 0, sizeof(mark.key));
+        if (i % 4 >= 2) {
             replica_key("alias/k", mark.key);
         }
+        mark.epoch_ms = i >= 4 ? INT64_MAX : 0;
         replica_mark_write(&mark, value);
         assert_true(replica_mark_read(&sample.secret, &again));
         assert_memory_equal(&again, &mark, sizeof(mark));

@@ -1,0 +1,13 @@
+/* Encrypts the values of a secret under a new KMS key, with the caller's permissions. The results
+ * live in the request's arena. Worker threads. */
+#ifndef API_SECRETSMANAGER_OP_RESEAL_H
+#define API_SECRETSMANAGER_OP_RESEAL_H
+
+#include "api/secretsmanager/op_support.h"
+
+/* Checks that the caller may use `key_id`, and encrypts the versions that are in use under it. A
+ * version that the caller cannot decrypt is left out, as in AWS. */
+MUSTCHECK enum errc op_reseal(struct op_context *context, const Redoubt__Secret *secret,
+                              const char *key_id, Redoubt__Reseal ***ret, size_t *ret_n);
+
+#endif
