@@ -22,7 +22,8 @@ enum group_run {
     GROUP_RUNS,
 };
 
-#define GROUP_COUNTS(X)                                                                            \
+/* The fixed list of seeds must have each of these events. */
+#define GROUP_COVERAGE(X)                                                                          \
     X(creations)                                                                                   \
     X(group_writes)                                                                                \
     X(switchovers)                                                                                 \
@@ -33,8 +34,10 @@ enum group_run {
     X(departures) /* of a removed member */                                                        \
     X(deletions)  /* of a group */                                                                 \
     X(partial_pages)                                                                               \
-    X(ambushes) /* see world_ambush */                                                             \
-    X(splits)   /* runs in which administrators have contradicted each other */
+    X(ambushes) /* see world_ambush */
+
+/* A split is a run in which administrators have contradicted each other. */
+#define GROUP_COUNTS(X) GROUP_COVERAGE(X) X(splits)
 
 struct group_watch;
 

@@ -206,7 +206,7 @@ static void check_past_coverage(void) {
 
 static void check_group_coverage(void) {
 #define X(name) must_have(#name, total.name);
-    GROUP_COUNTS(X)
+    GROUP_COVERAGE(X)
 #undef X
     must_have("regions that go back in time", total.returns);
     must_have("partitions", total.cuts);
