@@ -2,6 +2,7 @@
 
 #include "api/access/copy_access.h"
 #include "api/access/kms_key.h"
+#include "api/secretsmanager/op_group.h"
 #include "model/partition.h"
 #include "state/commands/link_message.h"
 #include "storage/account_link.h"
@@ -95,6 +96,16 @@ enum errc copy_prepare(struct op_context *context, const struct copy_wish *wish,
     Redoubt__CopyCreate *copy = arena_alloc(context->arena, sizeof(*copy));
     Redoubt__AccountOrigin *origin = arena_alloc(context->arena, sizeof(*origin));
     struct secret_id id;
+
+    /* The request has come to the primary of a failover group that covers the copy's name. */
+    if (op_is_for_other_member(context)) {
+        return err_set(context->err, ERR_INVALID_REQUEST,
+                       "A cross-account replica exists in one region, but this name belongs to a "
+                       "failover group whose "
+                       "primary region is %s. Create the replica in that region, or choose a name "
+                       "outside the group.",
+                       context->region);
+    }
     enum errc code = copy_read_arn(context, wish->primary, "primary", context->region, &id);
 
     if (code == OK && wish->excess != NULL) {

@@ -375,6 +375,21 @@ def test_a_copy_is_adopted_and_released_with_its_secret(cluster):
     local.wait("three")
 
 
+@pytest.mark.tier_all
+def test_a_copy_is_not_created_in_the_primary_of_its_own_accounts_group(cluster):
+    name = "both/key"
+    cluster.client(EAST).create_secret(Name=name, SecretString="one", KmsKeyId=KEY)
+    groups.create(cluster, "both", "both/", REGIONS)
+    groups.create(cluster, "theirs", "both/", REGIONS, ("--account", copies.OTHER))
+    with pytest.raises(Refused, match=f"primary region is {EAST}"):
+        Copy(cluster, name, WEST)
+    copy = Copy(cluster, name, EAST).associate()
+    for group in ("both", "theirs"):
+        groups.switchover(cluster, WEST, group)
+    put(cluster, WEST, name, "two")
+    copy.wait("two")
+
+
 # --- KMS keys ---
 
 def test_a_replica_key_for_the_primary_encrypts_its_values(cluster):
