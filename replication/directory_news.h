@@ -21,6 +21,8 @@ bool directory_news_take_move(struct directory_news *news);
 /* Returns true if this region, which must be at level 9, has to follow the move in `page`. */
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);
+/* Returns true if `region` is this region, `own`, or a peer that may share its identities. */
+bool directory_is_shared_with(struct peer_regions *regions, const char *own, const char *region);
 /* Returns an owned DIRECTORY_FOLLOW, or NULL without memory. A NULL `setting` ends the move. */
 struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,
                                       bool only_at_home);

@@ -307,11 +307,17 @@ static void answer_news(const struct directory_eyes *eyes, const Redoubt__Direct
                         Redoubt__DirectoryPage end, struct buf *out) {
     Redoubt__DirectoryPlace to = REDOUBT__DIRECTORY_PLACE__INIT;
     Redoubt__DirectoryPlace reached;
+    char setting[LIMIT_REGION_NAME + 1];
 
     to.has_epoch = to.has_revision = true;
     to.epoch = head->epoch;
     end.to = &to;
-    end.reached = directory_reached(head, eyes->region, &reached) ? &reached : NULL;
+    if (directory_awaits_setting(head, eyes->region, eyes->setting)) {
+        (void)snprintf(setting, sizeof(setting), "%s", eyes->setting);
+        end.home = setting;
+    } else if (directory_reached(head, eyes->region, &reached)) {
+        end.reached = &reached;
+    }
     (void)wire_append(out, &end.base);
 }
 

@@ -23,6 +23,7 @@ struct directory_eyes {
     const char *region; /* own */
     const struct view *view;
     struct keyring *keyring;
+    const char *setting; /* [identity] home; only answers use it, and it may be NULL */
 };
 
 /* Never NULL: where nothing was written yet, one whose home is `region`. Owned by the caller:

@@ -70,8 +70,8 @@ view_each_directory_change(const struct view *view, uint64_t after, bool is_dele
 enum {
     /* The first region level with moves of the home by command, and with deactivation records. */
     LEVEL_OF_HOME_MOVES = 9,
-    /* All records of deactivated access keys share one row, which regions exchange as a whole. Each
-       record takes about 40 bytes. */
+    /* All records of deactivated or deleted access keys share one row, which regions exchange as a
+       whole. Each record takes about 40 to 80 bytes. */
     DEACTIVATIONS_MAX = 4096,
 };
 
@@ -93,6 +93,10 @@ static inline bool directory_keeps_deactivations(const Redoubt__Directory *head)
     return directory_move(head) != NULL ||
            (head != NULL && head->place != NULL && head->place->level >= LEVEL_OF_HOME_MOVES);
 }
+/* Returns true if `region` is still its own home although its `setting`, which may be NULL, names
+ * another region. Every new region is in this state for a moment. */
+bool directory_awaits_setting(const Redoubt__Directory *head, const char *region,
+                              const char *setting);
 /* Returns true if a region with this head has to follow `move`, which may be NULL. */
 bool directory_move_is_news(const Redoubt__Directory *head, const Redoubt__DirectoryMove *move);
 /* Finds how new the identities of `region` are, as an epoch and a revision of that epoch's home.
@@ -104,6 +108,8 @@ MUSTCHECK bool directory_reached(const Redoubt__Directory *head, const char *reg
 MUSTCHECK enum errc view_deactivations(const struct view *view, Redoubt__Deactivations **ret);
 /* Returns the record of a key, or NULL. `all` may be NULL. */
 Redoubt__Deactivation *deactivation_find(const Redoubt__Deactivations *all, const char *key_id);
+/* Returns true if `item` has newer information than `known` on whether their key is deleted. */
+bool deletion_is_newer(const Redoubt__Deactivation *item, const Redoubt__Deactivation *known);
 /* Returns true if merging `item` would change `all`, which may be NULL. */
 bool deactivation_is_news(const Redoubt__Deactivations *all, const Redoubt__Deactivation *item);
 /* Returns the index of the record that a full list forgets first. */

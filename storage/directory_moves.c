@@ -7,6 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool directory_awaits_setting(const Redoubt__Directory *head, const char *region,
+                              const char *setting) {
+    return directory_move(head) == NULL && strcmp(head->home, region) == 0 && setting != NULL &&
+           strcmp(setting, region) != 0;
+}
+
 bool directory_move_is_news(const Redoubt__Directory *head, const Redoubt__DirectoryMove *move) {
     const Redoubt__DirectoryMove *known = head->move;
 
@@ -74,7 +80,10 @@ static bool is_forgotten_before(const Redoubt__Deactivation *a, const Redoubt__D
     if (a->is_deleted != b->is_deleted) {
         return a->is_deleted;
     }
-    return a->stamp != b->stamp ? a->stamp < b->stamp : strcmp(a->key_id, b->key_id) < 0;
+    const uint64_t of_a = a->is_deleted ? a->deletion : a->stamp;
+    const uint64_t of_b = b->is_deleted ? b->deletion : b->stamp;
+
+    return of_a != of_b ? of_a < of_b : strcmp(a->key_id, b->key_id) < 0;
 }
 
 size_t deactivations_find_least(const Redoubt__Deactivations *all) {
@@ -86,12 +95,17 @@ size_t deactivations_find_least(const Redoubt__Deactivations *all) {
     return least;
 }
 
+bool deletion_is_newer(const Redoubt__Deactivation *item, const Redoubt__Deactivation *known) {
+    return item->deletion != known->deletion ? item->deletion > known->deletion
+                                             : item->is_deleted && !known->is_deleted;
+}
+
 bool deactivation_is_news(const Redoubt__Deactivations *all, const Redoubt__Deactivation *item) {
     const Redoubt__Deactivation *known = deactivation_find(all, item->key_id);
 
     if (known != NULL) {
         return item->stamp > known->stamp || item->lifted > known->lifted ||
-               (item->is_deleted && !known->is_deleted);
+               deletion_is_newer(item, known);
     }
     return all == NULL || all->n_items < DEACTIVATIONS_MAX ||
            is_forgotten_before(all->items[deactivations_find_least(all)], item);

@@ -16,7 +16,8 @@ enum {
     TELL_MS = LIMIT_ELECTION_WAIT_MS + LIMIT_PEER_CONNECT_MS,
     POLL_MS = 25,
     TAKEOVER_MS = 20 * 1000,
-    SURVEYS_MAX = 4, /* each unfinished or concurrent move costs another survey */
+    ABANDON_MS = 5 * 1000, /* a forced move waits so long for an earlier move, then replaces it */
+    SURVEYS_MAX = 5,       /* each unfinished or concurrent move costs another survey */
     ASK_MAX = 1024,
 };
 
@@ -99,10 +100,7 @@ static Redoubt__DirectoryMove move_of(const char *home, uint64_t epoch, const ch
 }
 
 static bool is_member(const struct service *service, const char *region) {
-    return strcmp(region, service->region) == 0 ||
-           (peer_regions_know(service->regions, region) &&
-            !peer_regions_is_isolated(service->regions, region) &&
-            !peer_regions_have_cloud(service->regions, region));
+    return directory_is_shared_with(service->regions, service->region, region);
 }
 
 static enum errc reply_followed(struct task *task) {
@@ -175,6 +173,9 @@ struct work {
     unsigned surveys;
     Redoubt__DirectoryMove move;
     bool only_at_home;
+    bool has_repeated;        /* an inconsistent survey has been repeated */
+    bool may_abandon;         /* `move` is an earlier move, and this one is forced */
+    uint64_t abandoned_epoch; /* the earlier move that did not finish in time */
     uint64_t until_ms;
 };
 
@@ -238,10 +239,10 @@ static enum errc read_sites(struct task *task) {
                          .level = task_status(task)->level};
     if (directory_move(head) != NULL) {
         own->move = *head->move;
-    } else if (strcmp(head->home, own->name) == 0) {
-        own->home = task->service->identity_home; /* a new region is briefly its own home */
     }
-    if (strcmp(own->home, head->home) != 0 || !directory_reached(head, own->name, &own->reached)) {
+    if (directory_awaits_setting(head, own->name, task->service->identity_home)) {
+        own->home = task->service->identity_home;
+    } else if (!directory_reached(head, own->name, &own->reached)) {
         own->reached.epoch = 0;
     }
     work->n_sites = 1;
@@ -269,6 +270,19 @@ static const struct site *find_site(const struct work *work, const char *name) {
         }
     }
     return NULL;
+}
+
+/* The regions answer at different times. Returns true if a region has copied from a new home whose
+ * own answer predates its takeover. */
+static bool is_inconsistent(const struct work *work) {
+    for (size_t i = 0; i < work->n_sites; i++) {
+        const struct site *home = find_site(work, work->sites[i].home);
+
+        if (home != NULL && home->epoch < work->sites[i].epoch) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- The decision --- */
@@ -364,6 +378,7 @@ static enum errc plan(struct task *task) {
 
     work->move = move_of(NULL, 0, NULL);
     work->only_at_home = has_home;
+    work->may_abandon = false;
     out->home = is_unfinished ? last->home : top->home;
     out->former_home = out->is_moved.value ? out->former_home : out->home;
     out->epoch = op_int((int64_t)top->epoch);
@@ -376,9 +391,10 @@ static enum errc plan(struct task *task) {
     if (has_home && home == target) {
         return OK;
     }
-    if (is_unfinished && find_site(work, last->home) != NULL &&
-        find_site(work, last->source) != NULL) {
+    if (is_unfinished && last->epoch != work->abandoned_epoch &&
+        find_site(work, last->home) != NULL && find_site(work, last->source) != NULL) {
         work->move = *last;
+        work->may_abandon = asks(task, "force");
         out->former_home = last->source;
         return OK;
     }
@@ -400,12 +416,17 @@ static enum errc take_position(struct task *task, const char *home, uint64_t epo
     struct out *out = task->out;
 
     if (epoch < work->move.epoch) {
-        return world_mono_ms(task->service->world) < work->until_ms
-                   ? task_pause(task, POLL_MS, await_takeover)
-                   : err_set(task->err, ERR_OUTCOME_UNKNOWN,
-                             "%s has not taken over the identities from %s yet. The move goes on "
-                             "while both regions run. If one of them is lost, force another move.",
-                             work->move.home, work->move.source);
+        if (world_mono_ms(task->service->world) < work->until_ms) {
+            return task_pause(task, POLL_MS, await_takeover);
+        }
+        if (work->may_abandon) {
+            work->abandoned_epoch = work->move.epoch;
+            return survey(task);
+        }
+        return err_set(task->err, ERR_OUTCOME_UNKNOWN,
+                       "%s has not taken over the identities from %s yet. The move goes on "
+                       "when these regions reach each other. If they cannot, force another move.",
+                       work->move.home, work->move.source);
     }
     out->is_moved = op_bool(true);
     if (strcmp(home, ((const struct in *)task->in)->region) != 0) {
@@ -453,7 +474,8 @@ static enum errc tell_others(struct task *task) {
     struct work *work = task->work;
 
     (void)is_followed_here(task, &work->move);
-    work->until_ms = world_mono_ms(task->service->world) + TAKEOVER_MS;
+    work->until_ms =
+        world_mono_ms(task->service->world) + (work->may_abandon ? ABANDON_MS : TAKEOVER_MS);
     work->n_calls = 0;
     for (size_t i = 1; i < work->n_sites; i++) {
         const struct site *site = &work->sites[i];
@@ -502,6 +524,10 @@ static enum errc surveyed(struct task *task) {
 
     if (code != OK) {
         return code;
+    }
+    if (!work->has_repeated && is_inconsistent(work)) {
+        work->has_repeated = true;
+        return survey(task);
     }
     code = plan(task);
     out->can_move = op_bool(code == OK);

@@ -14,8 +14,10 @@ static enum errc write_page(const struct waiter *waiter, struct buf *page) {
     const struct service *service = waiter->service;
     const struct buf *ask = &exchange_request(waiter->exchange)->body;
     struct view *view = view_new(service->engine);
-    const struct directory_eyes eyes = {
-        .region = service->region, .view = view, .keyring = service->keyring};
+    const struct directory_eyes eyes = {.region = service->region,
+                                        .view = view,
+                                        .keyring = service->keyring,
+                                        .setting = service->identity_home};
     enum errc code = ERR_NO_MEMORY;
 
     if (view != NULL) {

@@ -2,7 +2,11 @@
  *
  * Every deactivation leaves a record, and the regions exchange these records without the home. No
  * region stores a key as active while its record is in force. Only a reactivation at the home lifts
- * a record, and only as far as the home knows it, so a concurrent deactivation wins. */
+ * a record, and only as far as the home knows it, so a later deactivation wins.
+ *
+ * A deletion leaves a record too. If a forced move of the home loses the deletion, the key returns
+ * as an inactive key. Only a restore of the region that has deleted the key undoes the deletion. */
+#include "model/secret_id.h"
 #include "state/commands/apply.h"
 #include "state/commands/directory_inner.h"
 #include "state/commands/refuse.h"
@@ -76,7 +80,8 @@ static void finish(struct records *records) {
         for (const char *at = item->key_id; *at != '\0'; at++) {
             digest = mix(digest, (uint8_t)*at);
         }
-        digest = mix(mix(mix(digest, item->stamp), item->lifted), item->is_deleted ? 1 : 0);
+        digest = mix(mix(digest, item->stamp), item->lifted);
+        digest = mix(mix(digest, item->deletion), item->is_deleted ? 1 : 0);
     }
     if (records->is_changed) {
         txn_put_deactivations(records->txn, records->all);
@@ -87,7 +92,22 @@ static void finish(struct records *records) {
 }
 
 static bool is_in_force(const Redoubt__Deactivation *record, const Redoubt__AccessKey *key) {
-    return record != NULL && record->stamp > higher(record->lifted, key->lifted);
+    return record != NULL &&
+           (record->is_deleted || record->stamp > higher(record->lifted, key->lifted));
+}
+
+static void set_deletion(Redoubt__Deactivation *record, uint64_t stamp, bool is_deleted,
+                         const char *region) {
+    record->has_deletion = true;
+    record->deletion = stamp;
+    record->is_deleted = is_deleted;
+    text_set(&record->deleted_by, region);
+}
+
+static void undo_deletion(Redoubt__Deactivation *record) {
+    if (record->is_deleted) {
+        set_deletion(record, record->deletion + 1, false, NULL);
+    }
 }
 
 /* The stamp rises even if the key is inactive, because the home may have lifted the former one. */
@@ -115,6 +135,7 @@ static void put_changed_key(struct records *records, Redoubt__AccessKey key, int
 
         key.has_lifted = true;
         key.lifted = record->lifted = record->stamp;
+        undo_deletion(record);
     }
     put_key(records, &key);
 }
@@ -127,9 +148,11 @@ void directory_put_changed(struct txn *txn, const struct apply_context *context,
     for (size_t i = 0; has_records && i < change->n_deletes; i++) {
         const char *name = change->deletes[i];
 
-        if (directory_kind_of(name) == DIRECTORY_ACCESS_KEY &&
-            find_record(&records, strchr(name, '/') + 1) != NULL) {
-            edit_record(&records, strchr(name, '/') + 1)->is_deleted = true;
+        if (directory_kind_of(name) == DIRECTORY_ACCESS_KEY) {
+            Redoubt__Deactivation *record = edit_record(&records, strchr(name, '/') + 1);
+
+            set_deletion(record, higher((uint64_t)change->now_ms, record->deletion + 1), true,
+                         context->region);
         }
     }
     for (size_t i = 0; i < change->n_puts; i++) {
@@ -199,6 +222,8 @@ static bool merge_is_valid(const Redoubt__Deactivations *merge) {
         const Redoubt__Deactivation *item = merge->items[i];
 
         if (item->key_id == NULL || item->stamp > INT64_MAX || item->lifted > item->stamp ||
+            item->deletion > INT64_MAX ||
+            (item->deleted_by != NULL && !region_name_is_valid(item->deleted_by)) ||
             !directory_name(&name, DIRECTORY_ACCESS_KEY, "", item->key_id)) {
             return false;
         }
@@ -206,26 +231,35 @@ static bool merge_is_valid(const Redoubt__Deactivations *merge) {
     return merge->n_items > 0 && merge->n_items <= DEACTIVATIONS_MAX;
 }
 
-static void merge_one(struct records *records, const Redoubt__Deactivation *item, bool is_home) {
+static void merge_one(struct records *records, const Redoubt__Deactivation *item,
+                      const char *region) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
     Redoubt__Deactivation *record = edit_record(records, item->key_id);
+    const bool is_home = strcmp(records->directory->home, region) == 0;
+    const bool has_new_deletion = deletion_is_newer(item, record);
     struct directory_name name;
 
     record->stamp = higher(record->stamp, item->stamp);
     record->lifted = higher(record->lifted, item->lifted);
-    record->is_deleted = record->is_deleted || item->is_deleted;
+    if (has_new_deletion) {
+        set_deletion(record, item->deletion, item->is_deleted, item->deleted_by);
+    }
     CHECK(directory_name(&name, DIRECTORY_ACCESS_KEY, "", item->key_id));
     entry = state_directory_entry(records->txn, name.text);
     if (entry == NULL || !entry->access_key->active) {
         return;
     }
+    /* A home learns of its own deletion from another region only after it has been restored. */
+    if (is_home && has_new_deletion && texts_are_equal(record->deleted_by, region)) {
+        undo_deletion(record);
+    }
     if (is_in_force(record, entry->access_key)) {
         entry->access_key->active = false;
         put_key(records, entry->access_key);
-    } else if (is_home && record->lifted > entry->access_key->lifted) {
+    } else if (is_home && (has_new_deletion || record->lifted > entry->access_key->lifted)) {
         /* A copy may have stored the key as inactive, so the home sends the key again. */
         entry->access_key->has_lifted = true;
-        entry->access_key->lifted = record->lifted;
+        entry->access_key->lifted = higher(entry->access_key->lifted, record->lifted);
         put_key(records, entry->access_key);
     }
 }
@@ -243,7 +277,7 @@ void deactivations_apply(struct txn *txn, const struct apply_context *context,
     (void)find_record(&records, merge->items[0]->key_id); /* this loads the records */
     for (size_t i = 0; i < merge->n_items; i++) {
         if (deactivation_is_news(records.all, merge->items[i])) {
-            merge_one(&records, merge->items[i], strcmp(directory->home, context->region) == 0);
+            merge_one(&records, merge->items[i], context->region);
         }
     }
     finish(&records);

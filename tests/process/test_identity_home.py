@@ -2,13 +2,17 @@
 settings always name us-east-1."""
 import concurrent.futures
 import json
+import random
 import shutil
+import subprocess
 import threading
 import time
 
 import pytest
+from botocore.exceptions import ClientError
 
 from cluster import ACCOUNT, Cluster, eventually
+from seed import SEED
 from test_directory import EAST, EU, WEST, iam, is_home, knows, users
 from test_identities import Shell
 
@@ -18,6 +22,8 @@ REGIONS = EAST, WEST, EU
 @pytest.fixture(scope="module")
 def running():
     with Cluster(list(REGIONS)) as cluster:
+        for config in map(cluster.config, REGIONS):
+            config.write_text(config.read_text().replace("log_level = warn", "log_level = info"))
         yield cluster.start()
 
 
@@ -25,11 +31,42 @@ def move(cluster, asked, to, *words):
     return json.loads(Shell(cluster, asked)("region", "move-home", to, "--json", *words))
 
 
-def new_key(cluster, name):
-    iam(cluster, EAST).create_user(UserName=name)
-    key = iam(cluster, EAST).create_access_key(UserName=name)["AccessKey"]
-    eventually(lambda: all(knows(cluster, region, key) for region in REGIONS), 10, what="all regions have the key")
-    return key
+def begin_move(cluster, asked, to):
+    return subprocess.Popen([cluster.binary(asked), "region", "move-home", to, "--json", "--config", str(cluster.config(asked))], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+
+def moves_seen(cluster, region):
+    return cluster.log_path(region).read_text().count("directory.move")
+
+
+def write_through_all(cluster, prefix):
+    """Creates a user through each region as soon as that region accepts changes, and returns their names."""
+    def create(region):
+        try:
+            iam(cluster, region).create_user(UserName=f"{prefix}-{region}")
+        except ClientError as error:
+            assert error.response["ResponseMetadata"]["HTTPStatusCode"] in (409, 503), error
+            return error.response["Error"]["Code"] == "EntityAlreadyExists"
+        return True
+
+    for region in REGIONS:
+        eventually(lambda: create(region), what=f"{region} accepts changes")
+    return {f"{prefix}-{region}" for region in REGIONS}
+
+
+def await_home(cluster, home, names):
+    eventually(lambda: all(is_home(cluster, region) == (region == home) and names <= users(cluster, region) for region in REGIONS),
+               what=f"{home} is the only home, and no user is lost")
+
+
+def new_keys(cluster, *names):
+    client, keys = iam(cluster, EAST), []
+    for name in names:
+        client.create_user(UserName=name)
+        keys.append(client.create_access_key(UserName=name)["AccessKey"])
+    eventually(lambda: all(knows(cluster, region, key) for region in REGIONS for key in keys), 10, what="all regions have the keys")
+    return keys
 
 
 def set_status(cluster, region, key, status):
@@ -37,7 +74,7 @@ def set_status(cluster, region, key, status):
 
 
 def test_a_planned_move_fails_no_write_and_loses_none(running):
-    new_key(running, "first")
+    new_keys(running, "first")
     dry = move(running, EU, WEST, "--dry-run")
     assert (dry["home"], dry["can_move"], dry["is_moved"], dry["may_lose_changes"]) == (EAST, True, False, False)
     stop, done = threading.Event(), dict.fromkeys(REGIONS, 0)
@@ -73,10 +110,18 @@ def test_a_planned_move_fails_no_write_and_loses_none(running):
         iam(running, EAST).delete_user(UserName=name)  # this fails if the user was lost
 
 
-def test_deactivations_survive_a_forced_move_and_the_return_of_the_home(running):
+def test_deactivations_and_deletions_survive_a_forced_move_and_the_return_of_the_home(running):
     move(running, EAST, EAST)
-    by_api, by_command = new_key(running, "api"), new_key(running, "command")
-    running.kill(EAST)
+    by_api, by_command, deleted = new_keys(running, "api", "command", "deleted")
+    running.pause(WEST)
+    running.pause(EU)
+    try:
+        iam(running, EAST).delete_access_key(UserName="deleted", AccessKeyId=deleted["AccessKeyId"])
+        iam(running, EAST).delete_user(UserName="deleted")
+        running.kill(EAST)
+    finally:
+        running.resume(WEST)
+        running.resume(EU)
     set_status(running, EU, by_api, "Inactive")
     assert not knows(running, EU, by_api)
     Shell(running, WEST)("access-key", "deactivate", by_command["AccessKeyId"])
@@ -93,6 +138,8 @@ def test_deactivations_survive_a_forced_move_and_the_return_of_the_home(running)
     running.start(EAST)
     eventually(lambda: "after" in users(running, EAST) and is_home(running, WEST), 20, what="the former home follows")
     assert not any(knows(running, region, key) for region in REGIONS for key in (by_api, by_command))
+    assert not knows(running, EAST, deleted)
+    eventually(lambda: not any(knows(running, region, deleted) for region in REGIONS), 10, what="the deletion spreads")
 
     set_status(running, EAST, by_api, "Active")
     eventually(lambda: all(knows(running, region, by_api) for region in REGIONS), 10, what="the key works again")
@@ -101,7 +148,7 @@ def test_deactivations_survive_a_forced_move_and_the_return_of_the_home(running)
 
 def test_a_silent_home_stops_neither_a_deactivation_nor_a_forced_move(running):
     move(running, EAST, EAST)
-    key = new_key(running, "silent")
+    key, = new_keys(running, "silent")
     running.pause(EAST)
     try:
         set_status(running, WEST, key, "Inactive")
@@ -119,7 +166,7 @@ def test_a_silent_home_stops_neither_a_deactivation_nor_a_forced_move(running):
 
 def test_a_deactivation_survives_a_home_that_goes_back_in_time(running, tmp_path):
     move(running, EAST, EAST)
-    key = new_key(running, "restored")
+    key, = new_keys(running, "restored")
     running.kill(EAST)
     shutil.copytree(running.node_data(EAST), tmp_path / "older", ignore=shutil.ignore_patterns("*.sock", "reserve"))
     running.start(EAST)
@@ -133,3 +180,59 @@ def test_a_deactivation_survives_a_home_that_goes_back_in_time(running, tmp_path
     eventually(lambda: "lost" not in users(running, WEST), 10, what="the other region takes the older state")
     assert not knows(running, WEST, key)
     eventually(lambda: not any(knows(running, region, key) for region in REGIONS), 10, what="the key is inactive everywhere")
+
+
+@pytest.mark.tier_all
+def test_two_concurrent_moves_leave_one_home(running):
+    print(f"REDOUBT_SEED={SEED}")
+    chance, names = random.Random(SEED), set()
+    home = move(running, EAST, EAST)["home"]
+    for turn in range(10):
+        names |= write_through_all(running, f"concurrent-{turn}")
+        commands = {to: begin_move(running, chance.choice(REGIONS), to) for to in REGIONS if to != home}
+        replies = []
+        for to, command in commands.items():
+            out, errors = command.communicate(timeout=120)
+            if command.returncode == 0:
+                replies.append(json.loads(out))
+                assert (replies[-1]["home"], replies[-1]["may_lose_changes"]) == (to, False)
+            else:
+                assert "keeps changing" in errors
+        assert replies and len({reply["epoch"] for reply in replies}) == len(replies)
+        home = max(replies, key=lambda reply: reply["epoch"])["home"]
+        await_home(running, home, names)
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("victim", ["command", "node"])
+def test_a_move_whose_command_is_killed_blocks_nothing(running, victim):
+    home, names = move(running, EAST, EAST)["home"], set()
+    for role in "third", "source", "target":
+        to, third = (region for region in REGIONS if region != home)
+        asked = {"third": third, "source": home, "target": to}[role]
+        names |= write_through_all(running, f"before-{victim}-{role}")
+        seen = moves_seen(running, home)
+        with begin_move(running, asked, to) as command:
+            eventually(lambda: moves_seen(running, home) > seen, every=0.001, what="the source hears of the move")
+            if victim == "node":
+                running.kill(asked)
+            command.kill()
+        if victim == "node":
+            running.start(asked)
+        names |= write_through_all(running, f"after-{victim}-{role}")
+        home = move(running, asked, to)["home"]
+        await_home(running, to, names)
+
+
+@pytest.mark.tier_all
+def test_a_forced_move_replaces_a_move_that_cannot_finish():
+    with Cluster(list(REGIONS)) as cluster:
+        for config in map(cluster.config, REGIONS):
+            config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
+        cluster.start().spoil({})
+        names = write_through_all(cluster, "before")
+        await_home(cluster, EAST, names)
+        cluster.spoil({WEST: [{"region": EAST, "to": {"cut": True}, "from": {"cut": True}}]})
+        assert f"{WEST} has not taken over" in Shell(cluster, EU)("region", "move-home", WEST, status=1)
+        assert move(cluster, EU, EU, "--force")["home"] == EU
+        await_home(cluster, EU, names | write_through_all(cluster, "after"))

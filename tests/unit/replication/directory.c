@@ -88,8 +88,10 @@ static unsigned level_of(struct region *r) {
 
 /* NULL: the copy has everything. */
 static struct proposal *next_page(struct region *home, struct region *copy) {
-    const struct directory_eyes there = {home->m.region, machine_view(&home->m), home->keyring};
-    const struct directory_eyes here = {copy->m.region, machine_view(&copy->m), copy->keyring};
+    const struct directory_eyes there = {home->m.region, machine_view(&home->m), home->keyring,
+                                         NULL};
+    const struct directory_eyes here = {copy->m.region, machine_view(&copy->m), copy->keyring,
+                                        NULL};
     struct directory_answer answer = {.page = NULL};
     Redoubt__Directory *head = head_of(copy);
     struct proposal *proposal = NULL;
@@ -158,7 +160,8 @@ static void test_everything_comes_over(void **state) {
 /* Operations here would stumble over it. */
 static void test_entries_that_lack_something_do_not_come(void **state) {
     struct pair *pair = *state;
-    const struct directory_eyes there = {EAST, machine_view(&pair->home.m), pair->home.keyring};
+    const struct directory_eyes there = {EAST, machine_view(&pair->home.m), pair->home.keyring,
+                                         NULL};
     Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
     Redoubt__User user = REDOUBT__USER__INIT;
     struct directory_answer answer = {.page = NULL};

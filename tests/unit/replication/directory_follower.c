@@ -88,7 +88,7 @@ static void answer(struct site *site) {
     if (other->follower != NULL && !other->is_cut_off && !site->is_cut_off &&
         !(site->misses_news && asks_for_news(call))) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
-                                            other->region.keyring};
+                                            other->region.keyring, NULL};
         call->code = OK;
         call->status = 200;
         buf_init(&call->response, LIMIT_PEER_BODY);
@@ -511,6 +511,56 @@ static void test_a_copied_deactivation_survives_an_older_copy(void **state) {
     assert_false(key_works(WEST));
 }
 
+static void delete_key(const char *region) {
+    expect_ok(change(&site_of(region)->region, "access-key/AKIA1", NULL));
+}
+
+static void test_a_key_that_a_cut_off_home_has_deleted_stays_unusable(void **state) {
+    begin_in_the_east();
+    put_key(EAST, true);
+    run(3000);
+    site_of(EAST)->is_cut_off = true;
+    delete_key(EAST);
+    order(WEST, 2, WEST);
+    run(3000);
+    put_key(WEST,
+            false); /* this reactivation does not know of the deletion, so it cannot undo it */
+    put_key(WEST, true);
+    site_of(EAST)->is_cut_off = false;
+    for (unsigned ms = 0; ms < 5000; ms += STEP_MS) {
+        run(STEP_MS);
+        assert_false(key_works(EAST));
+    }
+    expect_everywhere(WEST, 11);
+    expect_key_everywhere(false);
+    order(EAST, 3, WEST);
+    run(5000);
+    expect_everywhere(EAST, 11);
+    expect_key_everywhere(false);
+    put_key(EAST, true);
+    run(3000);
+    expect_key_everywhere(true);
+}
+
+/* A survey must not take a new region for a home with identities of its own. */
+static void test_a_new_region_reports_the_home_of_its_setting(void **state) {
+    struct region *west = &site_of(WEST)->region;
+    const struct directory_eyes eyes = {WEST, machine_view(&west->m), west->keyring, EAST};
+    struct directory_answer read = {.page = NULL};
+    struct buf ask, out;
+
+    buf_init(&ask, LIMIT_PEER_BODY);
+    buf_init(&out, LIMIT_PEER_BODY);
+    directory_ask_write_news(&ask, WEST, NULL, LEVEL_OF_HOME_MOVES);
+    assert_int_equal(directory_ask_answer(&eyes, ask.data, ask.len, &out), OK);
+    assert_int_equal(directory_answer_read(&read, WEST, out.data, out.len), OK);
+    assert_string_equal(read.page->home, EAST);
+    assert_null(read.page->reached);
+    directory_answer_fini(&read);
+    buf_fini(&out);
+    buf_fini(&ask);
+}
+
 /* Merges the records of `n` keys, whose numbers begin at `first` and are also their stamps. */
 static void merge_records(const char *region, unsigned first, unsigned n) {
     static Redoubt__Deactivation items[DEACTIVATIONS_MAX];
@@ -563,6 +613,10 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_an_interrupted_move_finishes_and_settings_still_work,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_copied_deactivation_survives_an_older_copy, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_key_that_a_cut_off_home_has_deleted_stays_unusable,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_region_reports_the_home_of_its_setting, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(
