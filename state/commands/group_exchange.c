@@ -150,7 +150,10 @@ static void hear_message(struct group_work *work, Redoubt__GroupPeer *peer,
         told->cursor < peer->cursor || !group_peer_agrees(work->group, told)) {
         peer_update(work, peer, told);
     }
-    FIELD_SET(peer, heard_ms, work->context->now_ms);
+    /* A member that can call the primary may still get no pages, so the primary needs an answer. */
+    if (!group_is_led_by(work->group, work->context->region) || peer->heard_ms == 0) {
+        FIELD_SET(peer, heard_ms, work->context->now_ms);
+    }
     for (size_t i = 0; group_peer_agrees(work->group, told) && i < report->n_others; i++) {
         Redoubt__GroupPeer *other = group_peer(work->log, report->others[i]->region);
         if (other != NULL && other != peer) {

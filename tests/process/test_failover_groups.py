@@ -318,7 +318,7 @@ def test_a_target_that_cannot_store_the_last_page_declines(moving):
 @pytest.mark.tier_all
 def test_a_slow_switchover_says_so_and_can_be_interrupted(moving):
     cluster, name = moving
-    cluster.spoil({at: [{"region": other, "to": {"cut": True}}] for at, other in ((EAST, EUROPE), (EUROPE, EAST))})
+    cluster.spoil({EAST: [{"region": EUROPE, "to": {"cut": True}}]})  # the target can still call the primary
     cluster.client(EAST).create_secret(Name=f"{name}/a", SecretString="first")
     with start_move(cluster, WEST, "switchover", EUROPE, name) as first:
         assert f"Waiting for {EUROPE}" in first.stderr.readline()
