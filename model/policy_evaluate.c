@@ -138,6 +138,19 @@ bool policy_statement_speaks(const struct policy *policy, const struct policy_st
            applies(policy, statement, request);
 }
 
+bool policy_singles_out(const struct policy *policy, const struct policy_request *request,
+                        const struct policy_request *other) {
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        const struct policy_statement *statement = &policy->statements[i];
+        if (statement->effect == POLICY_DENY &&
+            policy_statement_speaks(policy, statement, request) &&
+            !policy_statement_speaks(policy, statement, other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct lacks {
     policy_lacks_fn *tell;
     void *arg;

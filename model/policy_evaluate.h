@@ -36,4 +36,9 @@ void policy_statement_lacks(const struct policy *policy, const struct policy_sta
 struct policy_verdict policy_evaluate(const struct policy *policy,
                                       const struct policy_request *request);
 
+/* Returns true if a Deny applies to `request` and not to `other`. If the two differ only in an ARN,
+ * that Deny names the ARN of `request`. A Deny that names only its exceptions applies to both. */
+bool policy_singles_out(const struct policy *policy, const struct policy_request *request,
+                        const struct policy_request *other);
+
 #endif

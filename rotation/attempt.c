@@ -39,6 +39,8 @@ struct run {
     char token[LIMIT_TOKEN + 1];
     char master[ARN_MAX + 1]; /* see managed.h; "": none was read */
     bool is_test;
+    bool is_value_safe; /* a second region has confirmed the new value during this attempt */
+    bool has_caught_up; /* managed_catch_up has made the new version current */
     uint64_t began_us;
 };
 
@@ -237,24 +239,29 @@ static bool fail(const struct run *run, enum rotation_step step, const char *why
 
 /* ---- The steps ---- */
 
-static enum errc call_managed(struct run *run, enum rotation_step step, struct err *err) {
+static struct managed_context managed_context_of(struct run *run) {
     const struct rotation_tools *tools = run->tools;
-    const struct managed_context context = {.engine = tools->engine,
-                                            .node = tools->node,
-                                            .keyring = tools->keyring,
-                                            .world = tools->world,
-                                            .quotas = tools->quotas,
-                                            .region = tools->region,
-                                            .account = run->attempt->account,
-                                            .name = run->secret->name,
-                                            .suffix = run->secret->suffix,
-                                            .token = run->token,
-                                            .function = run->secret->rotation->function_arn,
-                                            .networks = tools->networks,
-                                            .clock = tools->clock,
-                                            .ca = tools->database_ca,
-                                            .is_cancelled = run->attempt->is_cancelled,
-                                            .master = run->master};
+
+    return (struct managed_context){.engine = tools->engine,
+                                    .node = tools->node,
+                                    .keyring = tools->keyring,
+                                    .world = tools->world,
+                                    .quotas = tools->quotas,
+                                    .region = tools->region,
+                                    .account = run->attempt->account,
+                                    .name = run->secret->name,
+                                    .suffix = run->secret->suffix,
+                                    .token = run->token,
+                                    .function = run->secret->rotation->function_arn,
+                                    .networks = tools->networks,
+                                    .clock = tools->clock,
+                                    .ca = tools->database_ca,
+                                    .is_cancelled = run->attempt->is_cancelled,
+                                    .master = run->master};
+}
+
+static enum errc call_managed(struct run *run, enum rotation_step step, struct err *err) {
+    const struct managed_context context = managed_context_of(run);
 
     return managed_step(&context, step, err);
 }
@@ -288,6 +295,20 @@ static enum errc call_function(const struct run *run, enum rotation_step step, s
     return code;
 }
 
+/* Ends an attempt that no second region supports. A lost primary may have set the password already.
+ * A built-in rotation can ask the database about that. A function cannot be asked, because its
+ * testSecret may do nothing, and finishSecret would then publish a password that was never set. */
+static enum errc lack_second_region(struct run *run, struct err *err) {
+    if (managed_is(run->secret->rotation->function_arn)) {
+        const struct managed_context context = managed_context_of(run);
+        run->has_caught_up = managed_catch_up(&context);
+    }
+    return err_set(err, ERR_UNAVAILABLE,
+                   "not called, because no second region has confirmed the AWSPENDING "
+                   "version. Run: redoubt failover-group show %s",
+                   run->lookup.group->config->name);
+}
+
 /* Waits until a second member of the secret's failover group has the new version, so that the loss
  * of this region cannot take the only copy of a password that is in use. Also fails if the attempt
  * has to end for another reason, which run_steps then finds. */
@@ -295,20 +316,19 @@ static enum errc await_second_region(struct run *run, struct err *err) {
     const struct rotation_tools *tools = run->tools;
     const uint64_t began_ms = world_mono_ms(tools->world);
 
-    while (run->lookup.group != NULL) {
+    while (run->lookup.group != NULL && !run->is_value_safe) {
         const enum second_region state =
             group_second_region(run->lookup.group, run->log, tools->region, run->secret, run->token,
                                 region_clock_date_ms(tools->clock));
         const uint64_t wait_ms =
             state == SECOND_REGION_SILENT ? SECOND_REGION_SILENT_WAIT_MS : SECOND_REGION_WAIT_MS;
         if (state == SECOND_REGION_HAS_IT) {
+            const Redoubt__Version *version = version_find(run->secret, run->token);
+            run->is_value_safe = version != NULL && version->has_kind;
             break;
         }
         if (world_mono_ms(tools->world) - began_ms >= wait_ms) {
-            return err_set(err, ERR_UNAVAILABLE,
-                           "not called, because no second region has confirmed the AWSPENDING "
-                           "version. Run: redoubt failover-group show %s",
-                           run->lookup.group->config->name);
+            return lack_second_region(run, err);
         }
         (void)poll(NULL, 0, SECOND_REGION_POLL_MS);
         if (is_cancelled(run) || !is_under_way(run)) {
@@ -319,7 +339,7 @@ static enum errc await_second_region(struct run *run, struct err *err) {
 }
 
 /* The secret is as it was read before the step. The steps after setSecret wait for a second region
- * too, because a function may store the value later than in createSecret. */
+ * only if the function has stored the value later than in createSecret. */
 static enum errc call_step(struct run *run, enum rotation_step step, struct err *err) {
     const enum errc code =
         step == ROTATION_CREATE || run->is_test ? OK : await_second_region(run, err);
@@ -347,6 +367,9 @@ static bool run_steps(struct run *run) {
         }
         if (!is_under_way(run)) {
             return true; /* who ended it has told so */
+        }
+        if (run->has_caught_up) {
+            break;
         }
         if (code != OK && step == ROTATION_FINISH && !was_current && is_current(run)) {
             break; /* it did its work, and only its answer was lost */

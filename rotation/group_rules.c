@@ -17,40 +17,7 @@ bool group_lets_begin(const struct group_lookup *lookup) {
            (lookup->role == GROUP_PRIMARY && lookup->group->handover == NULL);
 }
 
-struct group_lookup group_lookup_in(const struct view *view, const Redoubt__Groups *groups,
-                                    const char *account, const char *name) {
-    struct group_lookup lookup = {.group = groups_find_secret(groups, account, name),
-                                  .role = GROUP_OUTSIDE};
-    Redoubt__Secret *secret = NULL;
-
-    if (lookup.group == NULL) {
-        return lookup;
-    }
-    lookup.role = view_secret_labelled(view, account, name, &secret) == OK
-                      ? group_role(lookup.group, groups->region, secret)
-                      : GROUP_WAITING;
-    if (lookup.role == GROUP_OUTSIDE) {
-        lookup.group = NULL;
-    }
-    redoubt__secret__free_unpacked(secret, NULL);
-    return lookup;
-}
-
 /* --- The second region --- */
-
-/* Returns true if `self` got the change at `stamp` from an earlier primary that is still a member.
- * That region may have set the password before it was lost. In a group of two, the rotation could
- * not be finished if it had to wait for that region. */
-static bool is_inherited(const Redoubt__Group *group, const Redoubt__GroupLog *log,
-                         const char *self, uint64_t stamp) {
-    for (size_t i = log->n_history; i > 1 && stamp <= log->history[i - 1]->fork; i--) {
-        const char *former = log->history[i - 2]->epoch->region;
-        if (strcmp(former, self) != 0 && group_find_member(group->config, former) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Returns true if the peer has the secret as it was at `stamp`, or a later state. The peer's cursor
  * proves this only for the secret's latest stamp, because a page omits the secrets that changed
@@ -89,21 +56,21 @@ enum second_region group_second_region(const Redoubt__Group *group, const Redoub
     const uint64_t stamp = needed_stamp(secret, version_id);
     enum second_region ret = SECOND_REGION_SILENT;
 
-    if (config->n_members == 1 || (stamp != 0 && is_inherited(group, log, self, stamp))) {
+    if (config->n_members == 1) {
         return SECOND_REGION_HAS_IT;
     }
     for (size_t i = 0; i < config->n_members; i++) {
         const char *region = config->members[i]->region;
         const Redoubt__GroupPeer *peer = group_peer(log, region);
-        if (strcmp(region, self) == 0) {
+        /* A silent member may be destroyed, whatever it has confirmed before. */
+        if (strcmp(region, self) == 0 ||
+            (peer != NULL && group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS))) {
             continue;
         }
         if (peer != NULL && stamp != 0 && peer_has(group, log, self, peer, secret, stamp, now_ms)) {
             return SECOND_REGION_HAS_IT;
         }
-        if (peer == NULL || !group_has_waited(peer->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS)) {
-            ret = SECOND_REGION_AWAITED;
-        }
+        ret = SECOND_REGION_AWAITED;
     }
     return ret;
 }

@@ -15,11 +15,6 @@ bool group_lets_step(const struct group_lookup *lookup);
 /* Returns true if this region may begin an attempt. A switchover waits for the running attempts, so
  * no further attempt begins once it has been ordered. */
 bool group_lets_begin(const struct group_lookup *lookup);
-/* Returns the role of this region for an existing secret, and its group unless the role is
- * GROUP_OUTSIDE. The result borrows from `groups`, which may be NULL, and needs no
- * group_lookup_fini. A secret that cannot be read counts as GROUP_WAITING. */
-struct group_lookup group_lookup_in(const struct view *view, const Redoubt__Groups *groups,
-                                    const char *account, const char *name);
 
 enum second_region {
     SECOND_REGION_HAS_IT,  /* or the group has no other member */
@@ -27,7 +22,8 @@ enum second_region {
     SECOND_REGION_SILENT,  /* no other member has answered for LIMIT_GROUP_SILENCE_MS */
 };
 
-/* Finds out whether a member other than the primary `self` has the version `version_id`. */
+/* Finds out whether a member other than the primary `self` answers and has the version
+ * `version_id`. */
 enum second_region group_second_region(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                                        const char *self, const Redoubt__Secret *secret,
                                        const char *version_id, int64_t now_ms);

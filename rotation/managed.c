@@ -324,6 +324,42 @@ static enum errc finish_secret(struct managed_state *state, struct err *err) {
     return code;
 }
 
+static enum errc try_login(const struct managed_context *context,
+                           const struct database_secret *login) {
+    const struct managed_logins only = {.next = *login};
+    struct err unused;
+
+    return run_task(context, DATABASE_LOG_IN, &only, &unused);
+}
+
+bool managed_catch_up(const struct managed_context *context) {
+    struct managed_state state;
+    struct managed_logins logins;
+    struct err unused;
+    enum managed_way way;
+
+    if (!read_way(context->function, &way) || way != MANAGED_SINGLE ||
+        managed_state_read(context, &state, &unused) != OK) {
+        return false;
+    }
+    if (managed_is_current(&state) || managed_logins_read(&state, &logins, &unused) != OK) {
+        managed_state_fini(&state);
+        return false;
+    }
+    struct proposal *proposal = propose_current(&state);
+
+    managed_state_fini(&state);
+    const bool is_set = check_single(&logins, &unused) == OK &&
+                        try_login(context, &logins.current) == ERR_INVALID_REQUEST &&
+                        try_login(context, &logins.next) == OK;
+    managed_logins_fini(&logins);
+    if (!is_set) {
+        proposal_free(proposal);
+        return false;
+    }
+    return decide(context, proposal, &unused) == OK;
+}
+
 enum errc managed_step(const struct managed_context *context, enum rotation_step step,
                        struct err *err) {
     static enum errc (*const steps[ROTATION_STEPS])(struct managed_state *, struct err *) = {

@@ -55,4 +55,9 @@ struct managed_context {
 MUSTCHECK enum errc managed_step(const struct managed_context *context, enum rotation_step step,
                                  struct err *err);
 
+/* Makes a single user's new version current if the database already refuses the current password
+ * and accepts the new one. Changes nothing in the database. Blocks, and returns true if it has
+ * moved AWSCURRENT. */
+bool managed_catch_up(const struct managed_context *context);
+
 #endif

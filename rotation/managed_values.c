@@ -152,37 +152,38 @@ void managed_logins_fini(struct managed_logins *logins) {
 
 /* --- the master --- */
 
-/* By its own policy, asked as AWS's services ask for somebody: as the service, for this ARN. */
-static struct policy_verdict ask_policy(const struct managed_context *context,
-                                        const Redoubt__Secret *master, const struct policy *policy,
-                                        const char *region) {
+/* The request with which the service reads the master for the rotating secret, as AWS's services
+ * do on somebody's behalf. The request points into this struct. */
+struct master_question {
     char source_arn[ARN_MAX + 1], master_arn[ARN_MAX + 1];
-    const char *const arn = source_arn;
-    static const char *const yes = "true", *const service = SERVICE;
-    const char *const account = context->account;
-    const struct policy_principal caller = {.kind = PRINCIPAL_SERVICE, .text = SERVICE};
-    const struct policy_key keys[] = {
-        {.name = "aws:SourceArn", .values = &arn, .n = 1},
-        {.name = "aws:SourceAccount", .values = &account, .n = 1},
-        {.name = "aws:PrincipalIsAWSService", .values = &yes, .n = 1},
-        {.name = "aws:PrincipalServiceName", .values = &service, .n = 1},
-    };
-    struct arena scratch;
-    const struct policy_request request = {.action = READ,
-                                           .resource = master_arn,
-                                           .caller = &caller,
-                                           .keys = keys,
-                                           .n_keys = ARRAY_LEN(keys),
-                                           .scratch = &scratch};
-    struct policy_verdict verdict;
+    const char *source;
+    struct policy_key keys[4];
+    struct policy_request request;
+};
 
-    secret_arn(source_arn, sizeof(source_arn), region, account, context->name, context->suffix);
-    secret_arn(master_arn, sizeof(master_arn), region, account, master->name, master->suffix);
-    arena_init(&scratch, SCRATCH);
-    verdict = policy_evaluate(policy, &request);
-    verdict.denies = verdict.denies || scratch.failed;
-    arena_fini(&scratch);
-    return verdict;
+/* Both secrets are named by their ARNs in `region`. */
+static void question_init(struct master_question *question, const struct managed_context *context,
+                          const Redoubt__Secret *master, const char *region,
+                          struct arena *scratch) {
+    static const char *const yes = "true", *const service = SERVICE;
+    static const struct policy_principal caller = {.kind = PRINCIPAL_SERVICE, .text = SERVICE};
+
+    *question = (struct master_question){
+        .source = question->source_arn,
+        .keys = {{.name = "aws:SourceArn", .values = &question->source, .n = 1},
+                 {.name = "aws:SourceAccount", .values = &context->account, .n = 1},
+                 {.name = "aws:PrincipalIsAWSService", .values = &yes, .n = 1},
+                 {.name = "aws:PrincipalServiceName", .values = &service, .n = 1}},
+        .request = {.action = READ,
+                    .resource = question->master_arn,
+                    .caller = &caller,
+                    .keys = question->keys,
+                    .n_keys = ARRAY_LEN(question->keys),
+                    .scratch = scratch}};
+    secret_arn(question->source_arn, sizeof(question->source_arn), region, context->account,
+               context->name, context->suffix);
+    secret_arn(question->master_arn, sizeof(question->master_arn), region, context->account,
+               master->name, master->suffix);
 }
 
 /* Returns true if the secret belongs to a failover group that has `region` as a member. */
@@ -195,7 +196,7 @@ static bool is_kept_in(const Redoubt__Groups *groups, const char *account,
 }
 
 /* If both secrets belong to failover groups, the policy may name them in any member that has both.
- * A Deny for one of those regions holds in all of them. */
+ * A Deny that names them in one of those regions holds in all of them. */
 static bool master_allows(const struct managed_state *state, const Redoubt__Groups *groups,
                           const Redoubt__Secret *master) {
     const struct managed_context *context = state->context;
@@ -206,20 +207,29 @@ static bool master_allows(const struct managed_state *state, const Redoubt__Grou
                                                strlen(master->policy), &policy) != POLICY_SOUND) {
         return false;
     }
-    struct policy_verdict verdict = ask_policy(context, master, policy, context->region);
-    bool is_granted = verdict.grant != GRANT_NONE;
+    struct master_question named, unnamed;
+    struct arena scratch;
 
-    for (size_t i = 0;
-         master->group != NULL && group != NULL && i < group->config->n_members && !verdict.denies;
+    arena_init(&scratch, SCRATCH);
+    question_init(&named, context, master, context->region, &scratch);
+    question_init(&unnamed, context, master, "", &scratch);
+    struct policy_verdict verdict = policy_evaluate(policy, &named.request);
+    bool is_granted = verdict.grant != GRANT_NONE, is_denied = verdict.denies || scratch.failed;
+
+    for (size_t i = 0; master->group != NULL && group != NULL && i < group->config->n_members;
          i++) {
         const char *region = group->config->members[i]->region;
         if (is_kept_in(groups, context->account, state->secret, region)) {
-            verdict = ask_policy(context, master, policy, region);
-            is_granted = is_granted || verdict.grant != GRANT_NONE;
+            question_init(&named, context, master, region, &scratch);
+            verdict = policy_evaluate(policy, &named.request);
+            is_granted = is_granted || (verdict.grant != GRANT_NONE && !verdict.denies);
+            is_denied = is_denied || policy_singles_out(policy, &named.request, &unnamed.request) ||
+                        scratch.failed;
         }
     }
+    arena_fini(&scratch);
     policy_free(policy);
-    return is_granted && !verdict.denies;
+    return is_granted && !is_denied;
 }
 
 /* Whether there is such a secret is not told apart from whether it may be read. The ARN's region is

@@ -190,17 +190,17 @@ static bool is_obsolete(const struct place *place, const struct view *view,
                         const Redoubt__Groups *groups) {
     Redoubt__Secret *secret = NULL;
     const Redoubt__RotationRun *run;
+    struct group_lookup lookup;
     bool ret;
 
     if (!place->is_given || !atomic_load(&place->has_begun) ||
         view_secret(view, place->account, place->name, &secret) != OK) {
         return false;
     }
-    const struct group_lookup lookup = group_lookup_in(view, groups, place->account, place->name);
-
     run = secret != NULL ? rotation_run(secret) : NULL;
     ret = run == NULL || run->began_ms > place->now_ms || rotation_is_paused(secret) ||
-          !group_lets_step(&lookup);
+          (view_group_in(view, groups, place->account, place->name, &lookup) == OK &&
+           !group_lets_step(&lookup));
     redoubt__secret__free_unpacked(secret, NULL);
     return ret;
 }
@@ -293,10 +293,10 @@ static bool is_paused(const struct look *look, const struct due *due) {
  * them. */
 static bool is_ours(void *arg, const struct due *due) {
     const struct look *look = arg;
-    const struct group_lookup lookup =
-        group_lookup_in(look->records, look->groups, due->account, due->name);
+    struct group_lookup lookup;
 
-    return group_lets_begin(&lookup);
+    return view_group_in(look->records, look->groups, due->account, due->name, &lookup) == OK &&
+           group_lets_begin(&lookup);
 }
 
 /* What this node's clock says is not enough: it may be far ahead of the region's. False: the

@@ -1,7 +1,7 @@
 #include "rotation/tally.h"
 
 #include "base/metrics.h"
-#include "rotation/group_rules.h"
+#include "storage/group_role.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -24,14 +24,19 @@ static bool is_overdue(const struct view *view, const struct due *due, int64_t n
     return ret;
 }
 
+/* The primary of a failover group counts that group's rotations. */
+static bool runs_elsewhere(const struct turn *turn, const struct due *due) {
+    struct group_lookup lookup;
+
+    return view_group_in(turn->records, turn->groups, due->account, due->name, &lookup) == OK &&
+           lookup.role == GROUP_FOLLOWER;
+}
+
 static bool count(void *arg, const struct due *due) {
     struct turn *turn = arg;
     struct tally *tally = turn->tally;
 
-    /* The primary of a failover group counts that group's rotations. */
-    if (due->kind == DUE_ROTATE &&
-        group_lookup_in(turn->records, turn->groups, due->account, due->name).role !=
-            GROUP_FOLLOWER) {
+    if (due->kind == DUE_ROTATE && !runs_elsewhere(turn, due)) {
         tally->due += due->due_ms <= tally->now_ms ? 1 : 0;
         tally->overdue += is_overdue(turn->records, due, tally->now_ms) ? 1 : 0;
     }

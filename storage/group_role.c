@@ -164,25 +164,32 @@ bool group_suspects(const Redoubt__Group *group, const Redoubt__Secret *secret) 
             (group != NULL && group->has_rewind_to && secret->group->stamp > group->rewind_to));
 }
 
-enum errc view_group_of(const struct view *view, const char *account, const char *name,
-                        struct group_lookup *ret) {
+enum errc view_group_in(const struct view *view, const Redoubt__Groups *groups, const char *account,
+                        const char *name, struct group_lookup *ret) {
+    Redoubt__Group *group = groups_find_secret(groups, account, name);
     Redoubt__Secret *secret = NULL;
-    Redoubt__Group *group;
-    enum errc code;
 
     *ret = (struct group_lookup){.role = GROUP_OUTSIDE};
-    code = view_groups(view, &ret->groups);
-    group = groups_find_secret(ret->groups, account, name);
     if (group == NULL) {
-        return code;
+        return OK;
     }
-    code = view_secret_labelled(view, account, name, &secret);
+    const enum errc code = view_secret_labelled(view, account, name, &secret);
     if (code == OK) {
-        ret->role = group_role(group, ret->groups->region, secret);
+        ret->role = group_role(group, groups->region, secret);
         ret->group = ret->role != GROUP_OUTSIDE ? group : NULL;
     }
     redoubt__secret__free_unpacked(secret, NULL);
     return code;
+}
+
+enum errc view_group_of(const struct view *view, const char *account, const char *name,
+                        struct group_lookup *ret) {
+    Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(view, &groups);
+    const enum errc found = view_group_in(view, groups, account, name, ret);
+
+    ret->groups = groups;
+    return code != OK ? code : found;
 }
 
 void group_lookup_fini(struct group_lookup *lookup) {

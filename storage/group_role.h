@@ -65,6 +65,10 @@ struct group_lookup {
 MUSTCHECK enum errc view_group_of(const struct view *view, const char *account, const char *name,
                                   struct group_lookup *ret);
 void group_lookup_fini(struct group_lookup *lookup);
+/* Looks the name up in `groups`, which may be NULL. *ret borrows from `groups`, and needs no
+ * group_lookup_fini. */
+MUSTCHECK enum errc view_group_in(const struct view *view, const Redoubt__Groups *groups,
+                                  const char *account, const char *name, struct group_lookup *ret);
 
 /* Returns the status of a group's secret in the member `region`, as far as the region `self` knows
  * it. InSync means that the member has the state of `secret`. *ret_failure is a Verdict or 0. */

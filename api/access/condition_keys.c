@@ -8,6 +8,7 @@
 #include "model/function_arn.h"
 #include "model/partition.h"
 #include "model/policy_pattern.h"
+#include "storage/group_keys.h"
 #include "storage/vault.h"
 
 #include <inttypes.h>
@@ -216,6 +217,14 @@ static const char *wanted_key_arn(const struct subject *subject) {
     }
     if (vault_account_of(text, named) && strcmp(named, account) != 0) {
         return strstr(text, ":key/") != NULL ? text : NULL;
+    }
+    /* The primary of a failover group does not know the keys of the member that the caller has
+     * addressed. It can only resolve an alias, to its own key. */
+    if (strcmp(context->signed_region, context->region) != 0 && text[0] != '\0' &&
+        strncmp(group_key_short(text), "alias/", strlen("alias/")) != 0) {
+        return arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",
+                            partition_of_region(context->signed_region), context->signed_region,
+                            account, group_key_short(text));
     }
     if (vault_resolve_key(context->view, account, text, &key_id, NULL) == OK) {
         arn = arena_printf(context->arena, "arn:%s:kms:%s:%s:key/%s",

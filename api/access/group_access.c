@@ -9,6 +9,7 @@
 
 /* The ARN of a secret that does not exist yet ends with this text. */
 #define UNKNOWN_SUFFIX "-??????"
+#define SECRET_ID_KEY  "secretsmanager:SecretId"
 
 static bool is_signed_here(const struct op_context *context) {
     return strcmp(context->signed_region, context->region) == 0;
@@ -39,14 +40,62 @@ static const char *grouped_resource(const struct op_context *context,
     return len > suffix_len && strcmp(at + len - suffix_len, UNKNOWN_SUFFIX) == 0 ? at : NULL;
 }
 
-static bool any_denies(const struct policy *const *policies, size_t n,
-                       const struct policy_request *request) {
+/* Returns `request` for the secret's ARN in `region`. The caller checks the arena. */
+static struct policy_request request_in(const struct policy_request *request, const char *partition,
+                                        const char *region, const char *account,
+                                        const char *resource) {
+    struct arena *arena = request->scratch;
+    struct policy_request ret = *request;
+    const struct policy_key *id = policy_request_key(request, SECRET_ID_KEY, strlen(SECRET_ID_KEY));
+
+    ret.resource = arena_printf(arena, "arn:%s:secretsmanager:%s:%s:secret:%s", partition, region,
+                                account, resource);
+    struct policy_key *keys =
+        id != NULL ? arena_alloc(arena, request->n_keys * sizeof(*keys)) : NULL;
+    const char **value = keys != NULL ? arena_alloc(arena, sizeof(*value)) : NULL;
+    if (value != NULL) {
+        *value = ret.resource;
+        memcpy(keys, request->keys, request->n_keys * sizeof(*keys));
+        keys[id - request->keys] = (struct policy_key){.name = id->name, .values = value, .n = 1};
+        ret.keys = keys;
+    }
+    return ret;
+}
+
+static bool any_singles_out(const struct policy *const *policies, size_t n,
+                            const struct policy_request *named,
+                            const struct policy_request *unnamed) {
+    for (size_t i = 0; i < n; i++) {
+        if (policies[i] != NULL && policy_singles_out(policies[i], named, unnamed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* `named` has the ARN in a member, and `unnamed` has an ARN without a region. */
+static void find_denial(const struct access_policies *policies, const struct policy_request *named,
+                        const struct policy_request *unnamed, struct access_decision *decision) {
+    enum access_source source;
+
+    if (any_singles_out(policies->identity, policies->n_identity, named, unnamed)) {
+        source = ACCESS_BY_IDENTITY;
+    } else if (any_singles_out(&policies->boundary, 1, named, unnamed)) {
+        source = ACCESS_BY_BOUNDARY;
+    } else if (any_singles_out(policies->session, policies->n_session, named, unnamed)) {
+        source = ACCESS_BY_SESSION;
+    } else if (any_singles_out(&policies->resource, 1, named, unnamed)) {
+        source = ACCESS_BY_RESOURCE;
+    } else {
+        return;
+    }
+    *decision = (struct access_decision){.answer = ACCESS_DENIED, .source = source};
+}
+
+static bool has_deny(const struct policy *const *policies, size_t n) {
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; policies[i] != NULL && k < policies[i]->n_statements; k++) {
-            const struct policy_statement *statement = &policies[i]->statements[k];
-
-            if (statement->effect == POLICY_DENY && !statement->not_resource &&
-                policy_statement_speaks(policies[i], statement, request)) {
+            if (policies[i]->statements[k].effect == POLICY_DENY) {
                 return true;
             }
         }
@@ -54,22 +103,9 @@ static bool any_denies(const struct policy *const *policies, size_t n,
     return false;
 }
 
-static void find_denial(const struct access_policies *policies,
-                        const struct policy_request *request, struct access_decision *decision) {
-    enum access_source source;
-
-    if (any_denies(policies->identity, policies->n_identity, request)) {
-        source = ACCESS_BY_IDENTITY;
-    } else if (any_denies(&policies->boundary, 1, request)) {
-        source = ACCESS_BY_BOUNDARY;
-    } else if (any_denies(policies->session, policies->n_session, request)) {
-        source = ACCESS_BY_SESSION;
-    } else if (any_denies(&policies->resource, 1, request)) {
-        source = ACCESS_BY_RESOURCE;
-    } else {
-        return;
-    }
-    *decision = (struct access_decision){.answer = ACCESS_DENIED, .source = source};
+static bool may_deny(const struct access_policies *policies) {
+    return has_deny(policies->identity, policies->n_identity) || has_deny(&policies->boundary, 1) ||
+           has_deny(policies->session, policies->n_session) || has_deny(&policies->resource, 1);
 }
 
 enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
@@ -80,7 +116,7 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
 
     if (resource == NULL || decision->answer == ACCESS_DENIED ||
-        decision->answer == ACCESS_NO_MEMORY) {
+        decision->answer == ACCESS_NO_MEMORY || !may_deny(policies)) {
         return OK;
     }
     const enum errc code = view_groups(context->view, &groups);
@@ -93,15 +129,24 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
             ? target->secret->name
             : arena_strndup(context->arena, resource, strlen(resource) - strlen(UNKNOWN_SUFFIX));
     const Redoubt__Group *group = name != NULL ? groups_find_secret(groups, account, name) : NULL;
-    struct policy_request other = *request;
+    if (group == NULL) {
+        return op_done(context);
+    }
+    struct policy_principal caller = *request->caller;
+    struct policy_request bounded = *request;
 
-    for (size_t i = 0; group != NULL && i < group->config->n_members; i++) {
+    /* The NotPrincipal of a Deny does not exempt a caller who has a permissions boundary. */
+    caller.has_boundary = policies->boundary != NULL && caller.kind != PRINCIPAL_ACCOUNT;
+    bounded.caller = &caller;
+    const struct policy_request unnamed =
+        request_in(&bounded, partition_of_region(context->signed_region), "", account, resource);
+    for (size_t i = 0; i < group->config->n_members; i++) {
         const char *region = group->config->members[i]->region;
+        const struct policy_request named =
+            request_in(&bounded, partition_of_region(region), region, account, resource);
 
-        other.resource = arena_printf(context->arena, "arn:%s:secretsmanager:%s:%s:secret:%s",
-                                      partition_of_region(region), region, account, resource);
-        if (other.resource != NULL) {
-            find_denial(policies, &other, decision);
+        if (!context->arena->failed) {
+            find_denial(policies, &named, &unnamed, decision);
         }
     }
     return op_done(context);

@@ -8,7 +8,8 @@
 #include "model/access.h"
 
 /* Changes *decision to a denial if a Deny statement names the target by its ARN in another member
- * region. A statement with NotResource names no secret, so it applies only to the signed ARN. */
+ * region, in Resource or in a condition on secretsmanager:SecretId. A statement that names only its
+ * exceptions, such as one with NotResource, applies only to the signed ARN. */
 MUSTCHECK enum errc group_access_narrow(struct op_context *context, const struct op_target *target,
                                         const struct access_policies *policies,
                                         const struct policy_request *request,

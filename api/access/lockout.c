@@ -184,14 +184,16 @@ static bool holds_for_tag(const struct check *check, const struct policy_conditi
 /* Returns the value that the condition key `key` has in every request for the secret, or NULL if
  * the value varies between requests. */
 static const char *fixed_value(const struct check *check, const char *key) {
-    const Redoubt__Origin *primary = check->secret->replica_of;
+    const Redoubt__Origin *origin = check->secret->replica_of;
+    const char *const primary = origin != NULL ? origin->region : check->checker->region;
     const char *const values[][2] = {
         {"aws:PrincipalIsAWSService", "false"},
         {"aws:ViaAWSService", "false"},
         {"aws:RequestedRegion", check->checker->region},
         {"aws:ResourceAccount", check->account},
         {SERVICE "SecretId", check->arn},
-        {SERVICE "SecretPrimaryRegion", primary != NULL ? primary->region : check->checker->region},
+        /* The primary of a failover group can move at any time. */
+        {SERVICE "SecretPrimaryRegion", check->secret->group == NULL ? primary : NULL},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(values); i++) {

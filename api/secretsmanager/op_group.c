@@ -69,20 +69,6 @@ enum errc op_group_check_id(struct op_context *context, const struct secret_id *
     return OK;
 }
 
-enum errc op_group_check_served(struct op_context *context, const Redoubt__Secret *secret) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
-    const enum errc rc = secret->group != NULL ? load_groups(context, &groups) : OK;
-
-    if (rc == OK && groups != NULL &&
-        group_suspects(groups_find_secret(groups, context->account, secret->name), secret)) {
-        return err_set(context->err, ERR_NOT_PRIMARY,
-                       "Region %s is getting the secret again from the primary region of its "
-                       "failover group, because a failover has outdated its copy. Try again.",
-                       context->region);
-    }
-    return rc;
-}
-
 /* --- drafts --- */
 
 static Redoubt__GroupReplica *draft_put(struct draft *draft, const char *region) {

@@ -21,10 +21,6 @@ const Redoubt__Group *op_group_in(const struct op_context *context, const Redoub
  * ERR_REGION_UNREACHABLE: only the signing region knows whether the secret exists. */
 MUSTCHECK enum errc op_group_check_id(struct op_context *context, const struct secret_id *id);
 
-/* Fails with ERR_NOT_PRIMARY if the secret's state is from a history that a failover has lost. */
-MUSTCHECK enum errc op_group_check_served(struct op_context *context,
-                                          const Redoubt__Secret *secret);
-
 /* Replaces the secret's KmsKeyId in *key by the secret's key in the signing region. */
 MUSTCHECK enum errc op_group_shown_key(struct op_context *context, const Redoubt__Secret *secret,
                                        const char **key);

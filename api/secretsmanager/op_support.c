@@ -51,7 +51,7 @@ enum errc op_find_secret(struct op_context *context, const char *text,
         return err_default(context->err, ERR_RESOURCE_NOT_FOUND);
     }
     *ret = context->secret;
-    return op_group_check_served(context, context->secret);
+    return OK;
 }
 
 enum errc op_check_own(struct op_context *context, const Redoubt__Secret *secret) {

@@ -36,9 +36,6 @@ static enum rotation_state state_of(const Redoubt__Secret *secret, const struct 
     if (secret->has_deletion_ms) {
         return ROTATION_IS_RESTING;
     }
-    if (row->runs_in[0] != '\0') {
-        return ROTATION_IS_SCHEDULED;
-    }
     if (row->promoted_in[0] != '\0') {
         return ROTATION_IS_FAILING;
     }

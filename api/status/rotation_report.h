@@ -51,7 +51,7 @@ struct rotation_row {
     /* Regions that have promoted their replica of the secret, which pauses rotation; "" if none. */
     char promoted_in[SUCCESSORS_TEXT];
     /* The primary of the secret's failover group, if that is another region. The rotation runs in
-     * that region, and its state here is always ROTATION_IS_SCHEDULED. */
+     * that region, and `state` follows from what that region has replicated. */
     char runs_in[LIMIT_REGION_NAME + 1];
     struct rotation_entry run;
 };

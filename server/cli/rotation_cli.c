@@ -43,9 +43,7 @@ static const char *failures_text(char out[STATE_TEXT], const json_t *run) {
 static const char *state_text(char out[STATE_TEXT], const json_t *row) {
     char time[ISO_TIME];
 
-    if (member_get(row, "runs_in") != NULL) {
-        (void)snprintf(out, STATE_TEXT, "runs in %.128s", member_text(row, "runs_in"));
-    } else if (is_paused(row)) {
+    if (is_paused(row)) {
         (void)snprintf(out, STATE_TEXT,
                        "paused: promoted in %s; decide with `redoubt region rejoin`",
                        member_text(row, "promoted_in"));
@@ -118,8 +116,10 @@ static void next_cell(struct text_table *table, const json_t *row) {
 
 static void state_cell(struct text_table *table, const json_t *row) {
     char state[STATE_TEXT];
+    const char *region = member_text(row, "runs_in");
 
-    text_table_add(table, "%s", state_text(state, row));
+    text_table_add(table, "%s%s%s%s", region[0] != '\0' ? "runs in " : "", region,
+                   region[0] != '\0' ? ": " : "", state_text(state, row));
 }
 
 static const struct column *const status_columns = COLUMNS(

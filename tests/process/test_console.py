@@ -36,6 +36,12 @@ def make_people(config):
     return make_user(config, ACCOUNT, "reader", {"read": policy(READS)})
 
 
+def browser_settings(dev):
+    PICTURES.mkdir(parents=True, exist_ok=True)
+    return {"REDOUBT": BINARY, "CONFIG": str(dev.folder / EAST / "redoubt.conf"), "PICTURES": str(PICTURES),
+            "CHROMIUM": shutil.which("chromium") or "chromium"}
+
+
 @pytest.fixture(scope="module")
 def place(tmp_path_factory):
     """Regions, with a rotation function and an identity provider behind them."""
@@ -55,19 +61,29 @@ def place(tmp_path_factory):
         rotator["idle"] = lambda event, context: None
         config = str(dev.folder / EAST / "redoubt.conf")
         key = make_people(config)
-        PICTURES.mkdir(parents=True, exist_ok=True)
-        yield {"REDOUBT": BINARY, "CONFIG": config, "PICTURES": str(PICTURES), "CHROMIUM": shutil.which("chromium") or "chromium",
-               "READER_ID": key[0], "READER_SECRET": key[1], "PROVIDER_KEY": str(provider.key),
+        yield {**browser_settings(dev), "READER_ID": key[0], "READER_SECRET": key[1], "PROVIDER_KEY": str(provider.key),
                "API_URL": dev.endpoint(EAST), "API_REGION": EAST, "API_ID": dev.env()["AWS_ACCESS_KEY_ID"],
                "API_SECRET": dev.env()["AWS_SECRET_ACCESS_KEY"]}, dev
 
 
-@pytest.mark.parametrize("scenario", ["job", "looks", "guards", "reader", "provider", "why", "editor", "clicks"])
-def test_in_a_browser(place, scenario):
+def play(scenario, settings):
     folder, _ = installed_client("browser")
-    done = subprocess.run(["node", "console.mjs", scenario], cwd=folder, env={**os.environ, **place[0]}, stdout=subprocess.PIPE,
+    done = subprocess.run(["node", "console.mjs", scenario], cwd=folder, env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=300)
     assert done.returncode == 0 and done.stdout.endswith("ok\n"), f"{done.stdout}\na picture is in {PICTURES}"
+
+
+@pytest.mark.parametrize("scenario", ["job", "looks", "guards", "reader", "provider", "why", "editor", "clicks"])
+def test_in_a_browser(place, scenario):
+    play(scenario, place[0])
+
+
+@pytest.mark.tier_all
+def test_the_table_of_failover_groups(tmp_path):
+    """A group changes what the other scenarios see, so this one has its own regions."""
+    with Dev(folder=tmp_path) as dev:
+        dev.start()
+        play("groups", browser_settings(dev))
 
 
 def test_no_link_in_a_log(place):

@@ -90,8 +90,12 @@ def test_both_audit_trails_name_the_caller_of_a_forwarded_write(cluster):
     client = cluster.client(WEST, **user_with(cluster, "writer", statement("Allow", WEST, "app/db-*")))
     request_id = client.tag_resource(SecretId="app/db", Tags=[{"Key": "k", "Value": "v"}])["ResponseMetadata"]["RequestId"]
     assert outcome(client.tag_resource, SecretId="app/other", Tags=[{"Key": "k", "Value": "v"}]) == "AccessDeniedException"
+
+    def both_records(region):
+        lines = groups.run(cluster, region, "audit", "search", "--event", "TagResource").stdout.splitlines()
+        return len(lines) >= 2 and sorted(map(json.loads, lines), key=lambda record: "errorCode" in record)
     for region in (WEST, EAST):
-        done, refused = map(json.loads, groups.run(cluster, region, "audit", "search", "--event", "TagResource").stdout.splitlines())
+        done, refused = eventually(lambda region=region: both_records(region), every=0.05, what=f"the audit records in {region}")
         assert done["requestID"] == request_id and "errorCode" not in done and refused["errorCode"] == "AccessDenied"
         assert done["userIdentity"]["arn"] == refused["userIdentity"]["arn"] == f"arn:aws:iam::{ACCOUNT}:user/writer"
         assert done.get("additionalEventData") == ({"forwardedToRegion": EAST} if region == WEST else None)
@@ -116,6 +120,31 @@ def test_a_deny_in_one_member_holds_in_all(cluster):
         assert [error["ErrorCode"] for error in batch_get(cluster, region, region, ["app/db"], **signer).json["Errors"]] == ["AccessDeniedException"]
     west = cluster.client(WEST, **signer)
     assert outcome(west.create_secret, Name="app/allowed") == outcome(west.create_secret, Name="local/west") == "ok"
+
+
+def test_a_deny_may_name_the_secret_in_a_condition(cluster):
+    def deny(operator, region):
+        arn = statement("Deny", region, "app/db-*")["Resource"]
+        return {**statement("Deny", "*", "*"), "Condition": {operator: {"secretsmanager:SecretId": arn}}}
+    named = user_with(cluster, "named", statement("Allow", "*", "*"), deny("ArnLike", EUROPE))
+    excepted = user_with(cluster, "excepted", statement("Allow", "*", "*"), deny("ArnNotLike", WEST))
+    for region in REGIONS:
+        assert outcome(cluster.client(region, **named).get_secret_value, SecretId="app/db") == "AccessDeniedException"
+        expected = "ok" if region == WEST else "AccessDeniedException"
+        assert outcome(cluster.client(region, **excepted).get_secret_value, SecretId="app/db") == expected
+
+
+def test_the_primary_evaluates_the_key_that_a_forwarded_write_names(cluster):
+    keys = {region: cluster.client(region, service="kms").create_key()["KeyMetadata"] for region in REGIONS}
+    mapping = ",".join(f"{region}={key['Arn']}" for region, key in keys.items())
+    groups.command(cluster, EAST, "failover-group", "update", groups.GROUP, "--map-key", mapping)
+    with_key = {"Condition": {"ArnEquals": {"secretsmanager:KmsKeyArn": keys[WEST]["Arn"]}}}
+    client = cluster.client(WEST, **user_with(cluster, "keyed", {"Effect": "Allow", "Action": "kms:*", "Resource": "*"},
+                                              {**statement("Allow", WEST, "app/key/*"), **with_key}, statement("Allow", WEST, "app/no-key/*"),
+                                              {**statement("Deny", WEST, "app/no-key/*"), **with_key}))
+    for form in ("Arn", "KeyId"):
+        assert outcome(client.create_secret, Name=f"app/key/{form}", KmsKeyId=keys[WEST][form]) == "ok"
+        assert outcome(client.create_secret, Name=f"app/no-key/{form}", KmsKeyId=keys[WEST][form]) == "AccessDeniedException"
 
 
 def test_a_member_does_not_deny_a_secret_that_it_could_not_store(cluster):

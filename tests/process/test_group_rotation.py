@@ -21,7 +21,7 @@ RULES = {"AutomaticallyAfterDays": 30}
 
 
 class Deployment:
-    """Three regions. Each knows its rotation function only by the ARN in that region, and has a Lambda endpoint of its own."""
+    """Three regions. Each has a Lambda endpoint of its own, and knows its rotation functions only by the ARN in that region, except "named"."""
 
     def __init__(self, cluster, functions):
         self.cluster, self.functions = cluster, functions
@@ -41,6 +41,10 @@ class Deployment:
     def failover(self, group, to):
         groups.failover(self.cluster, to, group)
 
+    def revive(self, region):
+        if region not in self.cluster.processes:
+            self.cluster.start(region)
+
     def begin(self, name, value="first", region=EAST, function=None):
         """Creates a secret and begins its rotation. Returns the rotation's token."""
         self.clients[region].create_secret(Name=name, SecretString=value)
@@ -54,8 +58,14 @@ class Deployment:
         return self.redoubt(region, "rotation", "history", name)
 
     def wait_rotated(self, region, name, token):
-        eventually(lambda: "AWSCURRENT" in self.clients[region].describe_secret(SecretId=name)["VersionIdsToStages"].get(token, []),
-                   what=f"the rotation of {name} in {region}")
+        client = self.clients[region]
+
+        def is_current():
+            try:
+                return "AWSCURRENT" in client.describe_secret(SecretId=name).get("VersionIdsToStages", {}).get(token, [])
+            except client.exceptions.ResourceNotFoundException:  # a member may not have received the secret yet
+                return False
+        eventually(is_current, what=f"the rotation of {name} in {region}")
 
     def value(self, region, name, **more):
         return self.clients[region].get_secret_value(SecretId=name, **more)["SecretString"]
@@ -67,7 +77,8 @@ def deployment():
         functions = dict(zip(REGIONS, (east, west, europe)))
         for region, served in functions.items():
             listed = cluster.folder / f"functions-{region}"
-            listed.write_text(f"[{served.arn('rotate', region)}]\nlambda = {served.url}\n")
+            sections = ["named", served.arn("rotate", region)] + ([served.arn("eastern", region)] if region == EAST else [])
+            listed.write_text("".join(f"[{section}]\nlambda = {served.url}\n" for section in sections))
             with open(cluster.config(region), "a", encoding="ascii") as conf:
                 conf.write(f"\n[rotation]\nfunctions = {listed}\nretry = 1\n")
         yield Deployment(cluster.start(), functions)
@@ -76,7 +87,7 @@ def deployment():
 @pytest.fixture
 def regions(deployment):
     for region, served in deployment.functions.items():
-        served["rotate"] = Template(deployment.clients[region])
+        served["rotate"] = served["named"] = Template(deployment.clients[region])
         served.trouble = None
     return deployment
 
@@ -104,6 +115,20 @@ def test_a_switchover_waits_for_the_attempt_and_moves_the_function(regions):
     assert regions.clients[WEST].describe_secret(SecretId="moved/key")["RotationLambdaARN"] == regions.functions[EAST].arn("rotate", EAST)
     refused = groups.run(regions.cluster, EAST, "rotation", "run", "moved/key")
     assert refused.returncode != 0 and f"Run this command in {WEST}" in refused.stderr
+
+
+def test_a_mapped_function_is_called_after_a_switchover(regions):
+    regions.create_group("mapped", (EAST, WEST), ("--map-function", f"{EAST}=eastern,{WEST}=rotate"))
+    regions.functions[EAST]["eastern"] = Template(regions.clients[EAST])
+    function = regions.functions[EAST].arn("eastern", EAST)
+    first = regions.begin("mapped/key", function=function)
+    regions.wait_rotated(WEST, "mapped/key", first)
+    regions.switchover("mapped", WEST)
+    regions.redoubt(WEST, "rotation", "run", "mapped/key")
+    eventually(lambda: regions.rotation(WEST, "mapped/key").count("succeeded") == 2, every=0.05, what="the second rotation")
+    called = {region: {name for name, event in served.calls if ":mapped/" in event["SecretId"]} for region, served in regions.functions.items()}
+    assert called == {EAST: {"eastern"}, WEST: {"rotate"}, EUROPE: set()}
+    assert regions.clients[WEST].describe_secret(SecretId="mapped/key")["RotationLambdaARN"] == function
 
 
 def test_a_mapped_function_may_send_its_rotation_token_to_another_member(regions):
@@ -138,21 +163,42 @@ def test_no_password_is_set_before_a_second_region_has_it(regions):
     regions.wait_rotated(EUROPE, "alone/key", token)
 
 
-def test_the_only_other_member_resumes_a_rotation_after_a_failover(regions):
-    regions.create_group("lost", (EUROPE, WEST))
+def lose_the_other_member(regions, group, function):
+    """Kills the primary of a group of two after setSecret, and fails over. Returns the rotation's token and the passwords that were set."""
+    regions.create_group(group, (EUROPE, WEST))
     passwords = []
-    regions.functions[EUROPE]["rotate"] = Template(regions.clients[EUROPE], set_service=lambda _, new: passwords.append(new))
+    regions.functions[EUROPE][function] = Template(regions.clients[EUROPE], set_service=lambda _, new: passwords.append(new))
     regions.functions[EUROPE].trouble = lambda _, event: (lambda: regions.cluster.kill(EUROPE)) if event["Step"] == "setSecret" else None
-    token = regions.begin("lost/key", region=EUROPE)
+    token = regions.begin(f"{group}/key", region=EUROPE, function=regions.functions[EUROPE].arn(function, EUROPE))
     eventually(lambda: EUROPE not in regions.cluster.processes, what="the end of the primary")
+    regions.functions[EUROPE].trouble = None
+    assert regions.functions[WEST].steps(token) == []
+    regions.failover(group, WEST)
+    eventually(lambda: regions.functions[WEST].steps(token), what="the resumed rotation")
+    return token, passwords
+
+
+def test_a_lost_primary_is_no_second_region(regions):
     try:
-        assert regions.functions[WEST].steps(token) == []
-        regions.failover("lost", WEST)
-        regions.wait_rotated(WEST, "lost/key", token)
-        assert [regions.value(WEST, "lost/key")] == passwords
+        token, passwords = lose_the_other_member(regions, "lost", "rotate")
+        time.sleep(0.5)  # an attempt that does not wait reaches setSecret within this time
+        assert set(regions.functions[WEST].steps(token)) == {"createSecret"}
     finally:
-        regions.cluster.start(EUROPE)
+        regions.revive(EUROPE)
     regions.wait_rotated(EUROPE, "lost/key", token)
+    assert [regions.value(WEST, "lost/key")] == passwords
+
+
+@pytest.mark.tier_all
+def test_deleting_the_group_lets_a_rotation_end(regions):
+    try:
+        token, passwords = lose_the_other_member(regions, "removed", "named")
+        eventually(lambda: "no second region has confirmed" in regions.rotation(WEST, "removed/key"), every=0.2, what="a failed attempt")
+        regions.redoubt(WEST, "failover-group", "delete", "removed")
+        regions.wait_rotated(WEST, "removed/key", token)
+        assert [regions.value(WEST, "removed/key")] == passwords
+    finally:
+        regions.revive(EUROPE)
 
 
 @pytest.fixture(scope="module")
@@ -202,6 +248,46 @@ def test_a_postgres_user_survives_the_loss_of_the_primary_at_each_step(regions, 
         primary = recover(regions, postgres, "stepped", "stepped/db", primary)
         if step != "createSecret":
             regions.wait_rotated(primary, "stepped/db", token)
+
+
+@pytest.mark.tier_all
+def test_a_single_user_follows_the_database_without_a_second_region(regions, postgres):
+    client, name = regions.clients[EAST], "caught/db"
+    postgres.run("CREATE ROLE caught LOGIN PASSWORD 'first'")
+    regions.create_group("caught", (EAST, EUROPE))
+    client.create_secret(Name=name, SecretString=json.dumps(postgres.secret("caught", "first")))
+    regions.cluster.pause(EUROPE)
+    try:
+        token = regions.rotate(name, EAST, "redoubt-single-user")
+        eventually(lambda: "no second region has confirmed" in regions.rotation(EAST, name), every=0.2, what="a failed attempt")
+        assert json.loads(regions.value(EAST, name))["password"] == "first" and postgres.can_log_in("caught", "first")
+        # A lost primary leaves the database in this state if it dies in the middle of finishSecret.
+        postgres.run(f"ALTER ROLE caught PASSWORD $x${json.loads(regions.value(EAST, name, VersionId=token))['password']}$x$")
+        regions.wait_rotated(EAST, name, token)
+        assert logs_in(postgres, regions.value(EAST, name))
+        eventually(lambda: "succeeded" in regions.rotation(EAST, name), every=0.1, what="the end of the rotation")
+    finally:
+        regions.cluster.resume(EUROPE)
+
+
+@pytest.mark.tier_all
+def test_a_deny_of_the_master_holds_in_all_members_only_if_it_names_one(regions, postgres):
+    client, service = regions.clients[EAST], {"Service": "secretsmanager.amazonaws.com"}
+    regions.create_group("master")
+    master = client.create_secret(Name="master/admin", SecretString=json.dumps(postgres.secret(databases.ADMIN, databases.ADMIN_PASSWORD)))["ARN"]
+
+    def rotate(user, operator, region):
+        postgres.run(f"CREATE ROLE {user} LOGIN PASSWORD 'first'")
+        arn = client.create_secret(Name=f"master/{user}", SecretString=json.dumps(postgres.secret(user, "first", masterarn=master)))["ARN"]
+        condition = {operator: {"aws:SourceArn": arn.replace(EAST, region)}}
+        deny = {**copies.allow("secretsmanager:GetSecretValue", service, **condition), "Effect": "Deny"}
+        client.put_resource_policy(SecretId=master, ResourcePolicy=copies.policy(
+            copies.allow("secretsmanager:GetSecretValue", service, ArnEquals={"aws:SourceArn": arn}), deny))
+        return regions.rotate(arn, EAST, "redoubt-alternating-users")
+    regions.wait_rotated(EAST, "master/excepted", rotate("excepted", "ArnNotEquals", EAST))
+    rotate("named", "ArnEquals", WEST)
+    eventually(lambda: "policy" in regions.rotation(EAST, "master/named"), every=0.1, what="the refusal")
+    client.cancel_rotate_secret(SecretId="master/named")
 
 
 @pytest.mark.tier_all

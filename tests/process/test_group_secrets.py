@@ -127,6 +127,27 @@ def test_a_key_of_another_member_is_translated_or_refused(cluster):
     assert "KmsKeyId" not in cluster.client(A).describe_secret(SecretId="app/key")
 
 
+def test_each_member_keeps_its_mapped_key_through_a_switchover(cluster):
+    """The keys have no aliases, so only the mapping connects them."""
+    keys = {region: new_key(cluster, region) for region in REGIONS}
+    groups.create(cluster, "mapped", "mapped/", REGIONS, ("--map-key", ",".join(f"{region}={key}" for region, key in keys.items())))
+    client = cluster.client(A)
+    client.create_secret(Name="mapped/before", SecretString="old", KmsKeyId=keys[A])
+    groups.switchover(cluster, B, "mapped")
+    client.put_secret_value(SecretId="mapped/before", SecretString="new")
+    client.create_secret(Name="mapped/after", SecretString="new", KmsKeyId=keys[A])
+    for name in ("mapped/before", "mapped/after"):
+        wait_in_sync(cluster.client(B), name, [A, C])
+    for name in ("mapped/before", "mapped/after"):
+        for region, key in keys.items():
+            member = cluster.client(region)
+            assert member.describe_secret(SecretId=name)["KmsKeyId"] == key
+            assert member.get_secret_value(SecretId=name)["SecretString"] == "new"
+            cluster.client(region, service="kms").disable_key(KeyId=key)
+            assert refusal(member.get_secret_value, SecretId=name)[0] == "DecryptionFailure"
+            cluster.client(region, service="kms").enable_key(KeyId=key)
+
+
 def test_a_replica_key_for_the_primary_is_checked(cluster):
     client, key = cluster.client(B), new_key(cluster, A)
     missing = [{"Region": A, "KmsKeyId": "alias/missing"}]

@@ -103,8 +103,7 @@ def test_only_the_primary_reports_a_failing_rotation(healthy):
     expect(healthy, (EAST, "rotations_failing"))
     eventually(lambda: links(healthy, EAST) == [], every=0.1)
     expect(healthy, (EAST, "rotations_failing"))
-    assert f"runs in {EAST}" in run(healthy, WEST, "rotation", "status")
-    assert "app/db" not in run(healthy, WEST, "rotation", "status", "--failing")
+    eventually(lambda: f"runs in {EAST}: failed" in run(healthy, WEST, "rotation", "status", "--failing"), every=0.1, what="the replicated failure")
     east.cancel_rotate_secret(SecretId="app/db")
 
 

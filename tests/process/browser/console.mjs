@@ -209,6 +209,51 @@ async function guards() {
   expected = () => false;
 }
 
+/** The table of failover groups follows a switchover and a cut, and shows what a region reports as text. */
+async function groups() {
+  const redoubt = (...words) => execFileSync(REDOUBT, [...words, "--config", CONFIG], { stdio: ["ignore", "pipe", "inherit"] });
+  redoubt("failover-group", "create", "apps", "--prefix", "app/", "--regions", "us-east-1,eu-west-1,us-west-2");
+  const page = await newPage();
+  await signIn(page);
+  const row = card(page, "Failover groups").getByRole("row").nth(1);
+  const shows = (...cells) => row.filter({ hasText: new RegExp(`^${cells.join("")}$`) }).waitFor();
+  await shows("apps", "us-east-1 writable", "1", "(\\S+ in sync){2}");
+  redoubt("switchover", "--to", "eu-west-1", "--group", "apps");
+  await shows("apps", "eu-west-1 writable", "2", "(\\S+ in sync){2}");
+
+  const faults = card(page, "Cause a fault");
+  await faults.getByLabel("One end of the link").selectOption("eu-west-1");
+  await faults.getByLabel("The other end").selectOption("us-west-2");
+  await faults.getByRole("button", { name: "Cut" }).click();
+  await row.getByText("us-west-2 silent").waitFor();
+  for (const [width, colorScheme] of [[375, "light"], [1280, "dark"]]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.emulateMedia({ colorScheme });
+    await page.screenshot({ path: join(PICTURES, `groups-${width}.png`), fullPage: true });
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= window.innerWidth), `the page is wider than ${width}`);
+    await page.evaluate(AXE);
+    const found = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"] }));
+    assert.deepEqual(found.violations.map((one) => `${one.id}: ${one.nodes[0].html}`), [], `the page at ${width}`);
+  }
+
+  // The server refuses markup in a group's name, so the test puts it into the response. Reports have no prefix.
+  await page.route("**/*", async (route) => {
+    if (route.request().headers()["x-amz-target"] !== "redoubt.ReadStatus") return route.fallback();
+    const json = await (await route.fetch()).json();
+    for (const group of json.regions.flatMap((region) => region.failover_groups ?? [])) {
+      assert.equal(group.prefix, undefined);
+      group.name = MARKUP;
+      for (const member of group.members ?? []) member.refusal = MARKUP;
+    }
+    return route.fulfill({ json });
+  });
+  await row.getByRole("cell", { name: MARKUP, exact: true }).waitFor();
+  assert.equal(await row.getByRole("listitem").first().getAttribute("title"), MARKUP);
+  assert.equal(await row.locator("img, script").count(), 0);
+  assert.equal(await page.title(), "Redoubt");
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+}
+
 /** A user who may read only, with a key. */
 async function reader() {
   const page = await newPage();
@@ -312,7 +357,7 @@ async function watch() {
 
 let status = 0;
 try {
-  await { job, looks, guards, reader, provider, why, editor: steps(editing), clicks: steps(clicking), paint, watch }[process.argv[2]]();
+  await { job, looks, guards, groups, reader, provider, why, editor: steps(editing), clicks: steps(clicking), paint, watch }[process.argv[2]]();
   assert.deepEqual(troubles, []);
   console.log("ok");
 } catch (error) {

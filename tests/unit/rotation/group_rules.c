@@ -93,20 +93,27 @@ static void a_single_member_does_not_wait(void **state) {
     assert_int_equal(second_region(), SECOND_REGION_HAS_IT);
 }
 
-static void a_value_from_the_former_primary_has_been_in_two_regions(void **state) {
+static void a_lost_former_primary_does_not_count(void **state) {
     Redoubt__GroupEpoch former = {.number = 1, .region = TEXT(WEST)};
     Redoubt__GroupBranch first = {.epoch = &former},
-                         second = {.epoch = &given.epoch, .fork = VALUE_STAMP};
+                         second = {.epoch = &given.epoch, .fork = SECRET_STAMP};
     Redoubt__GroupBranch *history[] = {&first, &second};
 
     given.log.history = history;
     given.log.n_history = 2;
+    given.peer.cursor = given.peer.complete = SECRET_STAMP;
+    given.peer.epoch = given.peer.promised = &former;
+    assert_int_equal(second_region(), SECOND_REGION_AWAITED);
+    given.peer.epoch = given.peer.promised = &given.epoch;
     assert_int_equal(second_region(), SECOND_REGION_HAS_IT);
-    second.fork = VALUE_STAMP - 1;
-    assert_int_equal(second_region(), SECOND_REGION_AWAITED);
-    second.fork = VALUE_STAMP;
-    former.region = given.epoch.region; /* the primary has only restarted */
-    assert_int_equal(second_region(), SECOND_REGION_AWAITED);
+}
+
+static void a_confirmation_ends_when_its_member_falls_silent(void **state) {
+    given.peer.cursor = given.peer.complete = SECRET_STAMP;
+    given.peer.heard_ms = NOW_MS - LIMIT_GROUP_SILENCE_MS + 1;
+    assert_int_equal(second_region(), SECOND_REGION_HAS_IT);
+    given.peer.heard_ms--;
+    assert_int_equal(second_region(), SECOND_REGION_SILENT);
 }
 
 static void each_member_calls_its_own_function(void **state) {
@@ -152,7 +159,8 @@ int main(void) {
         cmocka_unit_test_setup(a_cursor_covers_only_the_latest_change, set_up),
         cmocka_unit_test_setup(a_pending_name_or_an_unconfirmed_member_does_not_count, set_up),
         cmocka_unit_test_setup(a_single_member_does_not_wait, set_up),
-        cmocka_unit_test_setup(a_value_from_the_former_primary_has_been_in_two_regions, set_up),
+        cmocka_unit_test_setup(a_lost_former_primary_does_not_count, set_up),
+        cmocka_unit_test_setup(a_confirmation_ends_when_its_member_falls_silent, set_up),
         cmocka_unit_test_setup(each_member_calls_its_own_function, set_up),
         cmocka_unit_test_setup(a_handover_lets_steps_run_and_no_attempt_begin, set_up),
     };

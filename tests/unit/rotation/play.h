@@ -118,6 +118,10 @@ enum errc managed_step(const struct managed_context *context, enum rotation_step
     return err_set(err, ERR_UNAVAILABLE, "no such database");
 }
 
+bool managed_catch_up(const struct managed_context *context) {
+    return false;
+}
+
 /* ---- The function: as AWS's published ones ---- */
 
 static inline const Redoubt__Version *version_of(const Redoubt__Secret *secret, const char *label) {

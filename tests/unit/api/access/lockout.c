@@ -99,9 +99,33 @@ static void test_each_policy(void **state) {
     lockout_checker_fini(&checker);
 }
 
+static void test_a_member_of_a_group_is_not_taken_for_the_primary(void **state) {
+    struct bench *bench = *state;
+    struct lockout_checker checker = {.region = BENCH_REGION};
+    Redoubt__Grouped grouped = REDOUBT__GROUPED__INIT;
+    struct lockout found;
+
+    bench_do(bench, "CreateSecret", CREATE("db", 1, ""));
+    Redoubt__Secret *secret = bench_secret(bench, "db");
+    struct view *view = view_new(bench->engine);
+    secret->policy = quoted("{'Version':'2012-10-17','Statement':{'Effect':'Deny'," IF(
+        "'StringNotEquals':{'secretsmanager:SecretPrimaryRegion':'sa-east-1'}") "}}");
+    assert_int_equal(lockout_check(&checker, view, BENCH_ACCOUNT, secret, &found), OK);
+    assert_int_equal(found.kind, LOCKOUT_READS);
+    secret->group = &grouped;
+    assert_int_equal(lockout_check(&checker, view, BENCH_ACCOUNT, secret, &found), OK);
+    assert_int_equal(found.kind, LOCKOUT_NONE);
+    secret->group = NULL;
+    view_free(view);
+    redoubt__secret__free_unpacked(secret, NULL);
+    lockout_checker_fini(&checker);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_each_policy, bench_setup, bench_teardown),
+        cmocka_unit_test_setup_teardown(test_a_member_of_a_group_is_not_taken_for_the_primary,
+                                        bench_setup, bench_teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
