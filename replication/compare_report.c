@@ -52,6 +52,7 @@ static const struct json_member page_members[] = {
     {"renewed", MEMBER_COUNT, AT(renewed)},
     {"waiting", MEMBER_COUNT, AT(unsettled.waiting), HAS(has_unsettled)},
     {"failed", MEMBER_COUNT, AT(unsettled.failed), HAS(has_unsettled)},
+    {"groups", MEMBER_COUNT, AT(groups), HAS(has_groups)},
     {"next", MEMBER_TEXT, AT(after), HAS(has_next)},
     {"differences", MEMBER_ITEMS, AT(items), COUNT(n), .max = RENEWAL_ITEMS,
      .of = &difference_json},

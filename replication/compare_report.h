@@ -23,7 +23,9 @@ struct compare_page {
     uint64_t links;     /* the replicas that were compared */
     bool has_unsettled; /* false in the response of an older release */
     struct compare_unsettled unsettled;
-    uint64_t renewed;         /* the replicas that are being sent again or removed */
+    bool has_groups;
+    uint64_t groups;  /* the failover groups of both regions, whose secrets are not compared */
+    uint64_t renewed; /* the replicas that are being sent again or removed */
     struct difference *items; /* owned */
     size_t n;
     struct name_place next;

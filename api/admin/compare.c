@@ -7,6 +7,7 @@
  * point, and the rest belongs to the next page. */
 #include "api/admin/admin.h"
 #include "replication/compare_report.h"
+#include "storage/group_role.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@ struct comparison {
     struct compare_range range;
     struct differences found;
     uint64_t renewed;
+    uint64_t groups;
 };
 
 static void comparison_fini(void *arg) {
@@ -41,6 +43,8 @@ static enum errc reply_page(struct task *task) {
     struct compare_page page = {.links = comparison->range.n,
                                 .has_unsettled = true,
                                 .unsettled = comparison->range.unsettled,
+                                .has_groups = comparison->groups > 0,
+                                .groups = comparison->groups,
                                 .renewed = comparison->renewed,
                                 .items = comparison->found.items,
                                 .n = comparison->found.n,
@@ -133,6 +137,16 @@ static enum errc gather(struct task *task) {
     return comparison->range.is_cut ? conclude(task) : task_call(task, &spec, region_answered);
 }
 
+static enum errc count_shared_groups(const struct compare_eyes *eyes, uint64_t *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(eyes->view, &groups);
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        *ret += group_find_member(groups->items[i]->config, eyes->other) != NULL ? 1 : 0;
+    }
+    return code;
+}
+
 static enum errc compare_replicas(struct task *task) {
     const struct in *in = task->in;
     const bool with_values = admin_how_has(in->how, COMPARE_VALUES);
@@ -145,11 +159,15 @@ static enum errc compare_replicas(struct task *task) {
     }
     world_random(task->service->world, salt, sizeof(salt));
     CHECK(compare_place_of(in->after, &after));
-    return comparison != NULL &&
-                   compare_range_init(&comparison->range, in->after[0] != '\0' ? &after : NULL,
-                                      with_values ? salt : NULL)
-               ? gather(task)
-               : ERR_NO_MEMORY;
+    if (comparison == NULL ||
+        !compare_range_init(&comparison->range, in->after[0] != '\0' ? &after : NULL,
+                            with_values ? salt : NULL)) {
+        return ERR_NO_MEMORY;
+    }
+    const struct compare_eyes eyes = eyes_of(task);
+    const enum errc code = count_shared_groups(&eyes, &comparison->groups);
+
+    return code == OK ? gather(task) : code;
 }
 
 /* If another region sends the request, only the replicas in that region are compared, and the

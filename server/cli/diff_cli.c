@@ -23,6 +23,7 @@ struct direction {
 
 struct diff {
     uint64_t replicas, differences, renewed;
+    uint64_t groups; /* the failover groups that have both regions */
 };
 
 static void print_line(const struct compare_page *page, const struct difference *difference) {
@@ -47,6 +48,7 @@ static void add_page(struct cli *cli, const struct compare_page *page, struct di
     diff->differences += page->n;
     diff->replicas += page->links;
     diff->renewed += page->renewed;
+    diff->groups = page->groups > diff->groups ? page->groups : diff->groups;
     direction->lacks_counts |= !page->has_unsettled;
     direction->skipped.waiting += page->unsettled.waiting;
     direction->skipped.failed += page->unsettled.failed;
@@ -120,6 +122,10 @@ static void print_totals(const struct diff *diff) {
     print(stdout, "Compared %s InSync, and found %s.\n",
           count_text(replicas, diff->replicas, "replica that was", "replicas that were"),
           count_text(differences, diff->differences, "difference", "differences"));
+    if (diff->groups > 0) {
+        print(stdout, "Not compared: the secrets of %s. See `redoubt failover-group list`.\n",
+              count_text(replicas, diff->groups, "failover group", "failover groups"));
+    }
 }
 
 static enum errc run_diff(struct cli *cli, struct err *err) {
@@ -152,6 +158,10 @@ static enum errc run_diff(struct cli *cli, struct err *err) {
     }
     out_member(cli, "replicas", json_integer((json_int_t)diff.replicas));
     out_member(cli, "renewed", json_integer((json_int_t)diff.renewed));
+    if (diff.groups > 0) {
+        out_member(cli, "groups_not_compared", json_integer((json_int_t)diff.groups));
+        has_skipped = true;
+    }
     out_list(cli, "not_compared");
     for (size_t i = 0; (code == OK || cli->is_json) && i < ARRAY_LEN(directions); i++) {
         report_skipped(cli, &directions[i]);
@@ -169,7 +179,8 @@ const struct command diff_commands[] = {
      .summary = "Compare the replicas between two regions with their primaries",
      .description =
          "The server must be in one of the two regions. Only replicas that are InSync are "
-         "compared. Exits with 0 if they match, with 1 if any differs, and with 2 if the "
+         "compared, and no secrets of failover groups. Exits with 0 if they match, with 1 if any "
+         "differs, and with 2 if the "
          "comparison fails.",
      .args = ARGS(
          OPERAND(ARG_REGION, "a", "A", "One region"),

@@ -168,6 +168,13 @@ def test_a_member_without_the_key_is_failed(cluster):
     wait_in_sync(cluster.client(C), "app/first", [A, B])
 
 
+def test_a_comparison_of_two_members_says_that_it_leaves_the_group_out(cluster):
+    compared = groups.run(cluster, A, "region", "diff", A, B, "--complete")
+    assert compared.returncode == 3 and "Not compared: the secrets of 1 failover group." in compared.stdout, compared
+    assert groups.command(cluster, B, "region", "diff", A, B)["groups_not_compared"] == 1
+    assert "groups_not_compared" not in groups.command(cluster, A, "region", "diff", A, OUTSIDE)
+
+
 def test_an_import_runs_only_at_the_primary(cluster):
     file = cluster.folder / "app.env"
     file.write_text("IMPORTED=value\n")
