@@ -3,13 +3,17 @@
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
 #include "model/secret_id.h"
+#include "storage/group_keys.h"
 #include "storage/group_role.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* The ARN of a secret that does not exist yet ends with this text. */
 #define UNKNOWN_SUFFIX "-??????"
 #define SECRET_ID_KEY  "secretsmanager:SecretId"
+#define KEY_ID_KEY     "secretsmanager:KmsKeyId"
+#define KEY_ARN_KEY    "secretsmanager:KmsKeyArn"
 
 static bool is_signed_here(const struct op_context *context) {
     return strcmp(context->signed_region, context->region) == 0;
@@ -40,56 +44,116 @@ static const char *grouped_resource(const struct op_context *context,
     return len > suffix_len && strcmp(at + len - suffix_len, UNKNOWN_SUFFIX) == 0 ? at : NULL;
 }
 
-/* Returns `request` for the secret's ARN in `region`. The caller checks the arena. */
-static struct policy_request request_in(const struct policy_request *request, const char *partition,
-                                        const char *region, const char *account,
-                                        const char *resource) {
-    struct arena *arena = request->scratch;
+/* Returns `request` with this value for a condition key. The caller checks the arena. */
+static struct policy_request with_key(const struct policy_request *request, const char *name,
+                                      const char *text) {
     struct policy_request ret = *request;
-    const struct policy_key *id = policy_request_key(request, SECRET_ID_KEY, strlen(SECRET_ID_KEY));
+    const struct policy_key *present = policy_request_key(request, name, strlen(name));
+    const size_t place = present != NULL ? (size_t)(present - request->keys) : request->n_keys;
+    struct policy_key *keys = arena_alloc(request->scratch, (request->n_keys + 1) * sizeof(*keys));
+    const char **value = arena_alloc(request->scratch, sizeof(*value));
 
-    ret.resource = arena_printf(arena, "arn:%s:secretsmanager:%s:%s:secret:%s", partition, region,
-                                account, resource);
-    struct policy_key *keys =
-        id != NULL ? arena_alloc(arena, request->n_keys * sizeof(*keys)) : NULL;
-    const char **value = keys != NULL ? arena_alloc(arena, sizeof(*value)) : NULL;
-    if (value != NULL) {
-        *value = ret.resource;
+    if (keys != NULL && value != NULL) {
+        *value = text;
         memcpy(keys, request->keys, request->n_keys * sizeof(*keys));
-        keys[id - request->keys] = (struct policy_key){.name = id->name, .values = value, .n = 1};
+        keys[place] = (struct policy_key){.name = name, .values = value, .n = 1};
         ret.keys = keys;
+        ret.n_keys += present == NULL ? 1 : 0;
     }
     return ret;
 }
 
-static bool any_singles_out(const struct policy *const *policies, size_t n,
-                            const struct policy_request *named,
-                            const struct policy_request *unnamed) {
+/* Returns `request` for the secret's ARN in `region`. The caller checks the arena. */
+static struct policy_request request_in(const struct policy_request *request, const char *partition,
+                                        const char *region, const char *account,
+                                        const char *resource) {
+    const char *arn = arena_printf(request->scratch, "arn:%s:secretsmanager:%s:%s:secret:%s",
+                                   partition, region, account, resource);
+    const bool has_id = policy_request_key(request, SECRET_ID_KEY, strlen(SECRET_ID_KEY)) != NULL;
+    struct policy_request ret = has_id ? with_key(request, SECRET_ID_KEY, arn) : *request;
+
+    ret.resource = arn;
+    return ret;
+}
+
+/* Returns true if the policy denies the request that `arg` describes. */
+typedef bool denies_fn(const struct policy *policy, const void *arg);
+
+static bool any_denies(const struct policy *const *policies, size_t n, denies_fn *denies,
+                       const void *arg) {
     for (size_t i = 0; i < n; i++) {
-        if (policies[i] != NULL && policy_singles_out(policies[i], named, unnamed)) {
+        if (policies[i] != NULL && denies(policies[i], arg)) {
             return true;
         }
     }
     return false;
 }
 
-/* `named` has the ARN in a member, and `unnamed` has an ARN without a region. */
-static void find_denial(const struct access_policies *policies, const struct policy_request *named,
-                        const struct policy_request *unnamed, struct access_decision *decision) {
+static void find_denial(const struct access_policies *policies, denies_fn *denies, const void *arg,
+                        struct access_decision *decision) {
     enum access_source source;
 
-    if (any_singles_out(policies->identity, policies->n_identity, named, unnamed)) {
+    if (any_denies(policies->identity, policies->n_identity, denies, arg)) {
         source = ACCESS_BY_IDENTITY;
-    } else if (any_singles_out(&policies->boundary, 1, named, unnamed)) {
+    } else if (any_denies(&policies->boundary, 1, denies, arg)) {
         source = ACCESS_BY_BOUNDARY;
-    } else if (any_singles_out(policies->session, policies->n_session, named, unnamed)) {
+    } else if (any_denies(policies->session, policies->n_session, denies, arg)) {
         source = ACCESS_BY_SESSION;
-    } else if (any_singles_out(&policies->resource, 1, named, unnamed)) {
+    } else if (any_denies(&policies->resource, 1, denies, arg)) {
         source = ACCESS_BY_RESOURCE;
     } else {
         return;
     }
     *decision = (struct access_decision){.answer = ACCESS_DENIED, .source = source};
+}
+
+/* `named` has the ARN in a member, and `unnamed` has an ARN without a region. */
+struct in_member {
+    struct policy_request named, unnamed;
+};
+
+static bool denies_in_member(const struct policy *policy, const void *arg) {
+    const struct in_member *requests = arg;
+
+    return policy_singles_out(policy, &requests->named, &requests->unnamed);
+}
+
+/* A request that is signed for another member, and names its KMS key by an alias. */
+struct by_alias {
+    const struct policy_request *request;
+    const char *signed_region;
+};
+
+static bool names_key_by_alias(const struct policy_request *request) {
+    const struct policy_key *key = policy_request_key(request, KEY_ID_KEY, strlen(KEY_ID_KEY));
+
+    return key != NULL && key->n == 1 &&
+           strncmp(group_key_short(key->values[0]), "alias/", strlen("alias/")) == 0;
+}
+
+/* The primary cannot know which key the alias names in the signed region. A Deny therefore applies
+ * if it would apply to any key of that region that its conditions list. */
+static bool denies_by_alias(const struct policy *policy, const void *arg) {
+    const struct by_alias *asked = arg;
+
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        const struct policy_statement *statement = &policy->statements[i];
+        for (size_t k = 0; statement->effect == POLICY_DENY && k < statement->n_conditions; k++) {
+            const struct policy_condition *condition = &statement->conditions[k];
+            const size_t n = strcasecmp(condition->key, KEY_ARN_KEY) == 0 ? condition->n_values : 0;
+            for (size_t v = 0; v < n; v++) {
+                const char *arn = condition->values[v].text;
+                if (strstr(arn, asked->signed_region) == NULL && strpbrk(arn, "*?") == NULL) {
+                    continue;
+                }
+                const struct policy_request named = with_key(asked->request, KEY_ARN_KEY, arn);
+                if (policy_statement_speaks(policy, statement, &named)) {
+                    return true;
+                }
+            }
+        }
+    }
+    return false;
 }
 
 static bool has_deny(const struct policy *const *policies, size_t n) {
@@ -138,16 +202,21 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
     /* The NotPrincipal of a Deny does not exempt a caller who has a permissions boundary. */
     caller.has_boundary = policies->boundary != NULL && caller.kind != PRINCIPAL_ACCOUNT;
     bounded.caller = &caller;
-    const struct policy_request unnamed =
-        request_in(&bounded, partition_of_region(context->signed_region), "", account, resource);
+    struct in_member requests = {.unnamed = request_in(&bounded,
+                                                       partition_of_region(context->signed_region),
+                                                       "", account, resource)};
     for (size_t i = 0; i < group->config->n_members; i++) {
         const char *region = group->config->members[i]->region;
-        const struct policy_request named =
-            request_in(&bounded, partition_of_region(region), region, account, resource);
 
+        requests.named =
+            request_in(&bounded, partition_of_region(region), region, account, resource);
         if (!context->arena->failed) {
-            find_denial(policies, &named, &unnamed, decision);
+            find_denial(policies, denies_in_member, &requests, decision);
         }
+    }
+    if (!is_signed_here(context) && names_key_by_alias(request)) {
+        find_denial(policies, denies_by_alias, &(struct by_alias){&bounded, context->signed_region},
+                    decision);
     }
     return op_done(context);
 }

@@ -145,6 +145,13 @@ def test_the_primary_evaluates_the_key_that_a_forwarded_write_names(cluster):
     for form in ("Arn", "KeyId"):
         assert outcome(client.create_secret, Name=f"app/key/{form}", KmsKeyId=keys[WEST][form]) == "ok"
         assert outcome(client.create_secret, Name=f"app/no-key/{form}", KmsKeyId=keys[WEST][form]) == "AccessDeniedException"
+    for region, key in keys.items():
+        cluster.client(region, service="kms").create_alias(AliasName="alias/denied", TargetKeyId=key["KeyId"])
+    assert outcome(client.create_secret, Name="app/no-key/alias", KmsKeyId="alias/denied") == "AccessDeniedException"
+    others = {"Condition": {"ArnNotEquals": {"secretsmanager:KmsKeyArn": [key["Arn"] for key in keys.values()]}}}
+    client = cluster.client(WEST, **user_with(cluster, "listed", {"Effect": "Allow", "Action": "kms:*", "Resource": "*"},
+                                              statement("Allow", WEST, "app/key/*"), {**statement("Deny", WEST, "app/key/*"), **others}))
+    assert outcome(client.create_secret, Name="app/key/alias", KmsKeyId="alias/denied") == "ok"
 
 
 def test_a_member_does_not_deny_a_secret_that_it_could_not_store(cluster):
