@@ -45,12 +45,7 @@ static const char *secret_id_of(const struct request *request) {
  * copies. These requests go to the primary only after the state machine has refused them with
  * ERR_NOT_PRIMARY. The primary does not repeat the checks of an association. */
 static bool is_local_write(const struct request *request) {
-    const char *name = request->op->name;
-
-    if (strcmp(name, "StopReplicationToReplica") == 0) {
-        return request->primary_until_ms == 0 && !request->origin.is_for_primary;
-    }
-    return strcmp(name, "AssociateCrossAccountReplica") == 0 && !request->has_passed_checks &&
+    return request->op->begins_in_signed_region && !request->has_passed_checks &&
            !request->origin.is_for_primary;
 }
 

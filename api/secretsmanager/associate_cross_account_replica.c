@@ -43,6 +43,7 @@ const struct op op_secretsmanager_associate_cross_account_replica = {
     .iam_besides =
         BESIDES({.action = "iam:PassRole", .member = "ReplicationRoleARN", .is_resource = true}),
     .summary = "Replicate a secret to its copy in another account",
+    .begins_in_signed_region = true,
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors = ERRS(ERR_INTERNAL_SERVICE, ERR_INVALID_PARAMETER, ERR_INVALID_REQUEST,

@@ -14,6 +14,7 @@ OP_WRITES(in)
 const struct op op_secretsmanager_stop_replication_to_replica = {
     WRITES(secretsmanager, "StopReplicationToReplica", in),
     .summary = "Make the replica in this region a standalone secret",
+    .begins_in_signed_region = true,
     .resource = RESOURCE_SECRET,
     .out = &out_shape,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_REQUEST, ERR_INVALID_PARAMETER,
