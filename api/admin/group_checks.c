@@ -2,9 +2,9 @@
 
 #include "base/node_id.h"
 #include "model/secret_id.h"
-#include "rotation/group_rules.h"
 #include "state/commands/group_valid.h"
 #include "state/commands/secret_ops.h"
+#include "storage/group_functions.h"
 #include "storage/group_keys.h"
 
 #include <inttypes.h>

@@ -378,8 +378,8 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
         }
     }
     config->n_members = n;
+    /* The mappings of functions stay, because secrets may still name that region's functions. */
     unmap_region(task, region, config->keys, &config->n_keys);
-    unmap_region(task, region, config->functions, &config->n_functions);
     return op_done(task->context);
 }
 

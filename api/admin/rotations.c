@@ -5,9 +5,9 @@
 #include "api/status/rotation_read.h"
 #include "base/mailbox.h"
 #include "model/secret_id.h"
-#include "rotation/group_rules.h"
 #include "rotation/managed.h"
 #include "state/commands/rotation.h"
+#include "storage/group_functions.h"
 #include "storage/rotation.h"
 
 #include <stdio.h>

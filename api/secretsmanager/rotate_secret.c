@@ -6,8 +6,8 @@
 #include "api/secretsmanager/secret_value.h"
 #include "model/function_arn.h"
 #include "model/schedule.h"
-#include "rotation/group_rules.h"
 #include "rotation/managed.h"
+#include "storage/group_functions.h"
 #include "storage/rotation.h"
 
 #include <string.h>

@@ -7,6 +7,7 @@
 #include "state/commands/lives.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/state.h"
+#include "storage/group_functions.h"
 #include "storage/group_keys.h"
 #include "storage/group_role.h"
 
@@ -186,11 +187,25 @@ static void become_replica(const struct apply_context *context, const Redoubt__G
     secret->successor = NULL;
 }
 
+/* Stores the function that this region has been calling, since nothing maps it outside a group. */
+static void keep_function(struct txn *txn, const struct apply_context *context,
+                          const Redoubt__GroupConfig *config, Redoubt__Secret *secret) {
+    const char *stored = secret->rotation != NULL ? secret->rotation->function_arn : NULL;
+    char room[FUNCTION_ARN_ROOM];
+
+    if (stored != NULL &&
+        strcmp(group_function_in(config, stored, context->region, room), stored) != 0) {
+        text_set(&secret->rotation->function_arn, room);
+        secret_put_changed(txn, context, config->account, secret, context->now_ms);
+    }
+}
+
 void group_release_secret(struct txn *txn, const struct apply_context *context,
                           const Redoubt__Group *group, Redoubt__Secret *secret) {
     const char *account = group->config->account;
+    const bool is_primary = strcmp(group->epoch->region, context->region) == 0;
 
-    if (strcmp(group->epoch->region, context->region) == 0) {
+    if (is_primary) {
         become_primary(txn, context, group, secret);
     } else {
         group_end_links(txn, context, group, secret);
@@ -209,4 +224,7 @@ void group_release_secret(struct txn *txn, const struct apply_context *context,
     }
     group_strip(secret);
     txn_put_secret(txn, account, secret);
+    if (is_primary) {
+        keep_function(txn, context, group->config, secret);
+    }
 }

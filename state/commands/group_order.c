@@ -79,6 +79,25 @@ static size_t count_missing(const Redoubt__GroupConfig *config, const Redoubt__G
     return n;
 }
 
+static void add_former_member(Redoubt__GroupConfig *next, const char *region) {
+    if (next->n_former_members < LIMIT_GROUP_MEMBERS && group_find_member(next, region) == NULL) {
+        next->former_members =
+            must_realloc(next->former_members, next->n_former_members + 1, sizeof(char *));
+        next->former_members[next->n_former_members++] = text_dup(region);
+    }
+}
+
+/* Lists the regions that `next` lacks, with the latest removal first. */
+static void set_former_members(Redoubt__GroupConfig *next, const Redoubt__GroupConfig *config) {
+    texts_free(&next->former_members, &next->n_former_members);
+    for (size_t i = 0; i < config->n_members; i++) {
+        add_former_member(next, config->members[i]->region);
+    }
+    for (size_t i = 0; i < config->n_former_members; i++) {
+        add_former_member(next, config->former_members[i]);
+    }
+}
+
 static void group_update(struct group_work *work, const Redoubt__GroupConfig *wanted,
                          Redoubt__Result *result) {
     const Redoubt__GroupConfig *config = work->group->config;
@@ -106,6 +125,7 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
                 group_find_member(config, next->members[i]->region);
             FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
         }
+        set_former_members(next, config);
         group_config_set(work, next);
         redoubt__group_config__free_unpacked(next, NULL);
         if (changes > 0) {

@@ -45,6 +45,7 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
                     account_is_valid(config->account) &&
                     text_is_within(config->prefix, 0, LIMIT_NAME) && config->n_members > 0 &&
                     config->n_members <= LIMIT_GROUP_MEMBERS &&
+                    config->n_former_members <= LIMIT_GROUP_MEMBERS &&
                     mappings_are_valid(config->keys, config->n_keys) &&
                     mappings_are_valid(config->functions, config->n_functions);
 

@@ -117,6 +117,22 @@ def test_a_switchover_waits_for_the_attempt_and_moves_the_function(regions):
     assert refused.returncode != 0 and f"Run this command in {WEST}" in refused.stderr
 
 
+@pytest.mark.parametrize("name, function, options", [
+    ("parted", "rotate", ()), ("unmapped", "eastern", ("--map-function", f"{EAST}=eastern,{WEST}=rotate,{EUROPE}=rotate"))])
+def test_rotation_outlives_the_member_that_it_names_and_the_group(regions, name, function, options):
+    secret = f"{name}/key"
+    regions.create_group(name, options=options)
+    regions.functions[EAST]["eastern"] = Template(regions.clients[EAST])
+    regions.wait_rotated(WEST, secret, regions.begin(secret, function=regions.functions[EAST].arn(function, EAST)))
+    regions.switchover(name, WEST)
+    west = regions.clients[WEST]
+    regions.redoubt(WEST, "failover-group", "update", name, "--remove-region", EAST)
+    regions.wait_rotated(WEST, secret, west.rotate_secret(SecretId=secret)["VersionId"])
+    regions.redoubt(WEST, "failover-group", "delete", name)
+    eventually(lambda: west.describe_secret(SecretId=secret)["RotationLambdaARN"] == regions.functions[WEST].arn("rotate", WEST), what="the new ARN")
+    regions.wait_rotated(EUROPE, secret, west.rotate_secret(SecretId=secret)["VersionId"])
+
+
 def test_a_mapped_function_is_called_after_a_switchover(regions):
     regions.create_group("mapped", (EAST, WEST), ("--map-function", f"{EAST}=eastern,{WEST}=rotate"))
     regions.functions[EAST]["eastern"] = Template(regions.clients[EAST])

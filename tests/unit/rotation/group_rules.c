@@ -9,6 +9,8 @@
 
 #include "rotation/group_rules.h"
 
+#include "storage/group_functions.h"
+
 #define EAST                   "us-east-1"
 #define WEST                   "us-west-2"
 #define ACCOUNT                "123456789012"
