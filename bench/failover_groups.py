@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Measures a failover group of three regions whose round trips take 80 ms: its cost for a write, switchovers, failovers and a region's return.
 
-    bench/failover_groups.py [--secrets 10000] [--seconds 0.5] [--turns 3]
+    bench/failover_groups.py [--secrets 10000] [--seconds 1] [--turns 5]
 
 Each region is one node on this machine. The first region has the disk to itself, and the other two run at a lower priority with their files in
 memory, because real regions share neither. REDOUBT_BINARY names another program than build/redoubt."""
@@ -16,12 +16,13 @@ from typing import Any
 
 import botocore.exceptions
 
-from deployment import AWAY, OTHER, PRIMARY, REGIONS, Deployment, begin, eventually, title
+from deployment import AWAY, OTHER, PRIMARY, REGIONS, Deployment, begin, eventually, finished, title
 import groups  # deployment has put its folder on the path
 
 ROUND_TRIP_MS = 80
 GROUPED, PLAIN, REPLICATED = groups.PREFIX.rstrip("/"), "plain", "replicated"
 KINDS = {PLAIN: "no replication", REPLICATED: "two ordinary replicas", GROUPED: "a group of three"}
+STEADY_RATE = 500  # writes a second, as in bench/tails
 WRITTEN_SECRETS = 100  # by the SDK, in turn
 FAILURES = (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError)
 
@@ -68,17 +69,27 @@ def value_of(client: Any, secret: str) -> str | None:
         return None
 
 
+def run_load(cluster: Deployment, connections: int, secrets: int, folder: str, seconds: float) -> tuple[int, int]:
+    """Returns the writes a second and their p50 in microseconds. With 0 connections the rate is STEADY_RATE."""
+    if connections == 0:
+        line = f"{STEADY_RATE} /s " + finished(cluster.steady(STEADY_RATE, seconds, secrets, folder))
+    else:
+        line = cluster.load("put", connections, secrets, folder, seconds=seconds)
+    found = re.search(r"(\d+) /s .*?p50 +(\d+) us", line)
+    assert found, line
+    return int(found[1]), int(found[2])
+
+
 def measure_cost(cluster: Deployment, secrets: int, seconds: float, turns: int) -> None:
-    for connections in 1, 16:
-        title(f"PutSecretValue in the primary region, connections: {connections}, median of {turns} turns")
+    for connections in 0, 1, 16:
+        load = f"at full speed, connections: {connections}" if connections else f"{STEADY_RATE} a second"
+        title(f"PutSecretValue in the primary region, {load}, median of {turns} turns")
         rates: dict[str, list[int]] = {folder: [] for folder in KINDS}
         medians: dict[str, list[int]] = {folder: [] for folder in KINDS}
         for _, folder in itertools.product(range(turns), KINDS):
-            line = cluster.load("put", connections, secrets, folder, seconds=seconds)
-            found = re.search(r"(\d+) /s +p50 +(\d+) us", line)
-            assert found, line
-            rates[folder].append(int(found[1]))
-            medians[folder].append(int(found[2]))
+            turn_rate, turn_p50 = run_load(cluster, connections, secrets, folder, seconds)
+            rates[folder].append(turn_rate)
+            medians[folder].append(turn_p50)
             wait_idle(cluster)
         for folder, kind in KINDS.items():
             rate, p50 = statistics.median(rates[folder]), statistics.median(medians[folder])
@@ -170,10 +181,10 @@ def measure_loss(cluster: Deployment, lost: str, target: str, arns: list[str], i
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--secrets", type=int, default=10000, help="in the group, and of each kind beside it")
-    parser.add_argument("--seconds", type=float, default=0.5, help="of one measurement of the cost")
-    parser.add_argument("--turns", type=int, default=3, help="of the measurements of the cost")
+    parser.add_argument("--seconds", type=float, default=1, help="of one measurement of the cost")
+    parser.add_argument("--turns", type=int, default=5, help="of the measurements of the cost")
     options = parser.parse_args()
-    begin("load")
+    begin("load", "lag")
     with Deployment(REGIONS, is_nice=True, own_disk=PRIMARY) as cluster:
         for region in REGIONS:
             cluster.config(region).write_text(cluster.config(region).read_text().replace("[node]", "[node]\nfaults = true"))
