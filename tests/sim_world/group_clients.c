@@ -202,10 +202,13 @@ static void complete_setup(struct region *region) {
 }
 
 /* A removed region that was told to take over leaves the others with a promise to nobody. Only an
- * administrator's failover ends that. */
+ * administrator's failover ends that, even if the region joins again: it has no copy then. */
 static bool has_void_promise(const struct sim_world *world, const Redoubt__Group *group) {
+    const Redoubt__Group *candidate =
+        group_watch_group(&world->regions[region_of_name(group->promised->region)]);
+
     return group->has_copy && group_epoch_compare(group->epoch, group->promised) != 0 &&
-           group_watch_group(&world->regions[region_of_name(group->promised->region)]) == NULL;
+           (candidate == NULL || !candidate->has_copy);
 }
 
 /* A member cannot adopt its old replicas of a region that is not a member. */

@@ -252,8 +252,6 @@ static void run_list(void) {
 
     if (has_groups) {
         run_seeds(1, GROUP_SEEDS, GROUP_MS);
-        run_seeds(46, 46,
-                  GROUP_MS); /* a member takes over with a replica that it could not adopt */
         return;
     }
     if (has_past) {

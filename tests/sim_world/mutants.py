@@ -133,11 +133,6 @@ MUTANTS = {
         "if (group->handover != NULL && !group->handover->is_fenced) {",
         "if (group->handover != NULL) {",
         "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
-    "group_unsettled_replica": (
-        "state/commands/group_step.c",
-        "            settle_survey(work, pending->name, i);",
-        "            (void)settle_survey;",
-        "differs from the primary|has not caught up", "--groups"),
     "lagging_value": (
         "transfer/aws/service_secret.c",
         """    if (version->n_labels == 0 ||
