@@ -30,9 +30,9 @@ enum group_run {
     X(failovers)                                                                                   \
     X(rounds)     /* takeovers after a restart */                                                  \
     X(conflicts)  /* values that were replaced and kept */                                         \
-    X(joins)      /* of a member that was added later */                                           \
-    X(departures) /* of a removed member */                                                        \
-    X(deletions)  /* of a group */                                                                 \
+    X(joins)      /* a member was added later */                                                   \
+    X(departures) /* a removed member has left */                                                  \
+    X(deletions)  /* a group was deleted */                                                        \
     X(partial_pages)                                                                               \
     X(ambushes) /* see world_ambush */
 

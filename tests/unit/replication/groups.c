@@ -430,6 +430,28 @@ static void the_founder_keeps_its_replica_of_a_member_as_a_conflict(void **state
     assert_int_equal(count_conflicts(t->east), 1);
 }
 
+static void a_new_primary_keeps_a_replica_that_it_could_not_adopt_as_a_conflict(void **state) {
+    struct members *t = *state;
+
+    configure(t, REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE, 1);
+    talk(t->east, t->west, false);
+    step(t->west);
+    configure(t, REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE, 2);
+    talk(t->east, t->west, false);
+
+    /* A first copy also ends if the remaining names have failed. */
+    AUTO(group_work_fini) struct group_work west = state_of(t->west);
+    assert_int_equal(west.log->pending, 1);
+    FIELD_SET(west.group, has_copy, true);
+    group_work_save(&west);
+    txn_commit(t->west->m.txns[0], ++t->west->m.index);
+
+    fail_over(t->west, t->east->m.region);
+    assert_true(leads(t->west));
+    assert_int_equal(count_versions(t->west, "g/a"), -1);
+    assert_int_equal(count_conflicts(t->west), 1);
+}
+
 static void impossible_messages_are_invalid(void **state) {
     struct members *t = *state;
     Redoubt__WireVerdicts *verdicts = send_message(t->east, t->west, false);
@@ -532,6 +554,7 @@ int main(void) {
         CASE(a_switchover_waits_for_the_primarys_scan),
         CASE(a_member_that_left_alone_stays_out_until_it_is_added_again),
         CASE(the_founder_keeps_its_replica_of_a_member_as_a_conflict),
+        CASE(a_new_primary_keeps_a_replica_that_it_could_not_adopt_as_a_conflict),
         CASE(impossible_messages_are_invalid),
         CASE(a_page_copies_only_the_items_that_it_would_have_written),
     };
