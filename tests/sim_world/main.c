@@ -117,6 +117,9 @@ static uint64_t run_seed(uint64_t seed, uint64_t ms) {
     world_init(world, seed, has_past, has_groups);
     world->is_told = is_told;
     world_run(world, world->now_us + ms * MS);
+    if (world->ambush_end_us > world->now_us) {
+        world_run(world, world->ambush_end_us);
+    }
     world_heal(world);
     if (has_groups) {
         group_clients_settle(world);

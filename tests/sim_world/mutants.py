@@ -16,6 +16,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEEDS = 60  # as many as the fixed list of main.c begins with
 FIRST = {"blind_trust": 193, "lagging_value": 83}  # these are rare: earlier seeds do not find them
+MORE_SEEDS = {"group_restart_lifts_fence": 240}  # about one seed in 25 finds it, and every change of the protocol moves those seeds
 
 # name: (source, lines as they are, lines as they must not be, what the simulation says of it, its options)
 MUTANTS = {
@@ -154,10 +155,11 @@ def make(name, target):
 def catch(name, program):
     expected, *options = MUTANTS[name][3:]
     first = FIRST.get(name, 1)
-    run = subprocess.run([program, *options, "--from", str(first), "--to", str(first + SEEDS - 1)], capture_output=True, text=True, errors="replace")
+    seeds = MORE_SEEDS.get(name, SEEDS)
+    run = subprocess.run([program, *options, "--from", str(first), "--to", str(first + seeds - 1)], capture_output=True, text=True, errors="replace")
     failed = re.search(r"^FAILED seed.*$", run.stderr, re.M)
     if run.returncode == 0 or failed is None:
-        sys.exit(f"{name} was not found in {SEEDS} seeds")
+        sys.exit(f"{name} was not found in {seeds} seeds")
     print(failed.group(0))
     if not re.search(expected, failed.group(0)):
         sys.exit(f"{name} was found, but not by what looks for it: {expected}")

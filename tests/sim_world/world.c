@@ -185,9 +185,6 @@ static void isolate(struct sim_world *world, unsigned region) {
 }
 
 static void mend(struct sim_world *world) {
-    if (world->now_us < world->cut_until_us) {
-        return;
-    }
     note(world, "mended", 0, 0);
     for (unsigned i = 0; i < world->n_regions; i++) {
         for (unsigned k = 0; k < world->n_regions; k++) {
@@ -228,7 +225,7 @@ void world_ambush(struct region *target, struct region *former) {
     world->counts.ambushes++;
     mend(world);
     isolate(world, target->id);
-    world->cut_until_us = world->now_us + (uint64_t)AMBUSH_MS * MS;
+    world->ambush_end_us = world->now_us + (uint64_t)AMBUSH_MS * MS;
     world->ambushed = former;
 }
 
@@ -237,6 +234,9 @@ static void world_fault(struct sim_world *world) {
     unsigned to =
         (from + (unsigned)dice_roll(&world->dice, 1, world->n_regions - 1)) % world->n_regions;
 
+    if (world->now_us < world->ambush_end_us) {
+        return; /* the former primary must reach the other members */
+    }
     if (world->cloud != NULL && dice_chance(&world->cloud->dice, CLOUD_FAULT_PER_MILLE)) {
         cloud_side_fault(world);
         return;

@@ -104,7 +104,7 @@ struct sim_world {
     unsigned pace_ms;        /* clients rest so long at most */
     unsigned lull;           /* multiplies the time between two faults */
     bool keeps_time;         /* all wall clocks of the world agree */
-    uint64_t cut_until_us;   /* no fault mends the network before this time */
+    uint64_t ambush_end_us;  /* the network stays as it is until this time */
     struct region *ambushed; /* loses its power before the next event; may be NULL */
     bool is_calm;
     bool is_told; /* the trace goes to stderr as it grows */
