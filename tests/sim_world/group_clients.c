@@ -211,6 +211,24 @@ static bool has_void_promise(const struct sim_world *world, const Redoubt__Group
            (candidate == NULL || !candidate->has_copy);
 }
 
+/* A restarted primary waits for a failover if half of its voters have lost their copies, because
+ * another primary has removed them. */
+static bool lacks_majority(const struct region *region, const Redoubt__Group *group) {
+    size_t voters = 0;
+    size_t present = 0;
+
+    for (unsigned i = 0; i < region->world->n_regions; i++) {
+        const Redoubt__GroupMember *member = group_find_member(group->config, region_names[i]);
+        const Redoubt__Group *theirs = group_watch_group(&region->world->regions[i]);
+        if (member != NULL && !member->is_joining) {
+            voters++;
+            present += theirs != NULL && theirs->has_copy;
+        }
+    }
+    return group_is_sought_by(group, region->group.name) && group->promised->round > 0 &&
+           present <= voters / 2;
+}
+
 /* A member cannot adopt its old replicas of a region that is not a member. */
 static bool needs_absent(const struct sim_world *world, const Redoubt__Group *group) {
     bool has_failed = false;
@@ -248,7 +266,7 @@ static void administer(struct sim_world *world) {
         if (group == NULL || node == NULL || group->is_leaving) {
             continue;
         }
-        if (has_void_promise(world, group)) {
+        if (has_void_promise(world, group) || lacks_majority(region, group)) {
             submit(region, node, fail_over(region, node));
             return;
         }
