@@ -1,5 +1,5 @@
 """The pages on regions are true: their commands are typed as they stand there (manual.py), and come to the output that they show.
-docs/switch-over.md, docs/promotion.md, docs/troubleshooting.md and docs/disasters.md."""
+docs/failover-groups.md, docs/switch-over.md, docs/promotion.md, docs/troubleshooting.md and docs/disasters.md."""
 import concurrent.futures
 import re
 import shutil
@@ -71,6 +71,45 @@ def test_switch_over_there_and_back():
         machines.run(f"sudo redoubt region promote {EAST} --force # in {WEST}")
         east.put_secret_value(SecretId="app/mail", SecretString="late")
         assert re.search(rf"app/mail +{WEST} .* UTC +1 ", machines.run(f"sudo redoubt region rejoin # in {EAST}"))
+
+
+@pytest.mark.tier_all
+def test_failover_groups():
+    manual = sections("failover-groups.md")
+    with Cluster() as cluster, Machines.of(cluster) as machines:
+        east = cluster.client(EAST)
+        east.create_secret(Name="app/db", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
+        wait_in_sync(east, "app/db", [WEST])
+        machines.follow(manual["Create a group"], looks=["failover-group show", "--dry-run"])
+        assert value(cluster, THIRD) == "first"
+        eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="the first copy of the identities")
+        machines.follow(manual["Switch over"])
+        assert groups.wait_settled(cluster, WEST)["primary"] == WEST
+        eventually(lambda: machines.type(f"sudo redoubt switchover --to {THIRD} --dry-run")[1] == "0", what="a copy from the new home")
+
+        # The primary is lost with a write that it has sent to no other member.
+        for region in (EAST, THIRD):
+            machines.run(f"sudo redoubt region pause {region} # in {WEST}")
+        cluster.client(WEST).put_secret_value(SecretId="app/db", SecretString="unsent")
+        machines.stop(WEST)
+        machines.follow(manual["When the primary is lost"])
+        assert value(cluster, THIRD) == "first"
+
+        machines.start(WEST)
+        for region in (EAST, THIRD):
+            machines.run(f"sudo redoubt region resume {region} # in {WEST}")
+        groups.wait_settled(cluster, THIRD)
+        eventually(lambda: "app/db" in machines.type(f"sudo redoubt failover-group conflicts # in {THIRD}")[0], what="the conflict")
+        machines.follow(manual["When a region comes back"])
+        assert value(cluster, THIRD) == "unsent"
+        assert groups.command(cluster, THIRD, "failover-group", "conflicts")["conflicts"] == []
+
+        groups.wait_settled(cluster, THIRD)
+        # A reader is slower than the removed member, which has to leave before it can join again.
+        machines.follow(manual["Change or delete a group"], looks=["--add-region"])
+        wait_in_sync(cluster.client(THIRD), "app/db", [EAST, WEST])
+        assert [value(cluster, region) for region in REGIONS] == ["unsent"] * 3
+        machines.assert_typed("failover-groups.md")
 
 
 @pytest.fixture
