@@ -628,10 +628,14 @@ static void happen(struct sim_group *group, struct sim_node *node, const struct 
         wake(group, node, event);
         break;
     case EVENT_LOG_WRITE:
-        writer_write(group, node);
+        if (event->id == node->writer.resets) {
+            writer_write(group, node);
+        }
         break;
     case EVENT_LOG_SYNCED:
-        writer_synced(group, node);
+        if (event->id == node->writer.resets) {
+            writer_synced(group, node);
+        }
         break;
     case EVENT_GATHER:
         gather_all(group, node);

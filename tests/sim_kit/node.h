@@ -31,6 +31,7 @@ enum member_role { MEMBER_NONE, MEMBER_STANDBY, MEMBER_VOTER, MEMBER_LEARNER };
 /* The log writer: one batch in flight, one that is being built. */
 enum writer_stage { WRITER_IDLE, WRITER_HANDED, WRITER_WRITTEN };
 struct writer {
+    uint64_t resets; /* an event from before a reset belongs to a store that has been replaced */
     struct log_batch *open; /* NULL: nothing is being built */
     uint64_t open_write_id; /* 0: no entries in it */
     bool open_is_snapshot;

@@ -5,7 +5,7 @@
 void writer_reset(struct writer *writer) {
     log_batch_free(writer->open);
     log_batch_free(writer->in_flight);
-    *writer = (struct writer){.stage = WRITER_IDLE};
+    *writer = (struct writer){.stage = WRITER_IDLE, .resets = writer->resets + 1};
 }
 
 struct log_batch *writer_open(struct sim_node *node) {
@@ -32,6 +32,7 @@ static void hand_over(struct sim_group *group, struct sim_node *node) {
     queue_push(&group->queue,
                (struct event){.time_us = group->now_us + dice_roll(&group->dice, 5, 300),
                               .kind = EVENT_LOG_WRITE,
+                              .id = node->writer.resets,
                               .node = node->id,
                               .epoch = node->epoch});
 }
@@ -87,6 +88,7 @@ void writer_write(struct sim_group *group, struct sim_node *node) {
     }
     queue_push(&group->queue, (struct event){.time_us = group->now_us + latency_us,
                                              .kind = EVENT_LOG_SYNCED,
+                                             .id = node->writer.resets,
                                              .node = node->id,
                                              .epoch = node->epoch});
 }
@@ -96,6 +98,7 @@ void writer_synced(struct sim_group *group, struct sim_node *node) {
     uint64_t write_id = writer->write_id;
     bool is_snapshot = writer->is_snapshot;
 
+    CHECK(writer->stage == WRITER_WRITTEN);
     disk_synced(node->disk, writer->flushed);
     log_batch_free(writer->in_flight);
     writer->in_flight = NULL;
