@@ -95,7 +95,7 @@ static enum errc cover_read(const struct view *view, const Redoubt__Group *group
     }
     const bool is_known = secret != NULL ? !group_suspects(group, secret) : deleted_at != 0;
 
-    *ret = is_known ? COVERAGE_FULL : COVERAGE_FALLBACK;
+    *ret = is_known ? COVERAGE_FULL : COVERAGE_LACKING;
     redoubt__secret__free_unpacked(secret, NULL);
     return code;
 }

@@ -9,6 +9,7 @@
 /* The values are in ascending order. */
 enum coverage {
     COVERAGE_NONE,     /* only the signed region can answer */
+    COVERAGE_LACKING,  /* like COVERAGE_FALLBACK, because this view lacks a secret's state */
     COVERAGE_FALLBACK, /* the signed region may know more; this region answers if it is silent */
     COVERAGE_FULL,
 };

@@ -113,6 +113,8 @@ enum step_result step_place(struct request *request) {
     if (code != OK) { /* the signed region may have other quotas */
         return may_ask_member(request) ? ask_member(request) : request_fail(request, code);
     }
+    const bool is_current = request->is_confirmed || request->context.stale ||
+                            node_read_barrier(request->service->node) == OK;
     struct view *view = view_new(request->service->engine);
     if (view == NULL) {
         return request_fail(request, ERR_NO_MEMORY);
@@ -125,7 +127,14 @@ enum step_result step_place(struct request *request) {
     if (coverage == COVERAGE_NONE) {
         return not_covered(request);
     }
-    if (coverage == COVERAGE_FALLBACK && may_ask_member(request)) {
+    /* A node that lags may lack a secret that a client has just written through this region. The
+     * signed region could then answer with an older state. */
+    if (coverage == COVERAGE_LACKING && may_ask_member(request) && !is_current) {
+        request->is_placing = true;
+        waiter_read(&request->waiter);
+        return request_wait(request, AT_AWAIT_READ);
+    }
+    if (coverage != COVERAGE_FULL && may_ask_member(request)) {
         request->has_fallback = true;
         return ask_member(request);
     }
@@ -140,17 +149,6 @@ static bool has_status(const struct buf *response, const char *status) {
            memcmp(response->data + strlen(version), status, strlen(status)) == 0;
 }
 
-/* PLACE runs before the read barrier. A node that lags behind its leader may therefore have asked
- * the signed region for a secret that a client has just created through this region. */
-static bool may_be_found_here(const struct request *request) {
-    const char *not_found = errc_name(ERR_RESOURCE_NOT_FOUND);
-    size_t len = 0;
-    const char *error = response_header(&request->call->response, "x-amzn-ErrorType", &len);
-
-    return error != NULL && len == strlen(not_found) && memcmp(error, not_found, len) == 0 &&
-           !node_is_leader(request->service->node);
-}
-
 /* A request that this region has refused gets that refusal if the signed region is down. */
 bool request_member_is_silent(const struct request *request) {
     const struct peer_call *call = request->call;
@@ -159,8 +157,7 @@ bool request_member_is_silent(const struct request *request) {
         return false;
     }
     if (request->has_fallback) {
-        return call->code != OK || call->status != 200 || has_status(&call->response, "503") ||
-               may_be_found_here(request);
+        return call->code != OK || call->status != 200 || has_status(&call->response, "503");
     }
     return !request->is_decoded && call->code == ERR_REGION_UNREACHABLE && call->is_unsent;
 }

@@ -92,6 +92,7 @@ struct request {
     /* Failover groups; see request_groups.h. */
     const char *signed_region; /* in the arena; NULL unless the signature names another member */
     bool has_asked_member;     /* the request has been forwarded to `signed_region` */
+    bool is_placing;           /* the read barrier that is awaited belongs to PLACE */
     bool has_fallback;         /* this region answers if that call fails */
     bool is_in_group;          /* the reply names the region that has answered */
     bool is_to_primary;        /* `region` is the primary of the secret's group */

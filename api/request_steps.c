@@ -403,6 +403,10 @@ enum step_result step_await_read(struct request *request) {
         return request_unanswered(request);
     }
     request->is_confirmed = true;
+    if (request->is_placing) {
+        request->is_placing = false;
+        return request_next(request, AT_PLACE);
+    }
     if (request->task != NULL) {
         return request_next(request, request->task->is_admitted ? AT_TASK : AT_ADMIT);
     }

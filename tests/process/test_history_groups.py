@@ -7,6 +7,7 @@ the writes that this member has acknowledged. In the end every node has every ac
 REDOUBT_SWITCHOVERS sets the number of switchovers. REDOUBT_SEED replays a run's choices, but not its timing.
 """
 import collections
+import concurrent.futures
 import contextlib
 import os
 import subprocess
@@ -24,6 +25,7 @@ from nemesis import REGION, Client, Nemesis, Secrets, endure, final_looks, judge
 SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200))
 CLIENTS = 4
 NGINX = "/usr/sbin/nginx"
+RELAYED = "+"  # follows the name of a node that lacked the secret, and passed a read to the signing region
 MOVE_SECONDS = 120  # longer than a handover that times out
 
 
@@ -93,8 +95,10 @@ class Application(Client):
             response = error.response
             raise
         finally:
-            tried = response.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("x-upstream", "")
-            self.node = self.addresses.get(tried.split(", ")[-1], node)
+            headers = response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
+            self.node = self.addresses.get(headers.get("x-upstream", "").split(", ")[-1], node)
+            if operation.startswith(("get", "describe")) and not self.node.startswith(headers.get("x-redoubt-region", "")):
+                self.node += RELAYED
 
     def once(self):
         name, fresh = self.secrets.pick(self.random)
@@ -167,13 +171,15 @@ class Switcher(Nemesis):
 
 
 def check_member(operations, answered):
-    """Checks what one member answered about one secret: a read is never older than an earlier read or write of that member."""
+    """Checks what one member answered about one secret: a read is never older than an earlier read or write of that member.
+
+    A relayed read may be newer than the member's own later answers."""
     written = {o.version: o for o in operations if o.changes}
     for read in (o for o in answered if not o.changes):
         write = written.get(read.version)
         if read.version != NO_SECRET and (write is None or write.start > read.end):
             raise Violation(f"{read.secret}: a member shows what nobody had written:\n  {read}")
-        for earlier in (o for o in answered if o.end < read.start and o.version != NO_SECRET):
+        for earlier in (o for o in answered if o.end < read.start and o.version != NO_SECRET and not o.where.endswith(RELAYED)):
             if write is None or write.end < written[earlier.version].start:
                 raise Violation(f"{read.secret}: a member goes back from\n  {earlier}\nto\n  {read}")
 
@@ -202,6 +208,28 @@ def judge(history, tenures, settled_at):
         for region in REGIONS:
             check_member(operations, [o for o in operations if region_of(o) == region and o.outcome == OK and o.kind != "list"])
     return current
+
+
+def test_a_lagging_node_does_not_relay_the_read_of_its_regions_write():
+    with groups.deployment(REGIONS[:2], nodes=3) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        member = REGIONS[1]
+        checked = 0
+        for turn in range(10):
+            leader = cluster.wait_leader(member)
+            follower = [node for node in cluster.nodes_of(member) if node != leader][-1]
+            reader = cluster.client(REGION, via=follower, retries=5)
+            cluster.pause(follower)
+            try:
+                created = cluster.client(REGION, via=leader, retries=5).create_secret(Name=f"{groups.PREFIX}{turn}", SecretString="x")
+                read = pool.submit(reader.get_secret_value, SecretId=created["ARN"])
+                time.sleep(0.1)  # the request then waits in the follower's socket
+            finally:
+                cluster.resume(follower)
+            answered_by = read.result()["ResponseMetadata"]["HTTPHeaders"]["x-redoubt-region"]
+            if "x-redoubt-replica" not in created["ResponseMetadata"]["HTTPHeaders"]:  # the primary may have called the paused node
+                assert answered_by == member
+                checked += 1
+        assert checked > 0
 
 
 def test_switchovers():
