@@ -3,11 +3,13 @@
 
     bench/failover_groups.py [--secrets 10000] [--seconds 1] [--turns 5]
 
-Each region is one node on this machine. The first region has the disk to itself, and the other two run at a lower priority with their files in
-memory, because real regions share neither. REDOUBT_BINARY names another program than build/redoubt."""
+Each region is one node on this machine. The first region has the disk to itself, and the other two run at idle priority with their files in
+memory, because real regions share neither. The CPU time of a write includes its replication.
+REDOUBT_BINARY names another program than build/redoubt."""
 import argparse
 import concurrent.futures
 import itertools
+import pathlib
 import re
 import statistics
 import threading
@@ -27,6 +29,13 @@ WRITTEN_SECRETS = 100  # by the SDK, in turn
 FAILURES = (botocore.exceptions.ClientError, botocore.exceptions.BotoCoreError)
 
 
+class Regions(Deployment):
+    """The other regions run only on cores that the primary and the load generator leave idle."""
+
+    def command(self, node: str) -> list[str]:
+        return (["chrt", "--idle", "0"] if node != PRIMARY else []) + super().command(node)
+
+
 def set_links(cluster: Deployment, lost: str = "") -> None:
     """Delays the messages between all regions, and drops those from and to the region `lost`."""
     def link(region: str, other: str) -> dict[str, Any]:
@@ -36,7 +45,7 @@ def set_links(cluster: Deployment, lost: str = "") -> None:
 
 
 def row(what: str, measured: str, reference: str) -> None:
-    print(f"{what:58} {measured:>12}   {reference}", flush=True)
+    print(f"{what:62} {measured:>12}   {reference}", flush=True)
 
 
 def wait_idle(cluster: Deployment, primary: str = PRIMARY) -> None:
@@ -69,6 +78,12 @@ def value_of(client: Any, secret: str) -> str | None:
         return None
 
 
+def cpu_us(cluster: Deployment) -> float:
+    """Returns the CPU time of the primary's server, without the threads in which RocksDB flushes and compacts."""
+    threads = pathlib.Path(f"/proc/{cluster.processes[PRIMARY].pid}/task").iterdir()
+    return sum(int((one / "schedstat").read_text().split()[0]) for one in threads if not (one / "comm").read_text().startswith("rocksdb")) / 1000
+
+
 def run_load(cluster: Deployment, connections: int, secrets: int, folder: str, seconds: float) -> tuple[int, int]:
     """Returns the writes a second and their p50 in microseconds. With 0 connections the rate is STEADY_RATE."""
     if connections == 0:
@@ -86,16 +101,20 @@ def measure_cost(cluster: Deployment, secrets: int, seconds: float, turns: int) 
         title(f"PutSecretValue in the primary region, {load}, median of {turns} turns")
         rates: dict[str, list[int]] = {folder: [] for folder in KINDS}
         medians: dict[str, list[int]] = {folder: [] for folder in KINDS}
+        costs: dict[str, list[float]] = {folder: [] for folder in KINDS}
         for _, folder in itertools.product(range(turns), KINDS):
+            before = cpu_us(cluster)
             turn_rate, turn_p50 = run_load(cluster, connections, secrets, folder, seconds)
             rates[folder].append(turn_rate)
             medians[folder].append(turn_p50)
             wait_idle(cluster)
+            costs[folder].append((cpu_us(cluster) - before) / (turn_rate * seconds))
         for folder, kind in KINDS.items():
-            rate, p50 = statistics.median(rates[folder]), statistics.median(medians[folder])
-            row(f"{kind}: {rate:.0f} /s ({min(rates[folder])} to {max(rates[folder])})", f"p50 {p50:.0f} us",
+            rate, p50, cpu = (statistics.median(figures[folder]) for figures in (rates, medians, costs))
+            row(f"{kind}: {rate:.0f} /s ({min(rates[folder])} to {max(rates[folder])}), CPU {cpu:.0f} us", f"p50 {p50:.0f} us",
                 "the reference" if folder == PLAIN else
-                f"p50 {p50 / statistics.median(medians[PLAIN]) - 1:+.0%}, rate {rate / statistics.median(rates[PLAIN]) - 1:+.0%}")
+                f"p50 {p50 / statistics.median(medians[PLAIN]) - 1:+.0%}, rate {rate / statistics.median(rates[PLAIN]) - 1:+.0%}, "
+                f"CPU {cpu / statistics.median(costs[PLAIN]) - 1:+.0%}")
 
 
 def write(client: Any, arn: str) -> tuple[float, float, bool]:
@@ -185,7 +204,7 @@ def main() -> None:
     parser.add_argument("--turns", type=int, default=5, help="of the measurements of the cost")
     options = parser.parse_args()
     begin("load", "lag")
-    with Deployment(REGIONS, is_nice=True, own_disk=PRIMARY) as cluster:
+    with Regions(REGIONS, own_disk=PRIMARY) as cluster:
         for region in REGIONS:
             cluster.config(region).write_text(cluster.config(region).read_text().replace("[node]", "[node]\nfaults = true"))
         cluster.start()
