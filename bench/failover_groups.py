@@ -110,7 +110,7 @@ def measure_cost(cluster: Deployment, secrets: int, seconds: float, turns: int) 
             wait_idle(cluster)
             costs[folder].append((cpu_us(cluster) - before) / (turn_rate * seconds))
         for folder, kind in KINDS.items():
-            rate, p50, cpu = (statistics.median(figures[folder]) for figures in (rates, medians, costs))
+            rate, p50, cpu = statistics.median(rates[folder]), statistics.median(medians[folder]), statistics.median(costs[folder])
             row(f"{kind}: {rate:.0f} /s ({min(rates[folder])} to {max(rates[folder])}), CPU {cpu:.0f} us", f"p50 {p50:.0f} us",
                 "the reference" if folder == PLAIN else
                 f"p50 {p50 / statistics.median(medians[PLAIN]) - 1:+.0%}, rate {rate / statistics.median(rates[PLAIN]) - 1:+.0%}, "

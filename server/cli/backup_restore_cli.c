@@ -177,8 +177,8 @@ static const struct {
          "These identities were deleted later, and are now valid again. Delete them again:"},
     [SINCE_DISABLED] =
         {"disabled",
-         "These access keys were disabled later. They are valid again, at least until this region "
-         "reaches a peer that remembers the deactivation. Disable them again:"},
+         "These access keys were disabled later, and are now valid again, at least until this "
+         "region reaches a peer that remembers the deactivation. Disable them again:"},
     [SINCE_CHANGED] =
         {"changed",
          "These identities were changed later, and now have their former permissions again:"},

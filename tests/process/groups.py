@@ -51,6 +51,11 @@ def create(cluster: Cluster, name: str = GROUP, prefix: str = PREFIX, regions: S
     return wait_settled(cluster, regions[0], name)
 
 
+def wait_identities(cluster: Cluster, region: str) -> None:
+    """Waits until a region has its first copy of the identities, without which it cannot take over from a lost home."""
+    eventually(lambda: cluster.metric(region, "redoubt_identity_copy_age_seconds") is not None, every=0.05, what=f"the identities in {region}")
+
+
 def switchover(cluster: Cluster, to: str, name: str = GROUP, at: str = "") -> Any:
     """Moves one group, by a command in the region `at` or else in the new primary. Returns the group's part of the output."""
     return command(cluster, at or to, "switchover", "--to", to, "--group", name)["groups"][0]

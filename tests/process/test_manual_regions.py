@@ -82,7 +82,9 @@ def test_failover_groups():
         wait_in_sync(east, "app/db", [WEST])
         machines.follow(manual["Create a group"], looks=["failover-group show", "--dry-run"])
         assert value(cluster, THIRD) == "first"
-        eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="the first copy of the identities")
+        groups.wait_identities(cluster, WEST)
+        groups.wait_identities(cluster, THIRD)
+        eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="a home that can move")
         machines.follow(manual["Switch over"])
         assert groups.wait_settled(cluster, WEST)["primary"] == WEST
         eventually(lambda: machines.type(f"sudo redoubt switchover --to {THIRD} --dry-run")[1] == "0", what="a copy from the new home")
@@ -146,7 +148,7 @@ def test_disasters(two):
     east.create_secret(Name="app/db", SecretString="first", AddReplicaRegions=[{"Region": WEST}])
     wait_in_sync(east, "app/db", [WEST])
     eventually(lambda: "has every change" in machines.run(f"sudo redoubt region promote {EAST} --dry-run # in {WEST}"), what="how much is there")
-    eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="the first copy of the identities")
+    groups.wait_identities(cluster, WEST)
     machines.stop(EAST)
     machines.follow(runbooks["Fail over"], runbooks["A region with primaries is lost"])
     west.create_secret(Name="grouped/db", SecretString="after the failover")

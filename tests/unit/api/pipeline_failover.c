@@ -147,14 +147,15 @@ static void test_signed_region_is_asked_for_an_unknown_name(void **state) {
     assert_int_equal(fake.called, 1);
 }
 
-static void test_lagging_node_checks_a_missing_name_again(void **state) {
+static void test_lagging_node_catches_up_before_it_asks_for_a_name(void **state) {
     fake.is_follower = true;
     fake.barrier = ERR_UNAVAILABLE;
     handle("GetSecretValue", THERE, "", BODY);
-    back_now(OK, false, 200,
-             "HTTP/1.1 400 Bad Request\r\nx-amzn-ErrorType: ResourceNotFoundException\r\n\r\n");
+    assert_int_equal(fake.called, 0);
     told_now(OK, OTHER);
-    assert_int_equal(exchange.status, 200);
+    assert_string_equal(fake.pending_call->region, THERE);
+    back_now(OK, false, 200, "HTTP/1.1 200 OK\r\n\r\n");
+    assert_int_equal(fake.called, 1);
 }
 
 #define MEMBER(function) cmocka_unit_test_setup_teardown(function, following, teardown)
@@ -170,7 +171,7 @@ int main(void) {
         MEMBER(test_forwarded_write_needs_the_group),
         MEMBER(test_name_that_has_not_arrived_is_unavailable),
         MEMBER(test_signed_region_is_asked_for_an_unknown_name),
-        MEMBER(test_lagging_node_checks_a_missing_name_again),
+        MEMBER(test_lagging_node_catches_up_before_it_asks_for_a_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
