@@ -39,8 +39,9 @@ endif()
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
 set(ALL backup_drill cut_off helm history_groups history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
     tools_sdks tools_tofu tools_tofu_groups tools_vault)
-# These files would take the tier full beyond 30 minutes. Shorter files and the simulations cover their subjects there.
-list(APPEND ALL databases dev_nodes history_machines history_members rotation_databases runbooks_machines runbooks_quorum snapshot)
+# These files would take the tier full beyond 30 minutes. Run them before a release, and when you change their subject.
+list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
+    root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
