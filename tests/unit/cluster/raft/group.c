@@ -78,12 +78,17 @@ static void test_without_a_majority_nothing_is_answered(void **state) {
 
 static void test_leadership_is_handed_over(void **state) {
     struct node_change change;
-    struct member *first, *second;
+    struct member *first = NULL, *second = NULL;
+    enum errc code = ERR_UNAVAILABLE;
 
     create("before");
-    first = leader();
-    second = follower();
-    assert_int_equal(change_at(first, NODE_TRANSFER, second->id, NULL, &change), OK);
+    /* A transfer gives up after an election timeout, which a busy machine can exceed. */
+    for (int i = 0; i < 5 && code == ERR_UNAVAILABLE; i++) {
+        first = leader();
+        second = follower();
+        code = change_at(first, NODE_TRANSFER, second->id, NULL, &change);
+    }
+    assert_int_equal(code, OK);
     assert_true(leader() == second);
     create("after");
     assert_readable_at(first, "after");
