@@ -86,6 +86,7 @@ static void test_leadership_is_handed_over(void **state) {
     for (int i = 0; i < 5 && code == ERR_UNAVAILABLE; i++) {
         first = leader();
         second = follower();
+        assert_readable_at(second, "before"); /* the leader must have heard from the target */
         code = change_at(first, NODE_TRANSFER, second->id, NULL, &change);
     }
     assert_int_equal(code, OK);
