@@ -32,9 +32,12 @@ class Shell:
     def __init__(self, cluster, node):
         self.cluster, self.node = cluster, node
 
-    def __call__(self, *words, text=None, status=0):
-        done = subprocess.run([self.cluster.binary(self.node), *words, "--config", str(self.cluster.config(self.node))], text=True,
+    def run(self, words, text):
+        return subprocess.run([self.cluster.binary(self.node), *words, "--config", str(self.cluster.config(self.node))], text=True,
                               input=json.dumps(text) if isinstance(text, dict) else text, capture_output=True, timeout=120)
+
+    def __call__(self, *words, text=None, status=0):
+        done = self.run(words, text)
         assert done.returncode == status, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
         return done.stdout if status != 1 else done.stderr
 

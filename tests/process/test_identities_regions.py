@@ -16,6 +16,17 @@ from test_root_key import status
 TENANT = "111122223333"
 
 
+class RemoteShell(Shell):
+    """Repeats a command that was not sent to a running home, as its error advises. The first call after the home's restart can fail so."""
+
+    def run(self, words, text):
+        def attempt():
+            done = Shell.run(self, words, text)
+            is_unsent = EAST in self.cluster.processes and "this node cannot reach. Try again." in done.stderr
+            return None if is_unsent else done
+        return eventually(attempt, every=0.05, what="the home is reached")
+
+
 @pytest.fixture(scope="module")
 def running():
     with Cluster([EAST, WEST]) as cluster:
@@ -30,7 +41,7 @@ def east(running):
 @pytest.fixture(scope="module")
 def west(running):
     """A node of the region that is not the home."""
-    return Shell(running, WEST)
+    return RemoteShell(running, WEST)
 
 
 def new_key(shell, *words):
