@@ -196,11 +196,19 @@ static void test_a_token_that_ends(void **state) {
 /* Threads that wait for Vault, or for room, do not hold up the end. */
 static void test_an_early_end(void **state) {
     atomic_bool is_cancelled = false;
-    struct moved_secret *secret;
     struct source *source;
 
     assert_int_equal(open_source(NULL, &is_cancelled, &source), OK);
     source_free(source);
+}
+
+/* This case needs a server of its own, because a late request of another source would use up the
+ * one good answer. */
+static void test_a_cancelled_wait(void **state) {
+    atomic_bool is_cancelled = false;
+    struct moved_secret *secret;
+    struct source *source;
+
     played.later = PLAIN_ANSWER("503", "Retry-After: 60\r\n", "");
     played.n_left = 1;
     assert_int_equal(open_source(NULL, &is_cancelled, &source), OK);
@@ -216,6 +224,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_folder, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_token_that_ends, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_early_end, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_cancelled_wait, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
