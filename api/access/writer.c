@@ -6,11 +6,6 @@
 
 #include <string.h>
 
-/* The generated records have no const members. */
-static char *lend(const char *text) {
-    return (char *)(uintptr_t)text;
-}
-
 static void describe_tags(struct arena *arena, const struct caller *caller,
                           Redoubt__Writer *writer) {
     Redoubt__Tag *tags = arena_alloc(arena, (caller->n_tags + 1) * sizeof(*tags));
@@ -18,8 +13,8 @@ static void describe_tags(struct arena *arena, const struct caller *caller,
     writer->tags = arena_alloc(arena, (caller->n_tags + 1) * sizeof(Redoubt__Tag *));
     for (size_t i = 0; tags != NULL && writer->tags != NULL && i < caller->n_tags; i++) {
         redoubt__tag__init(&tags[i]);
-        tags[i].key = lend(caller->tags[i].key);
-        tags[i].value = lend(caller->tags[i].value != NULL ? caller->tags[i].value : "");
+        tags[i].key = op_lend(caller->tags[i].key);
+        tags[i].value = op_lend(caller->tags[i].value != NULL ? caller->tags[i].value : "");
         writer->tags[writer->n_tags++] = &tags[i];
     }
 }
@@ -33,32 +28,32 @@ Redoubt__Writer *writer_of(const struct op_context *context) {
     }
     redoubt__writer__init(writer);
     FIELD_SET(writer, kind, (uint32_t)caller->kind);
-    writer->account = lend(caller->account);
-    writer->arn = lend(caller->arn);
-    writer->user_id = lend(caller->user_id != NULL ? caller->user_id : "");
-    writer->name = lend(caller->name);
-    writer->entry = lend(caller->entry);
+    writer->account = op_lend(caller->account);
+    writer->arn = op_lend(caller->arn);
+    writer->user_id = op_lend(caller->user_id != NULL ? caller->user_id : "");
+    writer->name = op_lend(caller->name);
+    writer->entry = op_lend(caller->entry);
     FIELD_SET(writer, is_bounded, caller->has_boundary);
     writer->has_issued_ms = caller->is_temporary;
     writer->issued_ms = caller->issued_ms;
-    writer->session_name = lend(caller->session_name);
-    writer->issuer_id = lend(caller->issuer_id);
-    writer->issuer_arn = lend(caller->issuer_arn);
-    writer->provider = lend(caller->provider);
-    writer->web_subject = lend(caller->claims.subject);
-    writer->web_audience = lend(caller->claims.audience);
+    writer->session_name = op_lend(caller->session_name);
+    writer->issuer_id = op_lend(caller->issuer_id);
+    writer->issuer_arn = op_lend(caller->issuer_arn);
+    writer->provider = op_lend(caller->provider);
+    writer->web_subject = op_lend(caller->claims.subject);
+    writer->web_audience = op_lend(caller->claims.audience);
     writer->web_methods = (char **)(uintptr_t)caller->claims.methods;
     writer->n_web_methods = caller->claims.n_methods;
     writer->session_policies = (char **)(uintptr_t)caller->session_policies;
     writer->n_session_policies = caller->n_session_policies;
-    writer->source_identity = lend(caller->source_identity);
-    writer->signed_region = lend(context->signed_region);
+    writer->source_identity = op_lend(caller->source_identity);
+    writer->signed_region = op_lend(context->signed_region);
     describe_tags(context->arena, caller, writer);
     if (context->origin != NULL) {
-        writer->client = lend(context->origin->client);
+        writer->client = op_lend(context->origin->client);
         FIELD_SET(writer, is_encrypted, context->origin->is_encrypted);
-        writer->user_agent = lend(context->origin->user_agent);
-        writer->referer = lend(context->origin->referer);
+        writer->user_agent = op_lend(context->origin->user_agent);
+        writer->referer = op_lend(context->origin->referer);
     }
     return context->arena->failed ? NULL : writer;
 }

@@ -68,7 +68,8 @@ static bool is_under_way(const struct group_survey *survey, const char *target) 
            strcmp(handover_target(primary), target) == 0;
 }
 
-/* A failover gives up a member that falls silent, although that member had answered the survey. */
+/* Warns of missing changes if the new primary has stopped waiting for a member. This can happen
+ * even if that member answered this command's earlier query. */
 static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
     struct out *out = task->out;
 

@@ -124,7 +124,7 @@ static enum errc check_copy(struct op_context *context, const struct in *in,
     if (code != OK) {
         return code;
     }
-    /* The command checks this too, but not if it is applied in another region. */
+    /* The state machine repeats this check only if the group's primary is the copy's region. */
     if (secret->group != NULL && !account_copy_is_made_for(copy, context->account, secret)) {
         return err_set(context->err, ERR_INVALID_REQUEST, ACCOUNT_COPY_HAS_OTHER_PRIMARY);
     }

@@ -25,7 +25,8 @@ void group_copy_remove(Redoubt__Grouped *grouped, const char *region);
 bool group_review_copies(struct txn *txn, const struct apply_context *context,
                          Redoubt__Secret *secret, bool is_new);
 
-/* Records the caller of a change that the copies show. */
+/* Stores the caller of this change with the secret, so that the region of each cross-account copy
+ * can check that caller's permissions. */
 void group_note_writer(const struct apply_context *context, Redoubt__Secret *secret);
 /* Makes this region's link match a secret that has arrived from another member. `former` is the
  * stored secret or NULL. `is_changed` says whether the copy would show their difference. */

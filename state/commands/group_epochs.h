@@ -14,7 +14,8 @@ void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_ne
 
 /* Raises the promise to `epoch`, if that is higher. */
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
-/* Makes this region a candidate for `epoch`, in its present life and term. */
+/* Makes this region a candidate for primary in `epoch`. The epoch gets this region's current
+ * Life.revisions and Raft term. */
 void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch);
 /* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);

@@ -92,7 +92,8 @@ bool group_report_is_valid(const Redoubt__GroupReport *report) {
                                              report->self->epoch) == 0));
 }
 
-/* The receiver may later give the stamps that follow `complete`, which must not overflow. */
+/* A receiver that becomes the primary counts on from the page's stamps, so they must be far from an
+ * overflow. */
 bool group_page_is_valid(const Redoubt__GroupPage *page) {
     return page->through < INT64_MAX && page->complete < INT64_MAX;
 }
