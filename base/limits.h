@@ -591,8 +591,9 @@ enum {
     LIMIT_GROUP_KEY_HINTS = 8, /* names of the sender's KMS key that accompany a secret */
     LIMIT_GROUP_STEP = 256,    /* secrets that one command of a scan changes */
     LIMIT_GROUP_HEARTBEAT_MS = 3000,
-    LIMIT_GROUP_SILENCE_MS = 7000, /* two missed heartbeats and a margin */
-    LIMIT_GROUP_ANSWER_MS = 1500,  /* the wait for the other members after a restart or failover */
+    LIMIT_GROUP_SILENCE_MS = 7000,  /* two missed heartbeats and a margin */
+    LIMIT_GROUP_ANSWER_MS = 1500,   /* the wait for the other members after a restart or failover */
+    LIMIT_GROUP_BARRIER_NAMES = 20, /* BatchGetSecretValue returns at most so many secrets */
     LIMIT_GROUP_HANDOVER_MS = 60000, /* the wait of a switchover for a backlog or a rotation */
 
     /* Logging. */

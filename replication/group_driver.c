@@ -434,6 +434,7 @@ static enum errc drive_group(struct group_driver *driver, struct group_message b
         struct lane *lane = lane_of(driver, base.group->id, log->peers[i]->region);
         struct group_message message = base;
         message.to = log->peers[i];
+        message.after = message.to->cursor;
         if (lane != NULL && lane->state == LANE_IDLE &&
             !peer_client_is_paused(driver->options->client, lane->region)) {
             drive_member(lane, &message);

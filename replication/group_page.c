@@ -289,11 +289,11 @@ static enum errc write_page(struct writer *writer) {
     Redoubt__GroupPage *page = &writer->page;
     enum errc code;
 
-    FIELD_SET(page, after, to->cursor);
-    FIELD_SET(page, through, to->cursor);
+    FIELD_SET(page, after, message->after);
+    FIELD_SET(page, through, message->after);
     FIELD_SET(page, is_last, true);
-    code =
-        view_each_group_change(message->view, message->group->id, to->cursor, add_change, writer);
+    code = view_each_group_change(message->view, message->group->id, message->after, add_change,
+                                  writer);
     code = code != OK ? code : writer->code;
     if (!page->is_last) {
         return code;
@@ -333,6 +333,7 @@ enum errc group_message_write(const struct group_message *message,
     if (message->has_page) {
         code = write_page(&writer);
         batch.page = &writer.page;
+        sent->through = writer.page.through;
     }
     forget_hints(&writer);
     group_report_init(&report, message->group, message->log, message->region, message->head,

@@ -20,6 +20,7 @@ struct group_message {
     const Redoubt__GroupLog *log;
     const Redoubt__GroupPeer *to;
     uint64_t head;
+    uint64_t after;     /* the page begins after this stamp */
     int64_t now_ms;     /* not later than the view */
     bool has_page;      /* otherwise the message is only a report */
     bool sends_pending; /* a last page also has the names that the member has asked for */
@@ -37,6 +38,7 @@ struct group_sent {
     struct buf *body;
     struct group_sent_item items[LIMIT_GROUP_PAGE_CHANGES];
     size_t n_items;
+    uint64_t through; /* the page ends at this stamp */
 };
 
 /* The pages of the same epoch that are on their way to other members. Copying their items saves

@@ -18,6 +18,16 @@ int group_epoch_compare(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch 
     return order != 0 ? order : ORDER(a->term, b->term);
 }
 
+bool group_epochs_share_reign(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch *b) {
+    if (a == NULL || b == NULL) {
+        return false;
+    }
+    Redoubt__GroupEpoch in_term = *a;
+
+    in_term.term = b->term;
+    return group_epoch_compare(&in_term, b) == 0;
+}
+
 bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
                     uint64_t version) {
     const int order = group_epoch_compare(group->epoch, epoch);

@@ -12,6 +12,9 @@
 
 /* Compares like strcmp. NULL is lower than every epoch. */
 int group_epoch_compare(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch *b);
+/* Returns true if the epochs differ at most in `term`. A reign lasts from a takeover until the
+ * primary's region restarts or is replaced. */
+bool group_epochs_share_reign(const Redoubt__GroupEpoch *a, const Redoubt__GroupEpoch *b);
 /* Returns true if a record with this epoch and configuration version supersedes `group`. */
 bool group_is_older(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch,
                     uint64_t version);

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { LEVEL_OF_GROUPS = 9 };
+enum { LEVEL_OF_GROUPS = 9, LEVEL_OF_MAJORITIES = 10 };
 
 /* A change of any group is announced as a change of the outbox for one of these names, which no
  * region can have. GROUPS_WRITTEN means that only secrets have changed, and no group's record or
