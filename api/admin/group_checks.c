@@ -1,5 +1,6 @@
 #include "api/admin/group_checks.h"
 
+#include "api/admin/group_options.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
 #include "state/commands/group_valid.h"
@@ -32,12 +33,14 @@ OP_IN(IN)
 #define SHAPE_SELF struct group_obstacle
 DEFINE_SHAPE(group_obstacle, GROUP_OBSTACLE)
 
-/* `id` is set if the region is the primary of exactly this group already. */
+/* `id` is set if the region is the primary of exactly this group already. The caller checks
+ * `level`, because an older release does not see the options in `document`. */
 #define OUT(X)                                                                                     \
     OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
     OUT_MEMBER(X, INT, count)                                                                      \
     OUT_MEMBER(X, INT, secrets)                                                                    \
-    OUT_MEMBER(X, STR, needs) OUT_MEMBER(X, BOOL, is_partial) OUT_MEMBER(X, STR, id)
+    OUT_MEMBER(X, STR, needs)                                                                      \
+    OUT_MEMBER(X, BOOL, is_partial) OUT_MEMBER(X, STR, id) OUT_MEMBER(X, INT, level)
 OP_OUT(OUT)
 
 /* The check of this region. */
@@ -442,8 +445,11 @@ static enum errc check_here(struct task *task, task_fn *then) {
     if (code != OK || check == NULL) {
         return code != OK ? code : ERR_NO_MEMORY;
     }
-    *check = (struct member_check){
-        .task = task, .out = {.count = op_int(0), .secrets = op_int(0)}, .then = then};
+    *check = (struct member_check){.task = task,
+                                   .out = {.count = op_int(0),
+                                           .secrets = op_int(0),
+                                           .level = op_int(task_status(task)->level)},
+                                   .then = then};
     redoubt__group_config__init(&check->needs);
     check->needs.keys = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
     check->needs.functions = arena_alloc(task->arena, NEEDS_MAX * sizeof(Redoubt__GroupMapping *));
@@ -536,6 +542,22 @@ static void collect_failure(struct task *task, const char *region, const char *r
     collect(task, &(struct out){.obstacles = {.items = &obstacle, .n = 1}, .count = op_int(1)});
 }
 
+const char *group_level_obstacle(struct task *task, const char *region) {
+    return arena_printf(task->arena,
+                        "%s is below level %d, which --acks majority and --prefer need in every "
+                        "member. Upgrade that region, and run `redoubt node raise-level` in it.",
+                        region, LEVEL_OF_MAJORITIES);
+}
+
+static void collect_member(struct task *task, const char *region, const struct out *out) {
+    const struct group_checks *checks = task->work;
+
+    collect(task, out);
+    if (group_options_are_used(checks->config) && out->level.value < LEVEL_OF_MAJORITIES) {
+        collect_failure(task, region, group_level_obstacle(task, region));
+    }
+}
+
 static void collect_calls(struct task *task) {
     const struct group_survey *survey = task->work;
 
@@ -544,7 +566,7 @@ static void collect_calls(struct task *task) {
         struct out out = {.needs = NULL};
 
         if (group_call_read(task, call, &out_shape, &out)) {
-            collect(task, &out);
+            collect_member(task, call->region, &out);
         } else {
             collect_failure(task, call->region,
                             group_call_outcome(task, call) != OK
@@ -583,7 +605,7 @@ static enum errc check_others(struct task *task) {
     struct group_checks *checks = task->work;
 
     if (checks->here != NULL) {
-        collect(task, &checks->here->out);
+        collect_member(task, task->service->region, &checks->here->out);
     }
     checks->survey.n_calls = 0;
     for (size_t i = 0; i < checks->config->n_members; i++) {
@@ -609,7 +631,7 @@ static enum errc primary_checked(struct task *task) {
 enum errc group_checks_run(struct task *task, task_fn *then) {
     struct group_checks *checks = task->work;
     const enum errc code = admin_list_new(task, &checks->obstacles, &group_obstacle_shape,
-                                          (size_t)LIMIT_GROUP_MEMBERS * OBSTACLES_MAX);
+                                          (size_t)LIMIT_GROUP_MEMBERS * (OBSTACLES_MAX + 1));
 
     checks->then = then;
     checks->needs = &no_needs;

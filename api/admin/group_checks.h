@@ -36,4 +36,8 @@ struct group_checks {
 
 MUSTCHECK enum errc group_checks_run(struct task *task, task_fn *then);
 
+/* Returns the obstacle that a region is below the level of the group's options. The text lives as
+ * long as the request. */
+const char *group_level_obstacle(struct task *task, const char *region);
+
 #endif

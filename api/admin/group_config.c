@@ -1,12 +1,14 @@
 /* Creates, updates and deletes failover groups (docs/failover-groups.md). */
 #include "api/admin/group_checks.h"
+#include "api/admin/group_options.h"
 #include "api/admin_effects.h"
 #include "model/secret_id.h"
 #include "state/commands/group_valid.h"
+#include "storage/group_quorum.h"
 
 enum {
-    REGIONS_TEXT = LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1),
-    MAPPINGS_TEXT = 8192, /* both kinds fit into one request; an update can add more */
+    MAPPINGS_TEXT = 8192,         /* both kinds fit into one request; an update can add more */
+    MAJORITY_WAIT_MS = 20 * 1000, /* leaves time for two surveys within LIMIT_ADMIN_MS */
 };
 
 /* `regions` is "A,B,C". A mapping is "REGION=NAME,REGION=NAME", and spaces separate mappings. In
@@ -14,12 +16,15 @@ enum {
 #define MAPPINGS_IN(X)                                                                             \
     IN_TEXT(X, keys, F_NONE, MAPPINGS_TEXT) IN_TEXT(X, functions, F_NONE, MAPPINGS_TEXT)
 #define NEW_IN(X)                                                                                  \
-    IN_TEXT(X, regions, F_REQ, REGIONS_TEXT) IN_ACCOUNT(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME)
+    IN_TEXT(X, regions, F_REQ, GROUP_REGIONS_TEXT)                                                 \
+    IN_ACCOUNT(X) IN_TEXT(X, prefix, F_NONE, LIMIT_NAME)
 #define MEMBER_IN(X)                                                                               \
     IN_TEXT(X, add_region, F_NONE, LIMIT_REGION_NAME)                                              \
     IN_TEXT(X, remove_region, F_NONE, LIMIT_REGION_NAME)
-#define CREATE_IN(X) IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) IN_HOW(X, F_NONE)
-#define UPDATE_IN(X) IN_GROUP(X, F_REQ) MEMBER_IN(X) MAPPINGS_IN(X) IN_HOW(X, F_NONE)
+#define CREATE_IN(X)                                                                               \
+    IN_GROUP(X, F_REQ) NEW_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
+#define UPDATE_IN(X)                                                                               \
+    IN_GROUP(X, F_REQ) MEMBER_IN(X) MAPPINGS_IN(X) GROUP_OPTIONS_IN(X) IN_HOW(X, F_NONE)
 #define DELETE_IN(X) IN_GROUP(X, F_REQ) IN_FORCE(X)
 #define IN(X)        CREATE_IN(X) MEMBER_IN(X) IN_FORCE(X)
 DECLARE_SHAPE_STRUCT(in, IN)
@@ -28,19 +33,30 @@ OP_IN_SUBSET(update, UPDATE_IN)
 OP_IN_SUBSET(delete, DELETE_IN)
 
 /* `obstacle_count` also counts the obstacles that are not listed. `is_partial` means that the
- * secrets use more keys or functions than were checked. */
+ * secrets use more keys or functions than were checked. `turned_off` lists the options that the
+ * change turns off although the request does not name them. */
 #define NAMED_OUT(X) OUT_MEMBER(X, STR, group) OUT_MEMBER(X, STR, primary)
 #define CHANGED_OUT(X)                                                                             \
     NAMED_OUT(X)                                                                                   \
     OUT_MEMBER(X, BOOL, is_changed)                                                                \
     OUT_MEMBER(X, INT, secrets)                                                                    \
     OUT_MEMBER(X, BOOL, is_partial)                                                                \
-    OUT_MEMBER(X, INT, obstacle_count) OUT_LIST(X, obstacles, group_obstacle_shape)
+    OUT_MEMBER(X, INT, obstacle_count)                                                             \
+    OUT_LIST(X, obstacles, group_obstacle_shape)                                                   \
+    GROUP_OPTIONS_OUT(X) OUT_MEMBER(X, STRS, turned_off)
 #define DELETED_OUT(X) NAMED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 #define OUT(X)         CHANGED_OUT(X) OUT_MEMBER(X, BOOL, is_deleted)
 DECLARE_SHAPE_STRUCT(out, OUT)
 OP_OUT_SUBSET(changed, CHANGED_OUT)
 OP_OUT_SUBSET(deleted, DELETED_OUT)
+
+/* The work of these operations. */
+struct change {
+    struct group_checks checks;
+    const Redoubt__GroupConfig *before; /* NULL for a new group */
+    const char *turned_off[2];
+    uint64_t stamp, until_ms; /* a majority has to reach this stamp before this time */
+};
 
 /* --- Building a configuration --- */
 
@@ -222,11 +238,98 @@ static void unmap_region(struct task *task, const char *region, Redoubt__GroupMa
     }
 }
 
+static struct group_options_in options_of(const struct in *in) {
+    return (struct group_options_in){.acks = in->acks,
+                                     .automatic = in->automatic,
+                                     .preferred = in->preferred,
+                                     .reads = in->reads};
+}
+
+/* Applies the request's mappings and options. The configuration must have its final members. */
+static enum errc complete_config(struct task *task, Redoubt__GroupConfig *config) {
+    const struct group_options_in options = options_of(task->in);
+    const enum errc code = merge_all_mappings(task, config);
+
+    return code == OK ? group_options_apply(&options, task->arena, config, task->err) : code;
+}
+
+/* --- Waiting for a majority --- */
+
+/* Returns true if a majority has the primary's configuration, and all changes up to `stamp`. */
+static bool majority_is_current(const struct member_state *primary, uint64_t stamp) {
+    const Redoubt__Group *group = primary->group;
+    size_t n = 1;
+
+    for (size_t i = 0; i < primary->log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = primary->log->peers[i];
+        const bool is_current = group_peer_is_voter(group, peer) && !peer->is_recovering &&
+                                group_peer_agrees(group, peer) &&
+                                peer->version == group->config->version &&
+                                peer->complete >= stamp && peer->pending == 0;
+
+        n += is_current ? 1 : 0;
+    }
+    return n >= group_majority(group->config);
+}
+
+static task_fn poll_majority;
+
+static enum errc majority_polled(struct task *task) {
+    struct change *change = task->work;
+    const struct group_survey *survey = task->work;
+    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+
+    if (group_survey_is_led_by(survey, primary->region) && !primary->log->has_scan &&
+        primary->group->config->acks_majority) {
+        change->stamp = change->stamp != 0 ? change->stamp : primary->own->cursor;
+        if (majority_is_current(primary, change->stamp)) {
+            return OK;
+        }
+    }
+    if (world_mono_ms(task->service->world) >= change->until_ms) {
+        return err_set(task->err, ERR_UNAVAILABLE,
+                       "The change is saved, but a majority of the group %s does not have it and "
+                       "all earlier writes yet. A failover could still lose them. Repeat the "
+                       "command to go on waiting, and see: redoubt failover-group show %s",
+                       survey->name, survey->name);
+    }
+    return task_pause(task, GROUP_POLL_MS, poll_majority);
+}
+
+static enum errc poll_majority(struct task *task) {
+    return group_survey_run(task, majority_polled);
+}
+
 /* --- Committing a configuration --- */
 
 static enum errc reply_changed(struct task *task) {
+    struct change *change = task->work;
+
     ((struct out *)task->out)->is_changed = op_bool(true);
-    return OK;
+    /* The other members of a new group are still joining, so its caller waits for their copies. */
+    if (change->before == NULL || strcmp(((const struct in *)task->in)->acks, "majority") != 0) {
+        return OK;
+    }
+    change->until_ms = world_mono_ms(task->service->world) + MAJORITY_WAIT_MS;
+    change->checks.survey.timeout_ms = GROUP_PROBE_MS;
+    change->checks.survey.awaited = change->checks.primary;
+    return poll_majority(task);
+}
+
+static struct str_list list_turned_off(struct task *task) {
+    const struct in *in = task->in;
+    struct change *change = task->work;
+    struct str_list list = {.present = true, .items = change->turned_off};
+
+    if (change->before != NULL && !change->checks.config->acks_majority) {
+        if (change->before->is_automatic && !in->automatic.present) {
+            list.items[list.n++] = "automatic";
+        }
+        if (change->before->reads_linearizable && in->reads[0] == '\0') {
+            list.items[list.n++] = "reads";
+        }
+    }
+    return list;
 }
 
 static enum errc commit_config(struct task *task) {
@@ -241,7 +344,9 @@ static enum errc commit_config(struct task *task) {
         .secrets = {.present = checks->obstacles.present, .value = checks->n_secrets},
         .is_partial = op_bool(checks->is_partial),
         .obstacle_count = op_int(checks->n_obstacles),
-        .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n}};
+        .obstacles = {.present = true, .items = checks->obstacles.items, .n = checks->obstacles.n},
+        GROUP_OPTIONS_OF(checks->config),
+        .turned_off = list_turned_off(task)};
     task->record.account = checks->config->account;
     if (admin_how_has(((const struct in *)task->in)->how, "dry-run")) {
         task->record.is_skipped = true;
@@ -284,7 +389,7 @@ static enum errc check_request(struct task *task) {
 
 static enum errc create_group(struct task *task) {
     const struct in *in = task->in;
-    struct group_checks *checks = task_work_new(task, sizeof(*checks), NULL);
+    struct group_checks *checks = task_work_new(task, sizeof(struct change), NULL);
     Redoubt__GroupConfig *config = config_new(task, NULL);
     char *regions = arena_strdup(task->arena, in->regions);
     enum errc code = OK;
@@ -304,7 +409,7 @@ static enum errc create_group(struct task *task) {
         code = err_set(task->err, ERR_INVALID_PARAMETER,
                        "A failover group needs at least two regions, as in us-east-1,eu-west-1.");
     }
-    code = code == OK ? merge_all_mappings(task, config) : code;
+    code = code == OK ? complete_config(task, config) : code;
     if (code != OK) {
         return code;
     }
@@ -383,12 +488,62 @@ static enum errc remove_member(struct task *task, Redoubt__GroupConfig *config,
     return op_done(task->context);
 }
 
+/* A member that does not answer has told the primary whether it has the level. */
+static bool has_level(const struct member_state *primary, const struct member_state *state,
+                      const char *region) {
+    const Redoubt__GroupPeer *peer = group_peer(primary->log, region);
+
+    return state->group != NULL ? state->level >= LEVEL_OF_MAJORITIES
+                                : peer != NULL && peer->has_is_recovering;
+}
+
+/* Checks the present members before the group begins to use the options, or to need a majority. */
+static enum errc check_new_options(struct task *task) {
+    const struct change *change = task->work;
+    const struct group_survey *survey = task->work;
+    const Redoubt__GroupConfig *config = change->checks.config;
+    const struct member_state *primary = group_survey_state(survey, change->checks.primary);
+    size_t voters = 0, ready = 0;
+
+    if (change->before->acks_majority || !group_options_are_used(config)) {
+        return OK;
+    }
+    for (size_t i = 0; i < config->n_members; i++) {
+        const Redoubt__GroupMember *member = config->members[i];
+        const struct member_state *state = group_survey_state(survey, member->region);
+
+        if (group_find_member(change->before, member->region) != NULL &&
+            !has_level(primary, state, member->region)) {
+            const char *obstacle = group_level_obstacle(task, member->region);
+
+            return obstacle == NULL ? ERR_NO_MEMORY
+                                    : err_set(task->err, ERR_INVALID_REQUEST,
+                                              "Nothing was changed. %s", obstacle);
+        }
+        voters += member->is_joining ? 0 : 1;
+        ready += !member->is_joining && state->group != NULL && state->log->failed == 0 ? 1 : 0;
+    }
+    if (config->acks_majority && ready < group_majority(config)) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "Nothing was changed, because writes would stop. --acks majority needs %zu "
+                       "of the %zu members of the group %s to answer and to store every secret. "
+                       "See: redoubt failover-group show %s",
+                       group_majority(config), voters, config->name, config->name);
+    }
+    return OK;
+}
+
 static enum errc update_surveyed(struct task *task) {
     const struct in *in = task->in;
     struct group_checks *checks = task->work;
     enum errc code = OK;
 
     checks->primary = checks->survey.newest->epoch->region;
+    if (!group_survey_state(&checks->survey, checks->primary)->answers &&
+        checks->survey.awaited == NULL) {
+        checks->survey.awaited = checks->primary;
+        return group_survey_run(task, update_surveyed);
+    }
     if (!group_survey_is_led_by(&checks->survey, checks->primary)) {
         return err_set(task->err, ERR_INVALID_REQUEST,
                        "Only the primary can change the group %s, and %s does not answer as its "
@@ -397,6 +552,7 @@ static enum errc update_surveyed(struct task *task) {
     }
     const Redoubt__Group *group = group_survey_state(&checks->survey, checks->primary)->group;
     checks->id = group->id;
+    ((struct change *)task->work)->before = group->config;
     checks->config = config_new(task, group->config);
     if (checks->config == NULL) {
         return ERR_NO_MEMORY;
@@ -408,43 +564,49 @@ static enum errc update_surveyed(struct task *task) {
     } else if (in->remove_region[0] != '\0') {
         code = remove_member(task, checks->config, in->remove_region);
     }
-    code = code == OK ? merge_all_mappings(task, checks->config) : code;
+    code = code == OK ? complete_config(task, checks->config) : code;
+    code = code == OK ? check_new_options(task) : code;
     if (code != OK) {
         return code;
     }
     return checks->newcomer != NULL ? group_checks_run(task, commit_config) : commit_config(task);
 }
 
-static enum errc survey_then(struct task *task, task_fn *then) {
-    struct group_checks *checks = task_work_new(task, sizeof(*checks), NULL);
+static enum errc survey_then(struct task *task, unsigned timeout_ms, task_fn *then) {
+    struct group_checks *checks = task_work_new(task, sizeof(struct change), NULL);
 
     if (checks == NULL) {
         return ERR_NO_MEMORY;
     }
     checks->survey.name = ((const struct in *)task->in)->group;
-    checks->survey.timeout_ms = GROUP_PATIENT_MS;
+    checks->survey.timeout_ms = timeout_ms;
     return group_survey_run(task, then);
 }
 
+/* Only the primary gets more time, so that a primary that reaches nobody is changed quickly. */
 static enum errc update_group(struct task *task) {
-    return survey_then(task, update_surveyed);
+    return survey_then(task, LIMIT_PEER_CONNECT_MS, update_surveyed);
 }
 
 static enum errc check_update(struct task *task) {
     const struct in *in = task->in;
+    const struct group_options_in options = options_of(in);
     const int members = (in->add_region[0] != '\0') + (in->remove_region[0] != '\0');
 
-    if (members > 1 || (members == 0 && in->keys[0] == '\0' && in->functions[0] == '\0')) {
-        return err_set(task->err, ERR_INVALID_PARAMETER,
-                       "An update adds one region, removes one region, or changes mappings.");
+    if (members > 1 || (members == 0 && in->keys[0] == '\0' && in->functions[0] == '\0' &&
+                        !group_options_are_given(&options))) {
+        return err_set(
+            task->err, ERR_INVALID_PARAMETER,
+            "An update adds one region, removes one region, or changes mappings or options.");
     }
     return check_request(task);
 }
 
 const struct op op_admin_update_failover_group = {
     ADMIN_OP(WRITE, "UpdateFailoverGroup", "POST /v1/groups/update", FOR_ADMINISTRATORS),
-    .summary = "Add or remove one member of a failover group, or change its mappings of keys and "
-               "functions",
+    .summary =
+        "Add or remove one member of a failover group, or change its options or its mappings of "
+        "keys and functions",
     .in = &update_shape,
     .out = &changed_shape,
     .equals_root = true,
@@ -487,7 +649,7 @@ static enum errc delete_surveyed(struct task *task) {
 }
 
 static enum errc delete_group(struct task *task) {
-    return survey_then(task, delete_surveyed);
+    return survey_then(task, GROUP_PATIENT_MS, delete_surveyed);
 }
 
 const struct op op_admin_delete_failover_group = {

@@ -1,4 +1,5 @@
 /* Lists the failover groups of a region, and describes one group as its members report it. */
+#include "api/admin/group_options.h"
 #include "api/admin/group_survey.h"
 #include "state/commands/link_message.h"
 
@@ -34,7 +35,8 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
     OUT_MEMBER(X, STR, account)                                                                    \
     OUT_MEMBER(X, STR, prefix)                                                                     \
     OUT_MEMBER(X, STR, primary)                                                                    \
-    OUT_MEMBER(X, INT, epoch) OUT_MEMBER(X, STR, regions) OUT_MEMBER(X, BOOL, is_leaving)
+    OUT_MEMBER(X, INT, epoch)                                                                      \
+    OUT_MEMBER(X, STR, regions) OUT_MEMBER(X, BOOL, is_leaving) GROUP_OPTIONS_OUT(X)
 #define DETAILS(X)                                                                                 \
     SUMMARY(X)                                                                                     \
     OUT_MEMBER(X, BOOL, is_settled)                                                                \
@@ -62,7 +64,8 @@ static struct part summary_of(struct task *task, const Redoubt__Group *group) {
                          .primary = group->epoch->region,
                          .epoch = op_int((int64_t)group->epoch->number),
                          .regions = task_keep_text(task, &regions),
-                         .is_leaving = op_bool(group->is_leaving)};
+                         .is_leaving = op_bool(group->is_leaving),
+                         GROUP_OPTIONS_OF(config)};
 }
 
 /* --- ListFailoverGroups --- */

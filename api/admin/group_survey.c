@@ -20,7 +20,8 @@ OP_IN_SUBSET(order, ORDER_IN)
 /* The texts are the messages of struct member_state, as group_pack encodes them. */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, STR, group)                                                                      \
-    OUT_MEMBER(X, STR, log) OUT_MEMBER(X, STR, own) OUT_MEMBER(X, INT, now_ms)
+    OUT_MEMBER(X, STR, log)                                                                        \
+    OUT_MEMBER(X, STR, own) OUT_MEMBER(X, INT, now_ms) OUT_MEMBER(X, INT, level)
 OP_OUT(OUT)
 
 /* --- Calls between regions --- */
@@ -170,7 +171,8 @@ static enum errc read_own_state(struct task *task, const char *name, struct memb
     *ret = (struct member_state){.region = task->service->region,
                                  .answers = true,
                                  .group = code == OK ? groups_find_name(groups, name) : NULL,
-                                 .now_ms = task->context->now_ms};
+                                 .now_ms = task->context->now_ms,
+                                 .level = task_status(task)->level};
     if (ret->group == NULL) {
         return code;
     }
@@ -204,6 +206,7 @@ static enum errc read_group_state(struct task *task) {
     const enum errc code = read_own_state(task, ((const struct in *)task->in)->group, &state);
 
     out->now_ms = op_int(state.now_ms);
+    out->level = op_int(state.level);
     if (code == OK && state.group != NULL) {
         out->group = group_pack(task, &state.group->base);
         out->log = group_pack(task, &state.log->base);
@@ -251,6 +254,7 @@ static struct member_state state_of_call(struct task *task, const struct peer_ca
     state.log = group_unpack(task, &redoubt__group_log__descriptor, out.log);
     state.own = group_unpack(task, &redoubt__group_peer__descriptor, out.own);
     state.now_ms = out.now_ms.value;
+    state.level = (unsigned)out.level.value;
     return state_is_readable(&state) ? state : (struct member_state){.region = call->region};
 }
 

@@ -23,6 +23,7 @@ struct member_state {
     Redoubt__GroupLog *log;
     Redoubt__GroupPeer *own; /* `cursor` is its highest stamp, and `names` has some pending names */
     int64_t now_ms;          /* by that region's clock */
+    unsigned level;          /* 0 if its release is older than LEVEL_OF_MAJORITIES */
 };
 
 /* This struct must be the first member of task->work. */

@@ -25,6 +25,14 @@ static void primary_cell(struct text_table *table, const json_t *row) {
                    member_bool(row, "is_leaving") ? " (leaving)" : "");
 }
 
+static void acks_cell(struct text_table *table, const json_t *row) {
+    text_table_add(table, "%s", member_is(row, "acks", "majority") ? "majority" : "1");
+}
+
+static void failover_cell(struct text_table *table, const json_t *row) {
+    text_table_add(table, "%s", member_bool(row, "automatic") ? "automatic" : "manual");
+}
+
 static enum errc run_list(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *answer = NULL;
     const enum errc code =
@@ -41,7 +49,8 @@ static enum errc run_list(struct cli *cli, struct err *err) {
         out_table(cli,
                   COLUMNS(COL("GROUP", "name"), COL("ACCOUNT", "account"),
                           COL_BY("SECRETS", prefix_cell), COL_BY("PRIMARY", primary_cell),
-                          COL("EPOCH", "epoch"), COL("REGIONS", "regions")),
+                          COL("EPOCH", "epoch"), COL("REGIONS", "regions"),
+                          COL_BY("ACKS", acks_cell), COL_BY("FAILOVER", failover_cell)),
                   member_get(answer, "groups"));
     }
     return code;
@@ -99,6 +108,21 @@ static void print_mappings(const char *kind, const char *text) {
     }
 }
 
+/* Prints the options in the form in which `create` and `update` take them. */
+static void print_options(const json_t *group) {
+    const json_t *region;
+    size_t i;
+
+    print(stdout, "Its options are --acks %s",
+          member_is(group, "acks", "majority") ? "majority" : "1");
+    print(stdout, "%s", member_bool(group, "automatic") ? " --automatic" : "");
+    json_array_foreach(member_get(group, "preferred"), i, region) {
+        print(stdout, "%s%s", i == 0 ? " --prefer " : ",", json_string_value(region));
+    }
+    print(stdout, "%s.\n",
+          member_is(group, "reads", "linearizable") ? " --reads linearizable" : "");
+}
+
 static void print_group(struct cli *cli, const json_t *group) {
     const json_t *member;
     size_t i;
@@ -109,6 +133,7 @@ static void print_group(struct cli *cli, const json_t *group) {
                      : "The group {name} has the secrets {prefix}* of account {account}.",
                  group);
     cli_sentence(cli, "Its primary is {primary}, in epoch {epoch}.", group);
+    print_options(group);
     if (member_get(group, "moving_to") != NULL) {
         cli_sentence(cli, "{moving_to} is taking over.", group);
     }
@@ -229,6 +254,11 @@ static void print_obstacles(const json_t *answer) {
     }
 }
 
+static bool has_options(const struct cli *cli) {
+    return arg_given(cli, "acks") || arg_given(cli, "automatic") ||
+           arg_given(cli, "no-automatic") || arg_given(cli, "prefer") || arg_given(cli, "reads");
+}
+
 /* The dry run comes first in any case, because only its answer lists all obstacles. */
 static enum errc change_group(struct cli *cli, const char *operation, json_t **ret,
                               struct err *err) {
@@ -239,10 +269,19 @@ static enum errc change_group(struct cli *cli, const char *operation, json_t **r
     set_mappings(cli, "keys", words, n);
     words = arg_words(cli, "map-function", &n);
     set_mappings(cli, "functions", words, n);
+    if (arg_on(cli, "no-automatic")) {
+        member_set(cli->request, "automatic", json_false());
+    }
     member_set_text(cli->request, "how", "dry-run");
     enum errc code = server_retry(&cli->server, operation, cli->request, ret, err);
     const uint64_t obstacles = (uint64_t)member_int(*ret, "obstacle_count");
 
+    /* An older server ignores the members of a request that it does not know. */
+    if (code == OK && has_options(cli) && member_get(*ret, "acks") == NULL) {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "nothing was changed, because the server's release does not know these "
+                       "options. Upgrade the region first");
+    }
     if (code == OK && obstacles == 0 && !arg_on(cli, "dry-run")) {
         member_set_text(cli->request, "how", NULL);
         code = server_call(&cli->server, operation, cli->request, ret, err);
@@ -288,6 +327,39 @@ static enum errc run_create(struct cli *cli, struct err *err) {
     return code;
 }
 
+static void print_update(struct cli *cli, const json_t *answer) {
+    const json_t *option;
+    size_t i;
+
+    if (arg_given(cli, "add-region")) {
+        cli_sentence(cli, "{add_region} is a member of the group {group}, and has its copy.",
+                     answer);
+    } else if (arg_given(cli, "remove-region")) {
+        cli_sentence(cli,
+                     "Removed {remove_region} from the group {group}. Its copies stay there, and "
+                     "are no longer updated.",
+                     answer);
+    } else if (arg_given(cli, "map-key") || arg_given(cli, "map-function")) {
+        cli_sentence(cli, "Changed the mappings of the group {group}.", answer);
+    }
+    if (has_options(cli)) {
+        print(stdout, "Changed the group %s. ", member_text(answer, "group"));
+        print_options(answer);
+    }
+    json_array_foreach(member_get(answer, "turned_off"), i, option) {
+        print(stdout, strcmp(json_string_value(option), "automatic") == 0
+                          ? "Automatic failover is now off, because it needs a majority.\n"
+                          : "Reads are now local, because linearizable reads need a majority.\n");
+    }
+    if (member_is(cli->request, "acks", "majority")) {
+        print(stdout, "A majority of the members has this change and all earlier writes.\n");
+    } else if (member_is(cli->request, "acks", "1")) {
+        cli_sentence(cli,
+                     "{primary} acknowledges writes alone, so a failover can lose the latest ones.",
+                     answer);
+    }
+}
+
 static enum errc run_update(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *answer = NULL;
     enum errc code = change_group(cli, "UpdateFailoverGroup", &answer, err);
@@ -297,14 +369,7 @@ static enum errc run_update(struct cli *cli, struct err *err) {
     }
     code = arg_given(cli, "add-region") ? await_first_copy(cli, err) : OK;
     if (code == OK && !cli->is_json) {
-        cli_sentence(cli,
-                     arg_given(cli, "add-region")
-                         ? "{add_region} is a member of the group {group}, and has its copy."
-                     : arg_given(cli, "remove-region")
-                         ? "Removed {remove_region} from the group {group}. Its copies stay there, "
-                           "and are no longer updated."
-                         : "Changed the mappings of the group {group}.",
-                     answer);
+        print_update(cli, answer);
     }
     return code;
 }
@@ -336,21 +401,36 @@ static enum errc run_delete(struct cli *cli, struct err *err) {
         "KMS keys that stand for each other; may be repeated", IS_REPEATED),                       \
         OPT(ARG_TEXT, "map-function", "REGION=NAME,...",                                           \
             "Rotation functions that stand for each other; may be repeated", IS_REPEATED)
+#define OPT_OPTIONS                                                                                \
+    OPT(ARG_CHOICE, "acks", "1|majority",                                                          \
+        "Answer a write when the primary has it, or when a majority has it", .member = "acks"),    \
+        OPT_SWITCH("automatic",                                                                    \
+                   "Fail over without a command; needs three members and --acks majority",         \
+                   .member = "automatic", .group = 2),                                             \
+        OPT_SWITCH("no-automatic", "Fail over only on command", .group = 2),                       \
+        OPT(ARG_TEXT, "prefer", "A,B,...",                                                         \
+            "The members that an automatic failover tries first, or \"none\"",                     \
+            .member = "preferred"),                                                                \
+        OPT(ARG_CHOICE, "reads", "local|linearizable",                                             \
+            "The consistency of reads without a header; linearizable needs a majority",            \
+            .member = "reads")
 
 const struct command failover_group_commands[] = {
     {.words = "failover-group create",
      .summary = "Keep all secrets with a prefix in several regions, with a movable primary",
      .description = "The command checks every member first, and then waits for the first copy. "
                     "Existing replicas are adopted. Keys with the same alias and functions with "
-                    "the same name need no mapping. A dry run that finds obstacles exits with 3.",
+                    "the same name need no mapping. A dry run that finds obstacles exits with "
+                    "3.\nThe defaults are --acks 1, --no-automatic and --reads local.",
      .args = ARGS(OPERAND_NAME, OPT_SERVER,
                   OPT(ARG_TEXT, "regions", "A,B,...", "The members; the first becomes the primary",
                       IS_REQUIRED, .member = "regions"),
                   OPT(ARG_TEXT, "prefix", "PREFIX",
                       "The beginning of the secrets' names; without it, the whole account",
                       .member = "prefix"),
-                  OPT_ACCOUNT, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
-     .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1",
+                  OPT_ACCOUNT, OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+     .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1\nall --regions "
+                "us-east-1,us-west-2,eu-west-1 --acks majority --automatic",
      .run = run_create},
     {.words = "failover-group list",
      .summary = "List the failover groups of which this region is a member",
@@ -363,16 +443,21 @@ const struct command failover_group_commands[] = {
      .example = "apps",
      .run = run_show},
     {.words = "failover-group update",
-     .summary = "Add or remove a member, or change the mappings of keys and functions",
-     .description = "A mapping replaces every mapping with which it shares a REGION=NAME pair. A "
-                    "single pair removes those mappings.",
+     .summary = "Add or remove a member, or change the options or the mappings",
+     .description =
+         "Options that are not named stay as they are. --acks majority returns when a majority has "
+         "the change and all earlier writes. --acks 1 also turns off --automatic and --reads "
+         "linearizable, and works at a primary that reaches no other member.\nA mapping replaces "
+         "every mapping with which it shares a REGION=NAME pair. A "
+         "single pair removes those mappings.",
      .args = ARGS(OPERAND_NAME, OPT_SERVER,
                   OPT(ARG_REGION, "add-region", "REGION", "Add a member, and wait for its copy",
                       .member = "add_region", .group = 1),
                   OPT(ARG_REGION, "remove-region", "REGION", "Remove a member",
                       .member = "remove_region", .group = 1),
-                  OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
-     .example = "apps --add-region ap-south-1\napps --map-key us-east-1=alias/a,eu-west-1=alias/b",
+                  OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
+     .example = "apps --acks majority --automatic\napps --add-region ap-south-1\napps --map-key "
+                "us-east-1=alias/a,eu-west-1=alias/b",
      .run = run_update},
     {.words = "failover-group delete",
      .summary = "Delete a group, and keep its secrets as ordinary primaries and replicas",
