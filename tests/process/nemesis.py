@@ -27,8 +27,8 @@ STUCK_SECONDS = 3.0  # a client's patience: shorter than some pauses, so that ou
 ELECTION_SECONDS = 1.5  # well above the election timeout of a node
 CONTENT_SECONDS = 400  # more than its time, for a nemesis on a busy machine to do all that it must
 LEAST_WRITES = 100  # acknowledged, and as many reads: in any build, also on a busy machine
-NO_ANSWER = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectionClosedError, botocore.exceptions.HTTPClientError)
 NOT_SENT = (botocore.exceptions.EndpointConnectionError, botocore.exceptions.ConnectTimeoutError)
+NO_ANSWER = (*NOT_SENT, botocore.exceptions.ConnectionClosedError, botocore.exceptions.HTTPClientError)
 
 
 def seconds(default):
