@@ -54,6 +54,7 @@ struct first_reads;
 struct functions;
 struct backup_manager;
 struct console_links;
+struct shipper;
 struct telemetry;
 struct watched_reads;
 
@@ -73,6 +74,7 @@ struct service {
     struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
     struct peer_client *peers;
+    struct shipper *shipper;           /* answers the probes of failover groups */
     _Atomic uint64_t *calls;           /* counts requests for the shipper; may be NULL */
     struct ship_board *board;          /* the replication status of each peer region */
     struct link_faults *faults;        /* NULL: fault injection is off */

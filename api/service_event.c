@@ -124,3 +124,57 @@ void service_event_rotations(struct buf *out, const struct service *service,
         service_event_rotation(out, service, &told);
     }
 }
+
+static void write_region_event(struct buf *out, const struct service *service,
+                               const struct region_event *event) {
+    const char *separator = "";
+    char id[UUID_TEXT];
+    char time[ISO_TIME];
+
+    world_uuid(service->world, id);
+    iso_time(event->time_ms, time);
+    buf_append_str(out, "{\"eventVersion\":\"1.08\",\"userIdentity\":{\"type\":\"AWSService\"");
+    audit_member_write(out, ",\"accountId\":", event->account);
+    buf_printf(out,
+               ",\"invokedBy\":\"" ADMIN_SOURCE "\"},\"eventTime\":\"%s\","
+               "\"eventSource\":\"" ADMIN_SOURCE "\",\"eventName\":\"%s\",\"awsRegion\":\"%s\","
+               "\"sourceIPAddress\":\"" ADMIN_SOURCE "\",\"userAgent\":\"" ADMIN_SOURCE "\","
+               "\"requestParameters\":null,\"responseElements\":null,\"additionalEventData\":{",
+               time, event->name, service->region);
+    for (size_t i = 0; i < event->n_details; i++) {
+        if (event->details[i].value != NULL) {
+            buf_printf(out, "%s\"%s\"", separator, event->details[i].name);
+            audit_member_write(out, ":", event->details[i].value);
+            separator = ",";
+        }
+    }
+    audit_member_write(out, "},\"requestID\":", event->request_id != NULL ? event->request_id : id);
+    buf_printf(out,
+               ",\"eventID\":\"%s\",\"readOnly\":false,\"eventType\":\"AwsServiceEvent\","
+               "\"managementEvent\":true",
+               id);
+    audit_member_write(out, ",\"recipientAccountId\":", event->account);
+    buf_append_str(out, ",\"eventCategory\":\"Management\"}\n");
+}
+
+static void auditor_write(void *arg, const struct region_event *event) {
+    const struct service *service = arg;
+    struct buf events;
+
+    if (service->trail != NULL) {
+        buf_init(&events, LIMIT_AUDIT_EVENTS);
+        write_region_event(&events, service, event);
+        trail_tell(service->trail, &events);
+    }
+}
+
+static bool auditor_is_working(void *arg) {
+    const struct service *service = arg;
+
+    return service->trail == NULL || trail_is_working(service->trail);
+}
+
+struct region_auditor service_event_auditor(struct service *service) {
+    return (struct region_auditor){
+        .is_working = auditor_is_working, .write = auditor_write, .arg = service};
+}

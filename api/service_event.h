@@ -5,10 +5,14 @@
 #include "api/protocol/aws_service.h"
 #include "base/buf.h"
 #include "base/world.h"
+#include "replication/region_event.h"
 #include "rotation/rotation_event.h"
 #include "state/commands/command.h"
 
 #include <stdint.h>
+
+/* The event source of the records that have no counterpart in AWS. */
+#define ADMIN_SOURCE "admin.redoubt"
 
 /* All borrowed. */
 struct service_event {
@@ -38,5 +42,8 @@ void service_event_rotation(struct buf *out, const struct service *service,
 /* For Result.ended_rotations, of commands that are about many secrets. */
 void service_event_rotations(struct buf *out, const struct service *service,
                              const Redoubt__Result *result);
+
+/* Returns an auditor that writes to the service's trail. It borrows `service`. */
+struct region_auditor service_event_auditor(struct service *service);
 
 #endif

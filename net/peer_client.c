@@ -53,6 +53,7 @@ struct peer_client {
     bool started, closed;
     /* The client's thread. */
     CURLM *multi;
+    CURLSH *probe_connections;      /* a second cache, with its own LIMIT_PEER_CONNECTIONS */
     struct peer_identity *identity; /* owned */
     unsigned identity_number;       /* it changes with it */
     uint64_t tick_due_ms;
@@ -333,7 +334,9 @@ static void call_start(struct peer_client *client, struct peer_call *call) {
         call_complete(client, call, ERR_BUSY, true, 0, "no memory for another transfer");
         return;
     }
-    if (!transfer_set_call(transfer, call)) {
+    if (!transfer_set_call(transfer, call) ||
+        curl_easy_setopt(transfer->easy, CURLOPT_SHARE,
+                         call->is_probe ? client->probe_connections : NULL) != CURLE_OK) {
         transfer_give_back(client, transfer);
         call_complete(client, call, ERR_BUSY, true, 0, "the transfer cannot be set up");
         return;
@@ -348,7 +351,7 @@ static void transfer_end(struct peer_client *client, struct transfer *transfer, 
         transfer_connect(client, transfer, LIMIT_PEER_CONNECT_MS);
         return;
     }
-    if (transfer->is_begun && transfer->turn.tried > 0) {
+    if (result == CURLE_OK && transfer->turn.tried > 0) {
         peer_regions_prefer(client->regions, transfer->call->region, &transfer->turn);
     }
     if (!transfer_meets_fault(client, transfer, result)) {
@@ -588,7 +591,10 @@ static enum errc client_init(struct peer_client *client, const struct peer_clien
     client->own_node = options->own_node;
     client->box = mailbox_new(LIMIT_PEER_CALLS);
     client->multi = curl_multi_init();
-    if (client->box == NULL || client->multi == NULL ||
+    client->probe_connections = curl_share_init();
+    if (client->box == NULL || client->multi == NULL || client->probe_connections == NULL ||
+        curl_share_setopt(client->probe_connections, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT) !=
+            CURLSHE_OK ||
         curl_multi_setopt(client->multi, CURLMOPT_MAX_HOST_CONNECTIONS,
                           (long)LIMIT_PEER_CONNECTIONS) != CURLM_OK ||
         curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, (long)LIMIT_PEER_CALLS) !=
@@ -611,6 +617,9 @@ static void client_free(struct peer_client *client) {
     }
     if (client->multi != NULL) {
         CHECK(curl_multi_cleanup(client->multi) == CURLM_OK);
+    }
+    if (client->probe_connections != NULL) {
+        CHECK(curl_share_cleanup(client->probe_connections) == CURLSHE_OK);
     }
     routes_fini(&client->routes);
     peer_regions_free(client->regions);

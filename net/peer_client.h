@@ -46,6 +46,10 @@ struct peer_call {
     unsigned timeout_ms;      /* 0: LIMIT_PEER_CALL_MS */
     bool is_forward;          /* a client's request: refused earlier than the node's own calls */
     bool send_once;           /* a client's or administrator's change, which a repeat may spoil */
+    /* Selects the region's address to try first, counted from 1 and cyclically. With 0, the call
+     * begins with the address that answered last. */
+    unsigned address;
+    bool is_probe; /* uses connections of its own, so that it never waits behind slow calls */
     void (*done_cb)(struct peer_call *call); /* client's thread; the call is the callee's again */
     void *arg;
     atomic_bool is_cancelled;        /* peer_client_cancel's */

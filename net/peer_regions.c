@@ -503,7 +503,9 @@ bool peer_regions_address(struct peer_regions *regions, const char *name, struct
     if (entry != NULL && peer_region_is_peer(entry)) {
         size_t n = address_count(entry->all);
         turn->n = n;
-        turn->first = turn->tried == 0 ? entry->current : turn->first;
+        if (turn->tried == 0) {
+            turn->first = turn->wanted > 0 ? (turn->wanted - 1) % n : entry->current;
+        }
         found = turn->tried < n;
         address_at(entry->all, (turn->first + turn->tried) % n, out);
         turn->tried++;

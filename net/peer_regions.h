@@ -84,9 +84,10 @@ MUSTCHECK bool peer_regions_find_below(struct peer_regions *regions, unsigned le
 void peer_regions_next(struct peer_regions *regions, const char *after,
                        char out[LIMIT_REGION_NAME + 1]);
 
-/* Which address is tried: all zero before the first. */
+/* The position of a call among the addresses. Only `wanted` may be set before the first try. */
 struct peer_turn {
     size_t first, tried, n;
+    size_t wanted; /* see peer_call.address */
 };
 /* The next address to try, beginning with the one that took the last connection. False: it is no
  * peer (any more), or each was tried. */

@@ -252,7 +252,7 @@ bool transfer_set_call(struct transfer *transfer, struct peer_call *call) {
     transfer->is_begun = false;
     transfer->is_refused = false;
     transfer->is_repeated = false;
-    transfer->turn = (struct peer_turn){0};
+    transfer->turn = (struct peer_turn){.wanted = call->address};
     transfer->deadline_ms = world_mono_ms(world_system()) + timeout_ms;
     return transfer_set_headers(transfer, call->content_type) &&
            curl_easy_setopt(transfer->easy, CURLOPT_POST, 1L) == CURLE_OK &&

@@ -378,13 +378,14 @@ static void count_clients(struct shipper *shipper, uint64_t now_ms) {
     shipper->calls_ms = now_ms;
 }
 
-static bool take_groups_dirty(struct shipper *shipper) {
+static void tick_groups(struct shipper *shipper, struct node *leader) {
     CHECK(pthread_mutex_lock(&shipper->lock) == 0);
     const bool is_dirty = shipper->groups_dirty;
 
     shipper->groups_dirty = false;
     CHECK(pthread_mutex_unlock(&shipper->lock) == 0);
-    return is_dirty;
+    ship_wait_at_most(shipper, group_driver_tick(shipper->groups, leader, is_dirty));
+    ship_wait_at_most(shipper, group_detector_tick(shipper->detector, leader, is_dirty));
 }
 
 /* The client is going: its calls are all back, proposals come back until shipper_free. */
@@ -423,8 +424,7 @@ static void tick(void *arg, unsigned *ret_wait_ms) {
     ship_wait_at_most(shipper, watermarks_tick(shipper->watermarks, node, is_leader));
     ship_wait_at_most(shipper, anti_entropy_tick(shipper->anti_entropy, is_leader ? node : NULL));
     ship_wait_at_most(shipper, directory_follower_tick(shipper->follower, is_leader ? node : NULL));
-    ship_wait_at_most(shipper, group_driver_tick(shipper->groups, is_leader ? node : NULL,
-                                                 take_groups_dirty(shipper)));
+    tick_groups(shipper, is_leader ? node : NULL);
     *ret_wait_ms = shipper->wait_ms;
 }
 
@@ -493,8 +493,10 @@ struct shipper *shipper_new(const struct shipper_options *options) {
     shipper->anti_entropy = make_anti_entropy(shipper);
     shipper->follower = make_follower(shipper);
     shipper->groups = group_driver_new(&shipper->options, ship_wake, shipper);
+    shipper->detector = group_detector_new(&shipper->options, ship_wake, shipper);
     if (shipper->recorded == NULL || shipper->anti_entropy == NULL || shipper->follower == NULL ||
-        shipper->groups == NULL) {
+        shipper->groups == NULL || shipper->detector == NULL) {
+        group_detector_free(shipper->detector);
         group_driver_free(shipper->groups);
         directory_follower_free(shipper->follower);
         anti_entropy_free(shipper->anti_entropy);
@@ -540,6 +542,7 @@ void shipper_free(struct shipper *shipper) {
         }
         row_free(shipper->rows[i]);
     }
+    group_detector_free(shipper->detector);
     group_driver_free(shipper->groups);
     watermarks_free(shipper->watermarks);
     directory_follower_free(shipper->follower);
@@ -547,6 +550,10 @@ void shipper_free(struct shipper *shipper) {
     mailbox_free(shipper->recorded);
     CHECK(pthread_mutex_destroy(&shipper->lock) == 0);
     free(shipper);
+}
+
+int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out) {
+    return group_detector_answer(shipper->detector, from, out);
 }
 
 /* Lock held. */

@@ -11,6 +11,7 @@
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
 #include "net/peer_client.h"
+#include "replication/region_event.h"
 #include "replication/ship_board.h"
 #include "storage/engine/engine.h"
 
@@ -35,6 +36,7 @@ struct shipper_options {
      * delays a switchover. It is called on the peer client's thread, and may be NULL. */
     bool (*is_rotating)(void *arg, const char *account, const char *prefix);
     void *is_rotating_arg;
+    struct region_auditor auditor;
 };
 
 /* Returns owned; registers itself as the client's ticker. */
@@ -48,5 +50,7 @@ void shipper_dirty(void *arg, const char *region);
 /* This entry of it is new or another one than before: it goes without a search. For
  * node_options.due_cb. */
 void shipper_due(void *arg, const char *region, const struct outbox_key *key);
+/* See group_detector_answer in replication/group_detector.h. */
+int shipper_answer_probe(struct shipper *shipper, const char *from, struct buf *out);
 
 #endif

@@ -9,6 +9,7 @@
 #include "cluster/raft/pace.h"
 #include "replication/anti_entropy.h"
 #include "replication/directory_follower.h"
+#include "replication/group_detector.h"
 #include "replication/group_driver.h"
 #include "replication/outgoing.h"
 #include "replication/ship_board.h"
@@ -98,6 +99,7 @@ struct shipper {
     struct anti_entropy *anti_entropy;
     struct directory_follower *follower;
     struct group_driver *groups;
+    struct group_detector *detector;
     struct mailbox *recorded;              /* proposals that are back */
     struct due_entry taken[SHIP_TOLD_MAX]; /* what was told, while the rows get it */
     struct watermarks *watermarks;         /* owned */

@@ -1,5 +1,6 @@
 #include "server/other_regions.h"
 
+#include "api/service_event.h"
 #include "base/world.h"
 #include "replication/shipper.h"
 #include "server/certificates.h"
@@ -57,9 +58,11 @@ enum errc other_regions_open(struct service *service, const struct config *confi
             .identity_home = service->identity_home,
             .is_rotating = is_rotating,
             .is_rotating_arg = runner,
+            .auditor = service_event_auditor(service),
         };
         service->calls = &ret->client_calls;
         ret->shipper = shipper_new(&shipper);
+        service->shipper = ret->shipper;
         code = made(ret->shipper, err);
     }
     if (code == OK) {

@@ -6,6 +6,7 @@
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
+#include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
@@ -106,6 +107,8 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/conflicts", PEER_TRUSTED, .op = &op_admin_list_group_conflicts},
     {"POST", "/v1/groups/resolve", PEER_TRUSTED, .op = &op_admin_resolve_group_conflict},
     {"POST", "/v1/groups/value", PEER_TRUSTED, .op = &op_admin_restore_group_value},
+    {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
+    {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},
     {"POST", "/v1/clock", PEER_NODES, .handle = clock_handle},
     {"POST", "/v1/root", PEER_NODES, .handle = root_handle},

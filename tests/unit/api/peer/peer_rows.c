@@ -152,6 +152,8 @@ static const struct expected {
     {"POST", "/v1/groups/conflicts", true, false, false},
     {"POST", "/v1/groups/resolve", true, false, false},
     {"POST", "/v1/groups/value", true, false, false},
+    /* A member learns this region's opinion about the primaries of their automatic groups. */
+    {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */
     {"POST", "/v1/identities/secrets", true, false, false},
     /* How it stands with the region and its nodes, for whoever may read the status there:
@@ -164,6 +166,7 @@ static const struct expected {
     {"POST", "/v1/primaries", true, false, false},
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
+    {"POST", "/v1/groups/probe/for", false, true, false},
     {"POST", "/v1/touch", false, true, false},
     {"POST", "/v1/clock", false, true, false},
     /* The whole state. */
