@@ -6,6 +6,7 @@
 #include "state/commands/state.h"
 #include "storage/vault.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@ struct writer {
     struct group_sent_item item; /* the item that is being written */
     bool is_primary;
     Redoubt__GroupPage page;
+    char last_suspect[LIMIT_NAME + 1]; /* the storage for page.suspects_through */
     size_t n_items;
     enum errc code;
     /* The names of the KMS key that the last secret used. Most secrets of a page share it. */
@@ -134,7 +136,10 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
     if (secret->n_versions > LIMIT_VERSIONS || !replicated_fields_init(&fields, secret)) {
         return ERR_NO_MEMORY;
     }
-    fields.secret.group = secret->group;
+    Redoubt__Grouped grouped = *secret->group;
+
+    grouped.has_is_suspect = false; /* the item's ballot says so */
+    fields.secret.group = &grouped;
     fields.secret.rotation_work = secret->rotation_work;
     fields.secret.has_imported_ms = secret->has_imported_ms;
     values.n = 0;
@@ -144,7 +149,7 @@ static enum errc append_secret(struct writer *writer, Redoubt__WireItem *item,
         if (version->has_kind) {
             narrow_known(&writer->item, version->group_stamp, known);
         }
-        if (version->has_kind && version->group_stamp > known) {
+        if (version->has_kind && (known == 0 || version->group_stamp > known)) {
             code = open_value(writer->message, secret, version, &values);
         }
     }
@@ -197,6 +202,10 @@ static bool has_room(const struct writer *writer) {
     return writer->out->len < LIMIT_GROUP_PAGE_BYTES;
 }
 
+static bool is_full(const struct writer *writer) {
+    return writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer);
+}
+
 /* Returns the stamp up to which the member is expected to have the secret's values. A candidate
  * gets all values, because it cannot ask this region again. */
 static uint64_t known_stamp(const struct writer *writer, const Redoubt__GroupChange *change) {
@@ -239,7 +248,7 @@ static bool add_change(void *arg, uint64_t stamp, const Redoubt__GroupChange *ch
     const uint64_t known = known_stamp(writer, change);
     const size_t offset = writer->out->len;
 
-    if (writer->n_items == LIMIT_GROUP_PAGE_CHANGES || !has_room(writer)) {
+    if (is_full(writer)) {
         writer->page.is_last = false;
         return false;
     }
@@ -282,6 +291,55 @@ static enum errc add_pending(struct writer *writer, char *name) {
     return append_change(writer, stamp, change != NULL ? change : &absent, 0);
 }
 
+/* A name without a secret of the group is a suspect deletion. */
+static enum errc append_suspect(struct writer *writer, const Redoubt__GroupPending *pending) {
+    const struct group_message *message = writer->message;
+    Redoubt__WireItem item = REDOUBT__WIRE_ITEM__INIT;
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+
+    item.account = message->group->config->account;
+    item.name = pending->name;
+    item.ballot = pending->ballot;
+    FIELD_SET(&item, generation, pending->ballot->stamp);
+    const enum errc code = view_secret(message->view, item.account, item.name, &secret);
+
+    if (code != OK) {
+        return code;
+    }
+    if (secret != NULL && secret->group != NULL) {
+        return append_secret(writer, &item, secret, 0);
+    }
+    FIELD_SET(&item, kind, REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE);
+    FIELD_SET(&item, force, true);
+    return append_item(writer, &item);
+}
+
+static bool add_suspect(void *arg, const Redoubt__GroupPending *pending) {
+    struct writer *writer = arg;
+
+    if (is_full(writer)) {
+        writer->page.is_last = false;
+        return false;
+    }
+    if (pending->ballot != NULL) {
+        writer->code = append_suspect(writer, pending);
+    }
+    (void)snprintf(writer->last_suspect, sizeof(writer->last_suspect), "%s", pending->name);
+    writer->page.suspects_through = writer->last_suspect;
+    return writer->code == OK;
+}
+
+/* After a rewind, a suspect state can be the only copy of an acknowledged write. */
+static enum errc write_suspects(struct writer *writer) {
+    const struct group_message *message = writer->message;
+    char *after = message->to->suspects_cursor;
+    const enum errc code = view_each_group_pending(message->view, message->group->id,
+                                                   after != NULL ? after : "", add_suspect, writer);
+
+    writer->page.suspects_after = after;
+    return code != OK ? code : writer->code;
+}
+
 static enum errc write_page(struct writer *writer) {
     const struct group_message *message = writer->message;
     const Redoubt__GroupPeer *to = message->to;
@@ -295,10 +353,15 @@ static enum errc write_page(struct writer *writer) {
     code = view_each_group_change(message->view, message->group->id, message->after, add_change,
                                   writer);
     code = code != OK ? code : writer->code;
+    if (code == OK && page->is_last && !writer->is_primary &&
+        message->group->config->acks_majority) {
+        code = write_suspects(writer);
+    }
     if (!page->is_last) {
         return code;
     }
     page->through = message->head;
+    FIELD_SET(page, life, to->life);
     /* A member with pending names lacks states that the candidate would then claim to have. */
     FIELD_SET(page, complete,
               writer->is_primary ? message->head : (log->pending > 0 ? 0 : log->complete));

@@ -387,6 +387,7 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     item->account = wire->account;
     item->name = wire->name;
     item->force = wire->force;
+    item->ballot = wire->ballot;
     if (wire->has_failure) {
         item_decide(item, REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
     } else if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT && inbound_item_is_valid(wire) &&

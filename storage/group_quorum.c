@@ -23,6 +23,10 @@ bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *
     return member != NULL && !member->is_joining && peer->has_copy && !peer->has_left;
 }
 
+bool group_peer_acknowledges(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_peer_is_voter(group, peer) && peer->knows_promises;
+}
+
 /* A member below LEVEL_OF_MAJORITIES does not report whether it is recovering. */
 bool group_peer_counts(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
     return group_peer_is_voter(group, peer) && peer->has_is_recovering && !peer->is_recovering;
@@ -30,6 +34,23 @@ bool group_peer_counts(const Redoubt__Group *group, const Redoubt__GroupPeer *pe
 
 bool group_is_recovering(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
     return log->is_recovering || !group->is_confirmed;
+}
+
+Redoubt__GroupEpoch *epoch_of_stamp(Redoubt__GroupBranch *const *history, size_t n,
+                                    uint64_t stamp) {
+    while (n > 1 && history[n - 1]->fork >= stamp) {
+        n--;
+    }
+    return n > 0 ? history[n - 1]->epoch : NULL;
+}
+
+int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBallot *b) {
+    if (a == NULL || b == NULL) {
+        return (a != NULL) - (b != NULL);
+    }
+    const int order = group_epoch_compare(a->epoch, b->epoch);
+
+    return order != 0 ? order : (a->stamp > b->stamp) - (a->stamp < b->stamp);
 }
 
 uint64_t group_name_hash(const char *name) {
@@ -86,7 +107,8 @@ enum group_ack group_ticket_check(const Redoubt__Group *group, const Redoubt__Gr
         !group_epochs_share_reign(group->epoch, ticket->epoch)) {
         return GROUP_ACK_UNKNOWN;
     }
-    return receipts->n_items - unable < receipts->needed ? GROUP_ACK_UNSTORABLE : GROUP_ACK_WAITING;
+    return unable > 0 && receipts->n_items - unable < receipts->needed ? GROUP_ACK_UNSTORABLE
+                                                                       : GROUP_ACK_WAITING;
 }
 
 bool group_majority_has(const Redoubt__Group *group, const Redoubt__GroupLog *log, uint64_t stamp) {

@@ -15,10 +15,19 @@ size_t group_count_voters(const Redoubt__GroupConfig *config);
 size_t group_majority(const Redoubt__GroupConfig *config);
 /* Returns true if the peer has joined, and has not left. */
 bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
-/* Returns true if the peer is a voter that cannot have forgotten a promise or a change. */
+/* Returns true if the peer is a voter that cannot have forgotten a promise. It then counts for the
+ * majority of a write. */
+bool group_peer_acknowledges(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
+/* Returns true if the peer is a voter that cannot have forgotten a promise or a change. It then
+ * counts for the majority of a takeover. */
 bool group_peer_counts(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
 /* Returns true if this region may have forgotten a promise or a change in a restore. */
 bool group_is_recovering(const Redoubt__Group *group, const Redoubt__GroupLog *log);
+
+/* Returns the epoch to which a stamp belongs in a history, or NULL if the history is empty. */
+Redoubt__GroupEpoch *epoch_of_stamp(Redoubt__GroupBranch *const *history, size_t n, uint64_t stamp);
+/* Compares like strcmp. NULL is lower than every ballot. */
+int group_ballot_compare(const Redoubt__GroupBallot *a, const Redoubt__GroupBallot *b);
 
 /* Returns the hash by which tickets and receipts refer to a secret's name. */
 uint64_t group_name_hash(const char *name);

@@ -12,7 +12,10 @@
  *   NO_LOSS      A takeover keeps every acknowledged write that an answering member serves. It loses
  *                nothing at all unless a member was given up, an item failed or a region was restored.
  *                A member that was restored after it answered is exempt.
- *                With MAJORITY, a takeover never loses a write that two members have.
+ *                With MAJORITY, a takeover never loses an acknowledged write, or one that a linearizable
+ *                read has shown. Any member may become a candidate at any time, so this claim holds for
+ *                every failure detector.
+ *   CURRENT      A linearizable read shows every write that was acknowledged or read before it began.
  *   CONFLICT     A state is replaced only by a descendant, or else it is kept as a conflict.
  *   IN_SYNC      A member whose cursor has passed a row, and that does not have the name pending,
  *                has the primary's state.
@@ -58,6 +61,9 @@
 #ifndef MAJORITY
 #define MAJORITY 0
 #endif
+#ifndef READS
+#define READS 0 /* at most 1; with MAJORITY: a linearizable read, or a write that changes nothing */
+#endif
 #define EPOCHS 8
 #define HEALING_ROUNDS 8
 
@@ -99,12 +105,15 @@ typedef Member {
     byte pulled; /* a bit for each member */
     byte voters; /* MAJORITY: the pulled members that were not recovering */
     byte is_recovering; /* MAJORITY: this region may have forgotten promises and acknowledged writes */
+    byte doubted;
     byte unanswered;
     byte needs_majority;
     byte received[3];  /* a candidate's cursor in each member's log */
     byte received_in[3]; /* between two pages: one more than the life in which the member sent the first */
     byte value[NAMES];
     byte stamp[NAMES];
+    byte ballot_in[NAMES]; /* MAJORITY: the branch and the stamp of a suspect state's ballot */
+    byte ballot_at[NAMES];
     byte wanted[NAMES] /* GroupPending.stamp */
 };
 
@@ -116,6 +125,7 @@ typedef Message {
     byte to;
     byte branch;
     byte life;
+    byte to_life;
     byte is_response;
     byte is_recovering;
     byte has_page;
@@ -127,7 +137,8 @@ typedef Message {
     byte suspect;
     byte items; /* a bit for each name */
     byte value[NAMES];
-    byte stamp[NAMES]
+    byte ballot_in[NAMES];
+    byte stamp[NAMES] /* for a suspect state, the stamp of its ballot */
 };
 
 #define BACKUP 3
@@ -143,10 +154,20 @@ bool is_replaying; /* the restored region is applying these entries */
 byte ancestors[WRITES + 1]; /* a bit for each write */
 byte writes_of[NAMES];
 byte counted; /* the writes that must survive */
+byte kept;    /* MAJORITY: the writes that a candidate has kept as conflicts */
 byte apart;   /* the members on either side of a takeover that did not reach everybody */
 #if MAJORITY
-byte written_in[WRITES + 1];
-byte written_at[WRITES + 1];
+/* Each write has a ticket until it is acknowledged. Ticket 0 is the read's. */
+typedef Ticket {
+    byte branch;
+    byte stamp; /* 0 if the ticket is not open */
+    byte lowest;
+    byte name;
+    byte shows
+};
+Ticket ticket[WRITES + 1];
+byte reads;
+bool is_read_stale;
 #endif
 
 /* The next step. These variables are zero between steps. */
@@ -160,6 +181,7 @@ bool is_over;
 #define SCRATCH hidden
 #endif
 SCRATCH Message m;
+SCRATCH byte owner, mine_in, mine_at, wins, has_failed;
 SCRATCH byte n, i, j, x, me, point, lost, turn, is_healing;
 SCRATCH short before;
 
@@ -176,6 +198,15 @@ SCRATCH short before;
 #define IS_UNDISTURBED (!apart && !failures && !restores)
 
 /* ---- Transitions of one member ---- */
+
+/* Sets `owner` to the branch to which a stamp belongs in the history that ends with `last`. */
+inline epoch_of_stamp(last, at) {
+    owner = last;
+    do
+    :: owner && fork[owner] >= at -> owner = parent[owner]
+    :: else -> break
+    od
+}
 
 /* Positions above `complete` have a meaning only while the same sender fills the gaps below them. */
 inline reset_cursors(r) {
@@ -270,7 +301,19 @@ inline group_adopt_history(r, other) {
     :: taken[other] > R(r).promised -> group_promise(r, taken[other])
     :: else
     fi;
+#if MAJORITY
+    EACH_NAME {
+        if
+        :: R(r).stamp[n] > point ->
+            epoch_of_stamp(R(r).branch, R(r).stamp[n]);
+            R(r).ballot_in[n] = owner;
+            R(r).ballot_at[n] = R(r).stamp[n]
+        :: else
+        fi
+    }
+#endif
     R(r).branch = other;
+    R(r).doubted = MIN(R(r).doubted, point);
     R(r).complete = MIN(R(r).complete, point);
     R(r).floor = MIN(R(r).floor, point);
     EACH_NAME { R(r).wanted[n] = 0 }
@@ -320,6 +363,8 @@ inline group_take_over(r) {
     EACH_NAME { R(r).complete = (R(r).stamp[n] > R(r).complete -> R(r).stamp[n] : R(r).complete) }
     EACH_NAME {
         R(r).wanted[n] = 0;
+        R(r).ballot_in[n] = 0;
+        R(r).ballot_at[n] = 0;
         if
         :: HAS(R(r).suspect, n) -> R(r).complete++; R(r).stamp[n] = R(r).complete
         :: else
@@ -331,10 +376,64 @@ inline group_take_over(r) {
     R(r).floor = 0;
     R(r).needs_majority = 0;
     R(r).is_recovering = 0;
+    R(r).doubted = 0;
+#if MAJORITY
+    R(r).unanswered = 0;
+#endif
     R(r).branch = branches;
     branches++;
     reset_cursors(r)
 }
+
+#if MAJORITY
+inline ticket_new(t, r, about) {
+    ticket[t].branch = R(r).branch;
+    ticket[t].stamp = R(r).complete;
+    ticket[t].lowest = R(r).stamp[about];
+    ticket[t].name = about;
+    ticket[t].shows = ancestors[R(r).value[about]]
+}
+
+/* An inherited state may never have been acknowledged, and then loses against a suspect state with a higher ballot. */
+inline group_barrier(r) {
+    reads++;
+    is_read_stale = (counted & writes_of[0] & ~ancestors[R(r).value[0]]) != 0;
+    epoch_of_stamp(R(r).branch, R(r).stamp[0]);
+#ifndef PLANT_READ_WITHOUT_STAMP
+    R(r).complete++;
+    R(r).cursor = R(r).complete;
+#endif
+#if !defined(PLANT_INHERITED_STATE_CONFIRMED) && !defined(PLANT_READ_WITHOUT_STAMP)
+    R(r).stamp[0] = (WITHOUT_TERM(taken[owner]) != WITHOUT_TERM(FOLLOWS(r)) -> R(r).complete : R(r).stamp[0]);
+#endif
+    ticket_new(0, r, 0)
+}
+
+#ifdef PLANT_RESTORED_MEMBER_ACKNOWLEDGES
+#define KNOWS_PROMISES(r) 1
+#else
+#define KNOWS_PROMISES(r) (!R(r).unanswered)
+#endif
+#ifdef PLANT_FAILED_ITEM_ACKNOWLEDGED
+#define STORES(r, t) 1
+#else
+#define STORES(r, t) (!HAS(R(r).pending, ticket[t].name) || ticket[t].lowest > R(r).doubted)
+#endif
+
+/* The primary may answer a request as soon as one other member can report that it has the state. */
+inline group_ticket_check(r) {
+    for (i : 0 .. writes) {
+        if
+        :: ticket[i].stamp && WITHOUT_TERM(taken[ticket[i].branch]) == WITHOUT_TERM(FOLLOWS(r)) && R(r).promised == FOLLOWS(r) &&
+           !IS_PRIMARY(r) && KNOWS_PROMISES(r) && R(r).complete >= ticket[i].stamp && STORES(r, i) ->
+            assert(i || !is_read_stale); /* CURRENT */
+            counted = counted | ticket[i].shows;
+            ticket[i].branch = 0; ticket[i].stamp = 0; ticket[i].lowest = 0; ticket[i].name = 0; ticket[i].shows = 0
+        :: else
+        fi
+    }
+}
+#endif
 
 inline secret_store(r, name) {
     assert(LIFE(FOLLOWS(r)) == life[r] || is_replaying); /* ONE_WRITER */
@@ -345,9 +444,13 @@ inline secret_store(r, name) {
     R(r).complete++;
     R(r).cursor = R(r).complete;
     R(r).stamp[name] = R(r).complete;
-#if MAJORITY
-    written_in[writes] = R(r).branch;
-    written_at[writes] = R(r).complete
+#ifdef PLANT_EARLY_ACKNOWLEDGEMENT
+    counted = counted | BIT(writes)
+#elif MAJORITY
+    if
+    :: is_replaying
+    :: else -> ticket_new(writes, r, name)
+    fi
 #else
     if
     :: is_replaying /* the write was never acknowledged */
@@ -380,6 +483,7 @@ inline group_message_write(a, b, response) {
     m.from = a;
     m.to = b;
     m.life = (NAMES > 1 -> life[a] : 0); /* it matters only between two pages */
+    m.to_life = (MAJORITY -> life[b] : 0);
     m.is_response = response;
     m.is_recovering = R(a).is_recovering;
     m.promised = R(a).promised;
@@ -387,7 +491,7 @@ inline group_message_write(a, b, response) {
     m.declined = R(a).declined;
     m.has_page = !m.is_response && HAS_ROWS(a, b);
     m.offer = 0; m.is_last = 0; m.after = 0; m.through = 0; m.whole = 0; m.pending = 0; m.suspect = 0; m.items = 0;
-    EACH_NAME { m.value[n] = 0; m.stamp[n] = 0 }
+    EACH_NAME { m.value[n] = 0; m.stamp[n] = 0; m.ballot_in[n] = 0 }
     if
     :: m.has_page ->
         m.after = (IS_PRIMARY(a) -> R(b).cursor : R(b).received[a]);
@@ -404,7 +508,9 @@ inline group_message_write(a, b, response) {
         }
         m.whole = WHOLE(a);
         m.pending = R(a).pending;
-        m.suspect = (MAJORITY -> R(a).suspect : 0);
+#ifndef PLANT_SUSPECTS_NOT_PULLED
+        m.suspect = (MAJORITY && m.is_last -> R(a).suspect : 0);
+#endif
         m.offer = (m.is_last && IS_PRIMARY(a) && PRIMARY(R(a).offer) == b -> R(a).offer : 0);
         EACH_NAME {
             if
@@ -412,7 +518,8 @@ inline group_message_write(a, b, response) {
                IS_PRIMARY(a) && m.is_last && HAS(R(b).pending, n) ->
                 m.items = m.items | BIT(n);
                 m.value[n] = R(a).value[n];
-                m.stamp[n] = R(a).stamp[n]
+                m.ballot_in[n] = (HAS(m.suspect, n) -> R(a).ballot_in[n] : 0);
+                m.stamp[n] = (HAS(m.suspect, n) -> R(a).ballot_at[n] : R(a).stamp[n])
             :: else
             fi
         }
@@ -424,10 +531,10 @@ inline spec_copy_message(target, source) {
     target.promised = source.promised; target.offer = source.offer; target.declined = source.declined;
     target.from = source.from; target.to = source.to; target.branch = source.branch;
     target.is_response = source.is_response; target.has_page = source.has_page; target.is_last = source.is_last;
-    target.is_recovering = source.is_recovering; target.life = source.life;
+    target.is_recovering = source.is_recovering; target.life = source.life; target.to_life = source.to_life;
     target.after = source.after; target.through = source.through; target.whole = source.whole;
     target.pending = source.pending; target.suspect = source.suspect; target.items = source.items;
-    EACH_NAME { target.value[n] = source.value[n]; target.stamp[n] = source.stamp[n] }
+    EACH_NAME { target.value[n] = source.value[n]; target.stamp[n] = source.stamp[n]; target.ballot_in[n] = source.ballot_in[n] }
 }
 
 inline group_merge() {
@@ -469,11 +576,30 @@ inline group_merge() {
 }
 
 inline group_upsert() {
-    /* CONFLICT: only a suspect state is kept, and it is never needed if nothing went wrong. */
-    assert(!(ancestors[R(me).value[n]] & ~ancestors[m.value[n]]) || HAS(R(me).suspect, n) && !IS_UNDISTURBED);
+    /* CONFLICT: only a suspect state is kept, or one that a suspect state replaces. That is never needed if nothing went wrong.
+     * With MAJORITY, a primary may have stamped such a replacement, and has then kept the older state itself. */
+    assert(!(ancestors[R(me).value[n]] & ~ancestors[m.value[n]]) || HAS(R(me).suspect | m.suspect, n) && !IS_UNDISTURBED ||
+           !(ancestors[R(me).value[n]] & ~ancestors[m.value[n]] & ~kept));
+    kept = kept | (HAS(m.suspect, n) -> ancestors[R(me).value[n]] & ~ancestors[m.value[n]] : 0);
     R(me).value[n] = m.value[n];
-    R(me).stamp[n] = m.stamp[n];
-    R(me).suspect = R(me).suspect & ~BIT(n)
+    R(me).stamp[n] = (HAS(m.suspect, n) -> 0 : m.stamp[n]);
+    R(me).ballot_in[n] = m.ballot_in[n];
+    R(me).ballot_at[n] = (HAS(m.suspect, n) -> m.stamp[n] : 0);
+    R(me).suspect = R(me).suspect & ~BIT(n) | m.suspect & BIT(n)
+}
+
+/* Sets `wins` if a pulled state has a higher ballot than the candidate's own state. */
+inline outranks_local() {
+    epoch_of_stamp(R(me).branch, R(me).stamp[n]);
+    mine_in = (HAS(R(me).suspect, n) -> R(me).ballot_in[n] : owner);
+    mine_at = (HAS(R(me).suspect, n) -> R(me).ballot_at[n] : R(me).stamp[n]);
+    epoch_of_stamp(R(me).branch, m.stamp[n]);
+    owner = (HAS(m.suspect, n) -> m.ballot_in[n] : owner);
+#ifdef PLANT_STAMPS_AS_BALLOTS
+    wins = m.stamp[n] > mine_at
+#else
+    wins = taken[owner] > taken[mine_in] || owner == mine_in && m.stamp[n] > mine_at
+#endif
 }
 
 /* Another member than the primary may have an older state than the one that is missing. */
@@ -485,64 +611,71 @@ inline group_upsert() {
 
 inline group_apply_items() {
     point = WHOLE(me);
+    has_failed = 0;
     EACH_NAME {
+        wins = m.stamp[n] >= R(me).stamp[n] && (IS_CANDIDATE(me) || m.stamp[n] >= R(me).wanted[n]);
+#if MAJORITY
         if
-        :: HAS(m.items & ~m.suspect, n) && m.stamp[n] >= R(me).stamp[n] && (IS_CANDIDATE(me) || m.stamp[n] >= R(me).wanted[n]) ->
-            x = (R(me).stamp[n] == 0 || m.stamp[n] > R(me).stamp[n]);
+        :: IS_CANDIDATE(me) && HAS(R(me).suspect | m.suspect, n) -> outranks_local()
+        :: else
+        fi;
+#endif
+        if
+        :: HAS(m.items, n) && wins ->
+            x = (R(me).stamp[n] == 0 || m.stamp[n] > R(me).stamp[n] || HAS(m.suspect, n));
             if
             :: x && step == ITEM_FAILS + n ->
                 failures++;
+                has_failed = 1;
                 R(me).floor = point;
                 R(me).pending = R(me).pending | BIT(n);
-                R(me).wanted[n] = (m.stamp[n] > R(me).wanted[n] -> m.stamp[n] : R(me).wanted[n])
+                x = (HAS(m.suspect, n) -> 0 : m.stamp[n]);
+                R(me).doubted = (MAJORITY && x > R(me).doubted -> x : R(me).doubted);
+                R(me).wanted[n] = (x > R(me).wanted[n] -> x : R(me).wanted[n])
             :: else ->
                 if
                 :: x -> group_upsert()
                 :: else
                 fi;
                 if
-                :: MAY_END_WAIT -> R(me).pending = R(me).pending & ~BIT(n); R(me).wanted[n] = 0
+                :: HAS(m.suspect, n) -> R(me).floor = point; R(me).pending = R(me).pending | BIT(n)
+                :: !HAS(m.suspect, n) && MAY_END_WAIT -> R(me).pending = R(me).pending & ~BIT(n); R(me).wanted[n] = 0
                 :: else
                 fi
             fi
-#if MAJORITY && !defined(PLANT_SUSPECTS_NOT_PULLED)
-        /* A suspect state descends from every acknowledged write of its name up to the sender's `whole`. */
-        :: HAS(m.suspect, n) && m.is_last && m.whole > point && R(me).stamp[n] <= m.whole ->
-            group_upsert();
-            R(me).pending = R(me).pending | BIT(n);
-            R(me).suspect = R(me).suspect | BIT(n)
-#endif
         :: else
         fi
     }
 }
 
 inline group_apply_page() {
-#ifdef PLANT_NO_PULL
+#if defined(PLANT_NO_PULL) || defined(PLANT_MAJORITY_WITHOUT_PULL)
     m.items = (IS_CANDIDATE(me) -> 0 : m.items);
     m.whole = (IS_CANDIDATE(me) -> 0 : m.whole);
 #endif
     group_apply_items();
+#ifdef PLANT_FAILED_PULL_COUNTS
+    has_failed = 0;
+#endif
     if
-    :: IS_CANDIDATE(me) ->
+    :: IS_CANDIDATE(me) && MAJORITY && has_failed /* the member sends the page again */
+    :: IS_CANDIDATE(me) && !(MAJORITY && has_failed) ->
         R(me).received[m.from] = (m.through > R(me).received[m.from] -> m.through : R(me).received[m.from]);
         R(me).received_in[m.from] = (m.is_last -> 0 : m.life + 1);
         if
         :: m.is_last ->
             R(me).pulled = R(me).pulled | BIT(m.from);
             R(me).voters = R(me).voters | (MAJORITY && !m.is_recovering -> BIT(m.from) : 0);
-#if MAJORITY && !defined(PLANT_SUSPECTS_NOT_PULLED)
-            R(me).floor = (m.whole > point -> m.whole : point);
-            R(me).complete = R(me).floor
-#else
             R(me).complete = (!m.pending && m.whole > R(me).complete -> m.whole : R(me).complete)
-#endif
         :: else
         fi
     :: else ->
         R(me).cursor = (m.through > R(me).cursor -> m.through : R(me).cursor);
         R(me).complete = (m.is_last && m.whole > R(me).complete -> m.whole : R(me).complete);
-        R(me).is_recovering = R(me).is_recovering && (!m.is_last || R(me).pending || R(me).unanswered)
+#ifdef PLANT_OLD_PAGE_ENDS_RECOVERY
+        m.to_life = life[me];
+#endif
+        R(me).is_recovering = R(me).is_recovering && (!m.is_last || m.to_life != life[me] || R(me).pending || R(me).unanswered)
     fi;
     R(me).floor = (R(me).pending -> R(me).floor : 0)
 }
@@ -587,15 +720,7 @@ inline group_receive() {
     :: else
     fi;
 #if MAJORITY
-    /* The primary may answer a write as soon as this member reports it. */
-    for (i : 1 .. writes) {
-        if
-        :: written_in[i] == R(me).branch && R(me).promised == FOLLOWS(me) && !IS_PRIMARY(me) && !R(me).is_recovering &&
-           WHOLE(me) >= written_at[i] ->
-            counted = counted | BIT(i)
-        :: else
-        fi
-    }
+    group_ticket_check(me)
 #endif
 }
 
@@ -650,17 +775,21 @@ inline spec_check_convergence() {
 #define HEAL 19
 #define ELECTION 20
 #define SNAPSHOT 21 /* a backup of the leader's disk, just before another leader replaces its tail */
+#define READ 22
 
 inline spec_copy_member(target, source) {
     R(target).promised = R(source).promised; R(target).offer = R(source).offer;
     R(target).declined = R(source).declined; R(target).branch = R(source).branch;
     R(target).cursor = R(source).cursor; R(target).complete = R(source).complete; R(target).floor = R(source).floor;
     R(target).pending = R(source).pending; R(target).suspect = R(source).suspect; R(target).term = R(source).term;
+    R(target).doubted = R(source).doubted;
     R(target).pulled = (has_tail -> R(source).pulled : 0);
     R(target).needs_majority = (has_tail -> R(source).needs_majority : 0);
     EACH_NAME {
         R(target).value[n] = R(source).value[n];
         R(target).stamp[n] = R(source).stamp[n];
+        R(target).ballot_in[n] = R(source).ballot_in[n];
+        R(target).ballot_at[n] = R(source).ballot_at[n];
         R(target).wanted[n] = R(source).wanted[n]
     }
 }
@@ -669,6 +798,9 @@ inline spec_take_step() {
     if
     :: step < WRITE -> spec_exchange()
     :: step == WRITE || step == WRITE + 1 -> secret_store(actor, step - WRITE)
+#if READS
+    :: step == READ -> group_barrier(actor)
+#endif
     :: step == SWITCHOVER -> commands++; switchovers++; R(actor).offer = NEW_EPOCH(actor, peer)
     :: step == FAILOVER -> commands++; before = NEW_EPOCH(actor, actor) | LIFE_AND_TERM(actor); group_promise(actor, before)
     :: step == TAKE_OVER ->
@@ -757,7 +889,7 @@ inline spec_choose_step() {
            :: delays < DELAYS -> step = RESPONSE_DELAYED
            fi
        :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
-       :: failures < FAILURES && HAS_ROWS(actor, peer) && !(MAJORITY && IS_CANDIDATE(peer)) ->
+       :: failures < FAILURES && HAS_ROWS(actor, peer) ->
            if
            :: step = ITEM_FAILS
            :: NAMES > 1 -> step = ITEM_FAILS + 1
@@ -767,6 +899,9 @@ inline spec_choose_step() {
        fi
     :: MAY_WRITE && writes < WRITES -> step = WRITE
     :: MAY_WRITE && writes < WRITES && NAMES > 1 && writes > 0 -> step = WRITE + 1
+#if READS
+    :: MAY_WRITE && reads < READS && R(actor).stamp[0] -> step = READ
+#endif
     :: !MAY_WRITE && commands - switchovers < FAILOVERS -> step = FAILOVER
     :: MAY_TAKE_OVER -> step = TAKE_OVER
     :: restarts < RESTARTS -> step = RESTART
@@ -826,6 +961,7 @@ end:
 #ifdef TELL
             spec_copy_message(m, delayed);
             n = 0; i = 0; j = 0; x = 0; me = 0; point = 0; lost = 0; turn = 0; is_healing = 0; before = 0;
+            owner = 0; mine_in = 0; mine_at = 0; wins = 0; has_failed = 0;
 #endif
             actor = 0;
             peer = 0;

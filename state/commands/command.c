@@ -8,6 +8,7 @@
 #include "state/commands/directory_level.h"
 #include "state/commands/envelope.h"
 #include "state/commands/group_gate.h"
+#include "state/commands/group_valid.h"
 #include "state/commands/refuse.h"
 
 #include <stdlib.h>
@@ -119,6 +120,9 @@ uint16_t command_level(enum command_type type, const ProtobufCMessage *message) 
     if (type == COMMAND_DIRECTORY_COPY) {
         return level_at_least(kind->level, true,
                               directory_copy_level((const Redoubt__DirectoryCopy *)message));
+    }
+    if (type == COMMAND_GROUP_ORDER) {
+        return group_order_level((const Redoubt__GroupOrder *)message);
     }
     return kind->level;
 }

@@ -27,17 +27,24 @@ uint64_t group_stamp_of(struct txn *txn, uint64_t id, const char *name,
     return stamp;
 }
 
+void group_log_remove(struct txn *txn, uint64_t id, const char *name,
+                      const Redoubt__Secret *secret) {
+    const uint64_t stamp = group_stamp_of(txn, id, name, secret);
+
+    if (stamp != 0) {
+        txn_delete_group_change(txn, id, stamp);
+    }
+    if (stamp != 0 && live_stamp(secret) == 0) {
+        txn_put_group_tombstone(txn, id, name, 0);
+    }
+}
+
 void group_log_put(struct txn *txn, uint64_t id, uint64_t stamp, const Redoubt__GroupChange *change,
                    const Redoubt__Secret *secret) {
-    const uint64_t former = group_stamp_of(txn, id, change->name, secret);
-    const bool had_tombstone = former != 0 && live_stamp(secret) == 0;
-
-    if (former != 0) {
-        txn_delete_group_change(txn, id, former);
-    }
+    group_log_remove(txn, id, change->name, secret);
     txn_put_group_change(txn, id, stamp, change);
-    if (change->is_deleted || had_tombstone) {
-        txn_put_group_tombstone(txn, id, change->name, change->is_deleted ? stamp : 0);
+    if (change->is_deleted) {
+        txn_put_group_tombstone(txn, id, change->name, stamp);
     }
 }
 

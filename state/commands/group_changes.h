@@ -23,6 +23,9 @@ uint64_t group_stamp_of(struct txn *txn, uint64_t id, const char *name,
  * state before the change, or NULL. */
 void group_log_put(struct txn *txn, uint64_t id, uint64_t stamp, const Redoubt__GroupChange *change,
                    const Redoubt__Secret *secret);
+/* Removes the name's row from the log, if it has one. `secret` has that name, or is NULL. */
+void group_log_remove(struct txn *txn, uint64_t id, const char *name,
+                      const Redoubt__Secret *secret);
 /* Puts `change` at the end of the log. Unless it is a deletion, this also sets the stamps of
  * `secret`, which the caller then writes. */
 void group_log_append(struct txn *txn, uint64_t id, const Redoubt__GroupChange *change,

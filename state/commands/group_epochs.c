@@ -1,6 +1,7 @@
 #include "state/commands/group_epochs.h"
 
 #include "state/commands/state.h"
+#include "storage/group_quorum.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,7 @@ static void reset_cursors(struct group_work *work) {
     for (size_t i = 0; i < log->n_peers; i++) {
         FIELD_SET(log->peers[i], received, start);
         FIELD_SET(log->peers[i], is_pulled, false);
+        text_set(&log->peers[i]->suspects_received, NULL);
     }
 }
 
@@ -56,6 +58,14 @@ static void stop_leading(struct group_work *work) {
     }
 }
 
+static void note_cause(struct group_work *work, Redoubt__GroupCause cause) {
+    if (group_log_has_majorities(work->log)) {
+        FIELD_SET(work->log, cause, cause);
+        FIELD_SET(work->log, is_forced, false);
+        text_set(&work->log->deposed, work->group->epoch->region);
+    }
+}
+
 /* The promise names an earlier life of this region, which may have written in that epoch. */
 static void seek_next_round(struct group_work *work) {
     Redoubt__GroupEpoch *promised = work->group->promised;
@@ -63,6 +73,7 @@ static void seek_next_round(struct group_work *work) {
     FIELD_SET(promised, round, promised->round + 1);
     FIELD_SET(promised, life, work->context->revisions);
     FIELD_SET(promised, term, work->log->term);
+    note_cause(work, REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART);
     FIELD_SET(work->log, needs_majority, true);
     FIELD_SET(work->log, waiting_ms, 0);
     for (size_t i = 0; i < work->log->n_peers; i++) {
@@ -74,6 +85,7 @@ static void restart(struct group_work *work) {
     stop_leading(work);
     FIELD_SET(work->group, is_confirmed, false);
     FIELD_SET(work->log, life, work->context->revisions);
+    work->log->is_recovering = group_log_has_majorities(work->log);
     FIELD_SET(work->log, waiting_ms, 0);
     for (size_t i = 0; i < work->log->n_peers; i++) {
         FIELD_SET(work->log->peers[i], has_answered, false);
@@ -82,6 +94,36 @@ static void restart(struct group_work *work) {
         strcmp(work->group->promised->region, work->context->region) == 0) {
         seek_next_round(work);
         reset_cursors(work);
+    }
+}
+
+/* The log does not say whether the region was restored or which items have failed, so this function
+ * assumes the worst. The primary's next pages correct that. */
+void group_raise_log(struct group_work *work) {
+    Redoubt__GroupLog *log = work->log;
+
+    if (work->context->level < LEVEL_OF_MAJORITIES || group_log_has_majorities(log)) {
+        return;
+    }
+    FIELD_SET(log, is_recovering, !group_is_led_by(work->group, work->context->region));
+    FIELD_SET(log, life, work->context->revisions);
+    FIELD_SET(log, doubted, state_group_head(work->txn, work->group->id));
+    for (size_t i = 0; i < log->n_peers; i++) {
+        log->doubted =
+            log->peers[i]->received > log->doubted ? log->peers[i]->received : log->doubted;
+    }
+}
+
+/* A page for an earlier life may lack changes that this region has acknowledged. A member that is
+ * still joining has never voted, so it need not ask the other members for its promises. */
+void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page) {
+    const Redoubt__GroupMember *self =
+        group_find_member(work->group->config, work->context->region);
+    Redoubt__GroupLog *log = work->log;
+
+    if (page->has_life && page->life == log->life && log->pending == 0 &&
+        (group_is_answered_by_all(log) || (self != NULL && self->is_joining))) {
+        log->is_recovering = false;
     }
 }
 
@@ -98,7 +140,8 @@ void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
     reset_cursors(work);
 }
 
-void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch) {
+void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch, Redoubt__GroupCause cause) {
+    note_cause(work, cause);
     FIELD_SET(&epoch, life, work->context->revisions);
     FIELD_SET(&epoch, term, work->log->term);
     group_promise(work, &epoch);
@@ -162,10 +205,44 @@ static void history_append(Redoubt__GroupLog *log, Redoubt__GroupBranch *branch)
 }
 
 /* Returns true if only elections in the primary's region separate `epoch` from the present one. */
-static bool is_later_term(const Redoubt__Group *group, Redoubt__GroupEpoch epoch) {
-    epoch.term = group->epoch->term;
-    return group_epoch_compare(&epoch, group->epoch) == 0 &&
-           group_epoch_compare(&epoch, group->promised) == 0;
+static bool is_later_term(const Redoubt__Group *group, const Redoubt__GroupEpoch *epoch) {
+    return group_epochs_share_reign(epoch, group->epoch) &&
+           group_epoch_compare(group->epoch, group->promised) == 0;
+}
+
+static void history_free(Redoubt__GroupBranch ***history, size_t *n) {
+    while (*n > 0) {
+        redoubt__group_branch__free_unpacked((*history)[--*n], NULL);
+    }
+    free(*history);
+    *history = NULL;
+}
+
+/* Drops the history. If rows will be cut from the log, their ballots come from that history. */
+static void abandon_history(struct group_work *work, uint64_t common) {
+    Redoubt__Group *group = work->group;
+    Redoubt__GroupLog *log = work->log;
+
+    if (state_group_head(work->txn, group->id) > common &&
+        (!group->has_rewind_to || group->rewind_to > common)) {
+        if (!group->has_rewind_to && group_log_has_majorities(log)) {
+            log->abandoned = log->history;
+            log->n_abandoned = log->n_history;
+            log->history = NULL;
+            log->n_history = 0;
+        }
+        FIELD_SET(group, rewind_to, common);
+    }
+    history_free(&log->history, &log->n_history);
+}
+
+void group_end_rewind(struct group_work *work) {
+    Redoubt__Group *group = work->group;
+
+    txn_put_group_head(work->txn, group->id, group->rewind_to);
+    group->has_rewind_to = false;
+    group->rewind_to = 0;
+    history_free(&work->log->abandoned, &work->log->n_abandoned);
 }
 
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n) {
@@ -175,13 +252,11 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
     Redoubt__GroupPeer *primary = group_peer(log, group->epoch->region);
     /* The primary's next leader sends from the same log, so a long copy need not begin again. */
     const bool keeps_cursor = primary != NULL && primary->received <= common &&
-                              is_later_term(group, *history[n - 1]->epoch);
+                              is_later_term(group, history[n - 1]->epoch);
     const uint64_t cursor = keeps_cursor ? primary->received : 0;
 
     group_promise(work, history[n - 1]->epoch);
-    while (log->n_history > 0) {
-        redoubt__group_branch__free_unpacked(log->history[--log->n_history], NULL);
-    }
+    abandon_history(work, common);
     for (size_t i = 0; i < n; i++) {
         history_append(log, message_copy(&history[i]->base));
     }
@@ -189,15 +264,12 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
     FIELD_SET(log, branch, log->branch + 1);
     FIELD_SET(log, complete, log->complete < common ? log->complete : common);
     FIELD_SET(log, floor, log->floor < common ? log->floor : common);
+    log->doubted = log->doubted < common ? log->doubted : common;
     texts_free(&log->missed, &log->n_missed);
     /* Only a primary adopts secrets, so a former primary would never finish its scan. */
     if (log->scan == REDOUBT__GROUP_SCAN__GROUP_SCAN_ADOPT &&
         strcmp(group->epoch->region, work->context->region) != 0) {
         log->has_scan = false;
-    }
-    if (state_group_head(work->txn, group->id) > common &&
-        (!group->has_rewind_to || group->rewind_to > common)) {
-        FIELD_SET(group, rewind_to, common);
     }
     reset_cursors(work);
     if (keeps_cursor) {
@@ -250,6 +322,9 @@ static void note_missed(struct group_work *work) {
     Redoubt__GroupLog *log = work->log;
 
     texts_free(&log->missed, &log->n_missed);
+    if (group_needs_quorum(work->group, log)) {
+        return;
+    }
     log->missed = must_calloc(log->n_peers + 1, sizeof(char *));
     for (size_t i = 0; i < log->n_peers; i++) {
         if (!log->peers[i]->is_pulled) {
@@ -267,6 +342,7 @@ void group_take_over(struct group_work *work) {
     FIELD_SET(log, complete, whole);
     FIELD_SET(group, is_settling, log->pending > 0);
     FIELD_SET(group, is_confirmed, true);
+    log->is_recovering = false;
     note_missed(work);
     text_set(&log->claim_after, "");
     /* The first page goes out before a member has reported its cursor in the new epoch. If this
@@ -286,20 +362,9 @@ void group_leave(struct group_work *work) {
     group_scan_begin(work, REDOUBT__GROUP_SCAN__GROUP_SCAN_RELEASE);
 }
 
-static bool peer_votes(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
-    const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
-
-    return member != NULL && !member->is_joining && peer->has_copy && !peer->has_left;
-}
-
 /* Returns true if this region and `votes` others are a majority of the members that have joined. */
 static bool is_majority(const Redoubt__GroupConfig *config, size_t votes) {
-    size_t voters = 0;
-
-    for (size_t i = 0; i < config->n_members; i++) {
-        voters += config->members[i]->is_joining ? 0 : 1;
-    }
-    return votes + 1 > voters / 2;
+    return votes + 1 >= group_majority(config);
 }
 
 void group_prolong_pull(struct group_work *work, const char *region) {
@@ -326,6 +391,28 @@ static bool candidate_awaits(const Redoubt__Group *group, const Redoubt__GroupLo
     return !peer->is_skipped && !group_has_waited(log->waiting_ms, now_ms, LIMIT_GROUP_ANSWER_MS);
 }
 
+bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log) {
+    return group->config->acks_majority && !log->is_forced;
+}
+
+/* Every acknowledged write is in one member of each majority. A recovering candidate may have
+ * forgotten a promise to any other member, so it needs all of them. */
+static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                              const char *region) {
+    const Redoubt__GroupMember *self = group_find_member(group->config, region);
+    size_t pulled = self != NULL && !self->is_joining ? 1 : 0;
+    size_t votes = pulled;
+
+    for (size_t i = 0; i < log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = log->peers[i];
+        const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
+        pulled += peer->is_pulled && member != NULL && !member->is_joining ? 1 : 0;
+        votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;
+    }
+    return pulled == group_count_voters(group->config) ||
+           (!group_is_recovering(group, log) && votes >= group_majority(group->config));
+}
+
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                          const char *region, int64_t now_ms) {
     size_t votes = 0;
@@ -333,11 +420,14 @@ bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *l
     if (!group_is_sought_by(group, region) || !group->has_copy || group->has_rewind_to) {
         return false;
     }
+    if (group_needs_quorum(group, log)) {
+        return has_pulled_quorum(group, log, region);
+    }
     for (size_t i = 0; i < log->n_peers; i++) {
         if (candidate_awaits(group, log, log->peers[i], now_ms)) {
             return false;
         }
-        votes += log->peers[i]->is_pulled && peer_votes(group, log->peers[i]) ? 1 : 0;
+        votes += log->peers[i]->is_pulled && group_peer_is_voter(group, log->peers[i]) ? 1 : 0;
     }
     return !log->needs_majority || is_majority(group->config, votes);
 }
@@ -358,7 +448,7 @@ bool group_may_confirm(const Redoubt__Group *group, const Redoubt__GroupLog *log
         return false;
     }
     for (size_t i = 0; i < log->n_peers; i++) {
-        votes += log->peers[i]->has_answered && peer_votes(group, log->peers[i]) ? 1 : 0;
+        votes += log->peers[i]->has_answered && group_peer_is_voter(group, log->peers[i]) ? 1 : 0;
     }
     return group_is_answered_by_all(log) ||
            (is_majority(group->config, votes) &&

@@ -16,7 +16,14 @@ void groups_begin_term(struct txn *txn, uint64_t term, uint64_t life, bool is_ne
 void group_promise(struct group_work *work, const Redoubt__GroupEpoch *epoch);
 /* Makes this region a candidate for primary in `epoch`. The epoch gets this region's current
  * Life.revisions and Raft term. */
-void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch);
+void group_seek(struct group_work *work, Redoubt__GroupEpoch epoch, Redoubt__GroupCause cause);
+/* Gives the log the fields of LEVEL_OF_MAJORITIES, if the region has just reached that level or has
+ * just joined the group. */
+void group_raise_log(struct group_work *work);
+/* Ends this region's recovery if `page`, the primary's last page, allows that. */
+void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page);
+/* Ends a rewind whose last rows have left the log. */
+void group_end_rewind(struct group_work *work);
 /* Adopts another member's history, whose last epoch is higher, and begins to rewind. */
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n);
 /* Notes that `region` can reach this region. A candidate then keeps waiting for its last page. */
@@ -29,6 +36,8 @@ void group_end_handover(struct group_work *work, const char *reason);
 void group_leave(struct group_work *work);
 
 /* The remaining functions only read, and any thread may call them. */
+/* Returns true if a takeover by this region must keep every acknowledged write. */
+bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log);
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                          const char *region, int64_t now_ms);
 bool group_is_answered_by_all(const Redoubt__GroupLog *log);

@@ -3,6 +3,7 @@
 #include "state/commands/apply.h"
 #include "state/commands/group_epochs.h"
 #include "state/commands/group_items.h"
+#include "state/commands/group_majority.h"
 #include "state/commands/group_report.h"
 #include "state/commands/group_step.h"
 #include "state/commands/group_valid.h"
@@ -10,6 +11,7 @@
 #include "state/commands/seq.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/group_quorum.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +24,7 @@ static void group_merge(struct group_work *work, const Redoubt__GroupReport *rep
     Redoubt__Group *group = work->group;
     const Redoubt__GroupConfig *config = report->config;
 
+    group_raise_log(work);
     if (group->is_leaving || report->self->refusal != NULL) {
         return;
     }
@@ -57,9 +60,11 @@ static void peer_update(const struct group_work *work, Redoubt__GroupPeer *peer,
     FIELD_SET(peer, received, former.received);
     FIELD_SET(peer, is_pulled, former.is_pulled);
     FIELD_SET(peer, is_skipped, former.is_skipped);
+    text_set(&peer->suspects_received, former.suspects_received);
     /* A restored member sends from an older log, in which the candidate's cursor is not valid. */
     if (peer->life != former.life && group_is_sought_by(work->group, work->context->region)) {
         FIELD_SET(peer, received, group_whole(work->log));
+        text_set(&peer->suspects_received, NULL);
     }
     redoubt__group_peer__free_unpacked(copy, NULL);
 }
@@ -174,10 +179,22 @@ static void group_take_offer(struct group_work *work, const Redoubt__GroupEpoch 
     if (log->failed > 0 && group_is_answered_by_all(log)) {
         group_epoch_set(&log->declined, offer);
     } else if (log->pending == 0) {
-        group_seek(work, *offer);
-        group_take_over(work);
-        texts_free(&log->missed, &log->n_missed);
+        group_seek(work, *offer, REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER);
+        /* A delayed offer could otherwise outrank a failover whose writes were acknowledged. */
+        if (!work->group->config->acks_majority) {
+            group_take_over(work);
+            texts_free(&log->missed, &log->n_missed);
+        }
     }
+}
+
+static int compare_names(const char *a, const char *b) {
+    return strcmp(a != NULL ? a : "", b != NULL ? b : "");
+}
+
+static bool leaves_gap(const Redoubt__GroupPeer *peer, const Redoubt__GroupPage *page) {
+    return page->after > peer->received ||
+           compare_names(page->suspects_after, peer->suspects_received) > 0;
 }
 
 /* Returns true if the page was applied. */
@@ -188,7 +205,7 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
     Redoubt__GroupLog *log = work->log;
     const bool is_from_primary = group_is_led_by(group, peer->region);
 
-    if (page == NULL || group_is_busy(group, log) || page->after > peer->received ||
+    if (page == NULL || group_is_busy(group, log) || leaves_gap(peer, page) ||
         !group_peer_agrees(group, receive->report->self) ||
         (!is_from_primary && !group_is_sought_by(group, work->context->region))) {
         return false;
@@ -197,6 +214,9 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
         return false;
     }
     FIELD_SET(peer, received, page->through > peer->received ? page->through : peer->received);
+    if (compare_names(page->suspects_through, peer->suspects_received) > 0) {
+        text_set(&peer->suspects_received, page->suspects_through);
+    }
     if (!page->is_last) {
         return true;
     }
@@ -211,6 +231,9 @@ static bool group_apply_page(struct group_work *work, Redoubt__GroupPeer *peer,
     }
     FIELD_SET(peer, is_pulled, !is_from_primary);
     FIELD_SET(group, has_copy, group->has_copy || (is_from_primary && log->pending == log->failed));
+    if (is_from_primary) {
+        group_end_recovery(work, page);
+    }
     if (is_from_primary && receive->report->offer != NULL && peer->has_answered) {
         group_take_offer(work, receive->report->offer);
     }
@@ -306,6 +329,7 @@ static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer,
         group_end_handover(work, "The new primary cannot store some of the group's secrets.");
     } else if (!is_rotating && peer->pending == 0 && peer->has_copy && peer->is_confirmed &&
                !peer->is_busy && !work->log->has_scan &&
+               (!work->group->config->acks_majority || group_peer_counts(work->group, peer)) &&
                state_group_head(work->txn, work->group->id) <=
                    peer->cursor + LIMIT_GROUP_PAGE_CHANGES) {
         FIELD_SET(handover, is_fenced, true);
@@ -325,10 +349,13 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
         !group_peer_agrees(work->group, peer)) {
         return;
     }
-    if (member->is_joining && peer->has_copy) {
+    if (member->is_joining && peer->has_copy && (!config->acks_majority || peer->knows_promises) &&
+        group_may_change_voters(work)) {
         FIELD_SET(member, is_joining, false);
         FIELD_SET(config, version, config->version + 1);
+        group_receipts_sync(work);
     }
+    group_receipt_put(work, peer);
     group_fence(work, peer, answered->is_rotating);
 }
 

@@ -1,7 +1,7 @@
 #include "state/commands/group_gate.h"
 
 #include "state/commands/group_adoption.h"
-#include "state/commands/group_work.h"
+#include "state/commands/group_majority.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
@@ -40,11 +40,16 @@ static void refuse_promotion(const Redoubt__Group *group, Redoubt__Result *resul
 static void promote(struct txn *txn, const struct apply_context *context,
                     const struct command_kind *kind, const ProtobufCMessage *command,
                     const Redoubt__Group *group, Redoubt__Result *result) {
+    const uint64_t former_head = state_group_head(txn, group->id);
+
     kind->apply(txn, context, command, result);
     if (result->code == OK) {
         AUTO(secret_release)
         Redoubt__Secret *secret = state_secret(txn, group->config->account, result->name);
         group_adopt_secret(txn, context, group, secret);
+        if (group->config->acks_majority) {
+            group_ticket_for_write(txn, context, group, result->name, former_head, result);
+        }
     }
 }
 
@@ -69,6 +74,9 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
         refuse_default(result, ERR_NOT_PRIMARY);
         return;
     }
+    const bool needs_ticket = role == GROUP_PRIMARY && group->config->acks_majority;
+    const uint64_t former_head = needs_ticket ? state_group_head(txn, group->id) : 0;
+
     /* The scan that adopts or releases the secrets may not have reached this one yet. */
     if (secret != NULL &&
         ((role == GROUP_PRIMARY) != (secret->group != NULL) || group_must_claim(group, secret))) {
@@ -83,6 +91,9 @@ static void apply_in_group(struct txn *txn, struct apply_context *context,
         context->signed_region = is_member ? ref->signed_region : context->region;
     }
     kind->apply(txn, context, command, result);
+    if (needs_ticket && result->code == OK) {
+        group_ticket_for_write(txn, context, group, ref->name, former_head, result);
+    }
     if (role == GROUP_PRIMARY) {
         FIELD_SET(result, group_id, group->id);
         FIELD_SET(result, group_stamp, state_group_head(txn, group->id));

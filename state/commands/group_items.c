@@ -2,6 +2,7 @@
 
 #include "state/commands/account_links.h"
 #include "state/commands/group_changes.h"
+#include "state/commands/group_epochs.h"
 #include "state/commands/group_replicas.h"
 #include "state/commands/group_valid.h"
 #include "state/commands/lives.h"
@@ -11,6 +12,7 @@
 #include "state/commands/shipped_values.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/group_quorum.h"
 
 #include <string.h>
 
@@ -33,6 +35,11 @@ static void arrival_fini(struct arrival *arrival) {
 
 static bool is_suspect(const struct arrival *arrival) {
     return arrival->pending != NULL && arrival->pending->is_suspect;
+}
+
+/* Returns true if the item is another member's suspect state. It remains suspect in this region. */
+static bool brings_suspect(const struct arrival *arrival) {
+    return arrival->item->ballot != NULL;
 }
 
 /* Returns true if the name belongs to a secret that the group must not touch. */
@@ -100,6 +107,11 @@ static Redoubt__Secret *record_new(const struct arrival *arrival, const Redoubt_
         version->has_group_stamp = item->secret->versions[i]->has_group_stamp;
         version->group_stamp = item->secret->versions[i]->group_stamp;
     }
+    if (brings_suspect(arrival)) {
+        FIELD_SET(secret->group, stamp, 0);
+        FIELD_SET(secret->group, is_suspect, true);
+        group_unstamp_versions(secret);
+    }
     return secret;
 }
 
@@ -153,14 +165,19 @@ static bool labels_differ(const Redoubt__Secret *local, const Redoubt__Secret *s
 static bool is_conflict(const struct arrival *arrival, const Redoubt__Secret *secret) {
     const Redoubt__Secret *local = arrival->local;
 
-    if (local == NULL || (local->group != NULL && !local->group->is_suspect)) {
-        return local == NULL && is_suspect(arrival);
+    if (local == NULL) {
+        return is_suspect(arrival);
+    }
+    const bool is_logged = local->group != NULL && !local->group->is_suspect;
+
+    if (is_logged && !brings_suspect(arrival)) {
+        return false;
     }
     if (strcmp(local->suffix, secret->suffix) != 0 || loses_value(local, secret)) {
         return true;
     }
     /* Every change by a caller sets changed_ms, except scheduling and restoring. */
-    return local->group != NULL &&
+    return local->group != NULL && !is_logged &&
            (local->changed_ms != secret->changed_ms || local->deletion_ms != secret->deletion_ms ||
             labels_differ(local, secret) ||
             !texts_are_equal(local->description, secret->description) ||
@@ -201,6 +218,10 @@ static void log_item(const struct arrival *arrival, bool is_deleted) {
     Redoubt__GroupChange change =
         group_change_of(arrival->item->name, work->context->now_ms, is_deleted);
 
+    if (brings_suspect(arrival)) {
+        group_log_remove(work->txn, work->group->id, change.name, arrival->local);
+        return;
+    }
     change.has_is_contested = change.is_contested = is_deleted && arrival->item->force;
     group_log_put(work->txn, work->group->id, stamp, &change, arrival->local);
     if (stamp > state_group_head(work->txn, work->group->id)) {
@@ -283,7 +304,22 @@ static Redoubt__Verdict group_remove(const struct arrival *arrival) {
     return REDOUBT__VERDICT__VERDICT_APPLIED;
 }
 
-static void group_apply_item(const struct arrival *arrival) {
+/* Returns true if a pulled state has a higher ballot than the candidate's own state, whose row has
+ * the stamp `own`. */
+static bool outranks_local(const struct arrival *arrival, uint64_t own) {
+    const Redoubt__GroupLog *log = arrival->work->log;
+    Redoubt__GroupBallot mine = REDOUBT__GROUP_BALLOT__INIT, theirs = mine;
+
+    mine.stamp = own;
+    mine.epoch = own != 0 ? epoch_of_stamp(log->history, log->n_history, own) : NULL;
+    theirs.stamp = arrival->item->generation;
+    theirs.epoch = epoch_of_stamp(log->history, log->n_history, theirs.stamp);
+    return group_ballot_compare(brings_suspect(arrival) ? arrival->item->ballot : &theirs,
+                                is_suspect(arrival) ? arrival->pending->ballot : &mine) > 0;
+}
+
+/* Returns false if the item could not be applied. */
+static bool group_apply_item(const struct arrival *arrival) {
     const bool is_from_primary = arrival->is_from_primary;
     struct group_work *work = arrival->work;
     const Redoubt__InboundItem *item = arrival->item;
@@ -293,11 +329,15 @@ static void group_apply_item(const struct arrival *arrival) {
     const uint64_t awaited =
         pending != NULL && pending->branch == work->log->branch ? pending->stamp : 0;
     Redoubt__Verdict verdict = REDOUBT__VERDICT__VERDICT_APPLIED;
+    const bool needs_ballots =
+        brings_suspect(arrival) ||
+        (is_suspect(arrival) && !is_from_primary && work->group->config->acks_majority);
 
-    if (stamp < own || (is_from_primary && stamp < awaited)) {
-        return; /* the item was overtaken */
+    if (needs_ballots ? !outranks_local(arrival, own)
+                      : stamp < own || (is_from_primary && stamp < awaited)) {
+        return true; /* the item was overtaken */
     }
-    if (own == 0 || stamp > own) {
+    if (own == 0 || stamp > own || needs_ballots) {
         verdict = item->has_verdict                                   ? item->verdict
                   : item->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT ? group_upsert(arrival)
                                                                       : group_remove(arrival);
@@ -305,23 +345,36 @@ static void group_apply_item(const struct arrival *arrival) {
     if (verdict != REDOUBT__VERDICT__VERDICT_APPLIED) {
         const bool will_pass = verdict == REDOUBT__VERDICT__VERDICT_NEED_VALUES;
         group_pending_put(work, item->name, will_pass ? 0 : (uint32_t)verdict,
-                          stamp > awaited ? stamp : awaited, is_suspect(arrival));
+                          stamp > awaited && !brings_suspect(arrival) ? stamp : awaited,
+                          is_suspect(arrival));
+    } else if (brings_suspect(arrival)) {
+        group_pending_suspect(work, item->name, item->ballot);
     } else if (pending != NULL && is_from_primary) {
         group_pending_end(work, pending);
     } else if (pending != NULL) {
         group_pending_put(work, item->name, 0, awaited, false);
     }
+    return verdict == REDOUBT__VERDICT__VERDICT_APPLIED;
+}
+
+static bool item_fits(const struct group_work *work, const Redoubt__InboundItem *item,
+                      bool is_from_primary) {
+    const char *account = work->group->config->account;
+
+    return text_is_within(item->name, 1, LIMIT_NAME) && texts_are_equal(item->account, account) &&
+           groups_find_secret(work->groups, account, item->name) == work->group &&
+           (item->ballot == NULL || (!is_from_primary && group_ballot_is_valid(item->ballot)));
 }
 
 bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *items, size_t n,
                        bool is_from_primary) {
     const char *account = work->group->config->account;
     size_t kept_bytes = 0;
+    bool are_all_applied = true;
 
     for (size_t i = 0; i < n; i++) {
         const char *name = items[i]->name;
-        if (!text_is_within(name, 1, LIMIT_NAME) || !texts_are_equal(items[i]->account, account) ||
-            groups_find_secret(work->groups, account, name) != work->group) {
+        if (!item_fits(work, items[i], is_from_primary)) {
             continue;
         }
         /* A candidate cannot ask for a single name later, so it must not skip an item. */
@@ -337,7 +390,8 @@ bool group_apply_items(struct group_work *work, Redoubt__InboundItem *const *ite
                                   .pending = group_pending_get(work, name),
                                   .kept_bytes = &kept_bytes,
                                   .is_from_primary = is_from_primary};
-        group_apply_item(&arrival);
+        are_all_applied = group_apply_item(&arrival) && are_all_applied;
     }
-    return true;
+    /* The failed item may be the only surviving copy of an acknowledged write. */
+    return are_all_applied || is_from_primary || !group_needs_quorum(work->group, work->log);
 }

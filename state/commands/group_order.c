@@ -2,11 +2,13 @@
  * decision, and the members then carry it out. See replication/GROUPS.md. */
 #include "state/commands/apply.h"
 #include "state/commands/group_epochs.h"
+#include "state/commands/group_majority.h"
 #include "state/commands/group_step.h"
 #include "state/commands/group_valid.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/group_quorum.h"
 
 #include <string.h>
 
@@ -38,12 +40,34 @@ static Redoubt__GroupEpoch next_epoch(const struct group_work *work, const char 
     return epoch;
 }
 
+/* Returns true if it has refused a configuration whose options do not fit together. */
+static bool refuses_options(const Redoubt__GroupConfig *config, Redoubt__Result *result) {
+    if ((config->is_automatic || config->reads_linearizable) && !config->acks_majority) {
+        refuse(result, ERR_INVALID_PARAMETER, "%s needs --acks majority.",
+               config->is_automatic ? "--automatic" : "--reads linearizable");
+    } else if (config->is_automatic && config->n_members < 3) {
+        refuse(result, ERR_INVALID_PARAMETER,
+               "Automatic failover needs at least three members, and %s would have %zu. Add a "
+               "member, or use --no-automatic.",
+               config->name, config->n_members);
+    } else if (config->acks_majority && config->n_members < 2) {
+        refuse(result, ERR_INVALID_PARAMETER,
+               "--acks majority needs at least two members, and %s would have one. Add a member, "
+               "or use --acks 1.",
+               config->name);
+    }
+    return result->code != OK;
+}
+
 static void group_create(struct group_work *work, const Redoubt__GroupOrder *order,
                          Redoubt__Result *result) {
     const char *region = work->context->region;
     const Redoubt__Group *other = groups_find_overlap(work->groups, order->config);
     Redoubt__GroupEpoch epoch = next_epoch(work, region);
 
+    if (refuses_options(order->config, result)) {
+        return;
+    }
     if (other != NULL) {
         refuse(result, ERR_RESOURCE_EXISTS,
                "The failover group %s has this name or an overlapping prefix.",
@@ -98,6 +122,16 @@ static void set_former_members(Redoubt__GroupConfig *next, const Redoubt__GroupC
     }
 }
 
+static bool removes_voter(const Redoubt__GroupConfig *config, const Redoubt__GroupConfig *wanted) {
+    for (size_t i = 0; i < config->n_members; i++) {
+        if (!config->members[i]->is_joining &&
+            group_find_member(wanted, config->members[i]->region) == NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void group_update(struct group_work *work, const Redoubt__GroupConfig *wanted,
                          Redoubt__Result *result) {
     const Redoubt__GroupConfig *config = work->group->config;
@@ -116,7 +150,14 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
         refuse(result, ERR_INVALID_REQUEST,
                "%s is the primary of %s. Switch over to another member before you remove it.",
                work->context->region, config->name);
-    } else {
+    } else if (wanted->acks_majority && removes_voter(config, wanted) &&
+               !group_may_change_voters(work)) {
+        refuse(result, ERR_INVALID_REQUEST,
+               "No member of %s can be removed until a majority has the group's configuration and "
+               "all of its secrets. Try again when the members are in sync. If that majority is "
+               "lost, use --acks 1.",
+               config->name);
+    } else if (!refuses_options(wanted, result)) {
         Redoubt__GroupConfig *next = message_copy(&wanted->base);
         FIELD_SET(next, version, config->version + 1);
         FIELD_SET(next, created_ms, config->created_ms);
@@ -175,6 +216,10 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
     Redoubt__GroupLog *log = work->log;
     Redoubt__GroupEpoch epoch = next_epoch(work, region);
 
+    if (order->is_automatic &&
+        (!group->config->is_automatic || group_epoch_compare(order->above, group->promised) != 0)) {
+        return;
+    }
     if (!group->has_copy) {
         refuse_joining(group, region, result);
         return;
@@ -185,7 +230,10 @@ static void group_failover(struct group_work *work, const Redoubt__GroupOrder *o
     }
     rise_above(&epoch, order->above);
     rise_above(&epoch, group->handover != NULL ? group->handover->epoch : NULL);
-    group_seek(work, epoch);
+    group_seek(work, epoch,
+               order->is_automatic ? REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC
+                                   : REDOUBT__GROUP_CAUSE__GROUP_CAUSE_FAILOVER);
+    log->is_forced = order->is_forced && group_log_has_majorities(log);
     FIELD_SET(log, needs_majority, false);
     FIELD_SET(log, waiting_ms, order->now_ms);
     for (size_t i = 0; i < log->n_peers; i++) {
@@ -244,7 +292,8 @@ static bool order_is_valid(const struct apply_context *context, const Redoubt__G
     case REDOUBT__GROUP_ORDER_KIND__GROUP_SWITCHOVER:
         return region_name_is_valid(order->region);
     case REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER:
-        return order->above == NULL || group_epoch_is_valid(order->above);
+        return (order->above == NULL || group_epoch_is_valid(order->above)) &&
+               !(order->is_automatic && order->is_forced);
     case REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE:
     case REDOUBT__GROUP_ORDER_KIND__GROUP_LEAVE:
         return true;
@@ -258,6 +307,9 @@ void group_order_apply(struct txn *txn, const struct apply_context *context,
                        const Redoubt__GroupOrder *command, Redoubt__Result *result) {
     AUTO(group_work_fini) struct group_work work = group_work_open(txn, context, command->id);
 
+    if (work.group != NULL) {
+        group_raise_log(&work);
+    }
     if (!order_is_valid(context, command)) {
         refuse_malformed(result);
     } else if (command->kind == REDOUBT__GROUP_ORDER_KIND__GROUP_CREATE) {

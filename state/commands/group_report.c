@@ -1,6 +1,8 @@
 #include "state/commands/group_report.h"
 
+#include "state/commands/group_epochs.h"
 #include "state/commands/group_step.h"
+#include "storage/group_quorum.h"
 
 #include <string.h>
 
@@ -57,6 +59,12 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
     FIELD_SET(self, is_confirmed, group->is_confirmed);
     FIELD_SET(self, has_left, group->is_leaving);
     FIELD_SET(self, is_busy, group_is_busy(group, log));
+    if (group_log_has_majorities(log)) {
+        FIELD_SET(self, is_recovering, group_is_recovering(group, log));
+        FIELD_SET(self, knows_promises, !log->is_recovering || group_is_answered_by_all(log));
+        FIELD_SET(self, doubted, log->pending > 0 ? log->doubted : 0);
+        self->suspects_cursor = peer != NULL ? peer->suspects_received : NULL;
+    }
     report->message.declined = log->declined;
     if (known == NULL || group_epoch_compare(known->epoch, group->epoch) != 0 ||
         known->version != group->config->version) {
@@ -64,7 +72,10 @@ void group_report_init(struct group_report *report, const Redoubt__Group *group,
         report->message.history = log->history;
         report->message.n_history = log->n_history;
     }
-    if (leads && group->handover != NULL && group->handover->is_fenced) {
+    /* After the offer no member acknowledges a write of this epoch, so all must have their answer.
+     */
+    if (leads && group->handover != NULL && group->handover->is_fenced &&
+        (!group->config->acks_majority || group_majority_has(group, log, head))) {
         report->message.offer = group->handover->epoch;
     }
     if (leads) {

@@ -4,10 +4,12 @@
 #include "state/commands/group_adoption.h"
 #include "state/commands/group_changes.h"
 #include "state/commands/group_epochs.h"
+#include "state/commands/group_majority.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/group_quorum.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -71,7 +73,8 @@ static void cut_log(struct group_work *work, uint64_t stamp, struct chunk *ret) 
 }
 
 static void group_rewind(struct group_work *work) {
-    Redoubt__Group *group = work->group;
+    const Redoubt__Group *group = work->group;
+    Redoubt__GroupBallot ballot = REDOUBT__GROUP_BALLOT__INIT;
     AUTO(chunk_fini) struct chunk chunk = {.n = 0};
 
     cut_log(work, group->rewind_to, &chunk);
@@ -82,12 +85,12 @@ static void group_rewind(struct group_work *work) {
             FIELD_SET(secret->group, is_suspect, true);
             txn_put_secret(work->txn, group->config->account, secret);
         }
-        group_pending_put(work, chunk.rows[i].name, 0, 0, true);
+        FIELD_SET(&ballot, stamp, chunk.rows[i].stamp);
+        ballot.epoch = epoch_of_stamp(work->log->abandoned, work->log->n_abandoned, ballot.stamp);
+        group_pending_suspect(work, chunk.rows[i].name, ballot.epoch != NULL ? &ballot : NULL);
     }
     if (chunk.n < LIMIT_GROUP_STEP) {
-        txn_put_group_head(work->txn, group->id, group->rewind_to);
-        group->has_rewind_to = false;
-        group->rewind_to = 0;
+        group_end_rewind(work);
     }
 }
 
@@ -281,6 +284,7 @@ void group_advance(struct group_work *work) {
     if (work->log->waiting_ms == 0) {
         FIELD_SET(work->log, waiting_ms, now_ms);
     }
+    group_raise_log(work);
     forget_removed_members(work);
     if (handover_has_expired(work->group, now_ms)) {
         group_end_handover(work, "The new primary did not catch up, or a rotation did not end, "
@@ -301,6 +305,7 @@ void group_advance(struct group_work *work) {
     if (!work->group->has_rewind_to && may_scan(work->group, work->log, region)) {
         group_scan(work);
     }
+    group_receipts_sync(work);
 }
 
 void group_step_apply(struct txn *txn, const struct apply_context *context,

@@ -46,12 +46,16 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
                     text_is_within(config->prefix, 0, LIMIT_NAME) && config->n_members > 0 &&
                     config->n_members <= LIMIT_GROUP_MEMBERS &&
                     config->n_former_members <= LIMIT_GROUP_MEMBERS &&
+                    config->n_preferred <= LIMIT_GROUP_MEMBERS &&
                     mappings_are_valid(config->keys, config->n_keys) &&
                     mappings_are_valid(config->functions, config->n_functions);
 
     for (size_t i = 0; is_valid && i < config->n_members; i++) {
         is_valid = region_name_is_valid(config->members[i]->region) &&
                    group_find_member(config, config->members[i]->region) == config->members[i];
+    }
+    for (size_t i = 0; is_valid && i < config->n_preferred; i++) {
+        is_valid = region_name_is_valid(config->preferred[i]);
     }
     return is_valid;
 }
@@ -61,6 +65,7 @@ static bool peer_is_valid(const Redoubt__GroupPeer *peer) {
                     epoch_is_absent_or_valid(peer->epoch) &&
                     epoch_is_absent_or_valid(peer->promised) &&
                     text_is_at_most(peer->refusal, GROUP_REFUSAL_MAX) &&
+                    text_is_at_most(peer->suspects_cursor, LIMIT_NAME) &&
                     peer->n_names <= LIMIT_GROUP_PAGE_PENDING;
 
     for (size_t i = 0; is_valid && i < peer->n_names; i++) {
@@ -95,7 +100,22 @@ bool group_report_is_valid(const Redoubt__GroupReport *report) {
 /* A receiver that becomes the primary counts on from the page's stamps, so they must be far from an
  * overflow. */
 bool group_page_is_valid(const Redoubt__GroupPage *page) {
-    return page->through < INT64_MAX && page->complete < INT64_MAX;
+    return page->through < INT64_MAX && page->complete < INT64_MAX &&
+           text_is_at_most(page->suspects_through, LIMIT_NAME);
+}
+
+bool group_ballot_is_valid(const Redoubt__GroupBallot *ballot) {
+    return group_epoch_is_valid(ballot->epoch) && ballot->stamp > 0 && ballot->stamp < INT64_MAX;
+}
+
+uint16_t group_order_level(const Redoubt__GroupOrder *order) {
+    const Redoubt__GroupConfig *config = order->config;
+    const bool has_options =
+        config != NULL && (config->acks_majority || config->is_automatic ||
+                           config->reads_linearizable || config->n_preferred > 0);
+
+    return has_options || order->is_forced || order->is_automatic ? LEVEL_OF_MAJORITIES
+                                                                  : LEVEL_OF_GROUPS;
 }
 
 bool grouped_is_valid(const Redoubt__Grouped *grouped) {

@@ -117,8 +117,9 @@ static void uncount(Redoubt__GroupLog *log, const Redoubt__GroupPending *pending
     log->failed -= pending->failure != 0 ? 1 : 0;
 }
 
-void group_pending_put(struct group_work *work, const char *name, uint32_t failure, uint64_t stamp,
-                       bool is_suspect) {
+/* A suspect state keeps its ballot unless `ballot` replaces it. */
+static void pending_put(struct group_work *work, const char *name, uint32_t failure, uint64_t stamp,
+                        bool is_suspect, const Redoubt__GroupBallot *ballot) {
     AUTO(group_pending_release) Redoubt__GroupPending *pending = group_pending_get(work, name);
     Redoubt__GroupLog *log = work->log;
     const uint64_t floor = group_whole(log);
@@ -134,10 +135,27 @@ void group_pending_put(struct group_work *work, const char *name, uint32_t failu
     FIELD_SET(pending, stamp, stamp);
     FIELD_SET(pending, branch, log->branch);
     FIELD_SET(pending, is_suspect, is_suspect);
+    if (!is_suspect || ballot != NULL) {
+        redoubt__group_ballot__free_unpacked(pending->ballot, NULL);
+        pending->ballot = ballot != NULL ? message_copy(&ballot->base) : NULL;
+    }
+    if (group_log_has_majorities(log) && stamp > log->doubted) {
+        FIELD_SET(log, doubted, stamp);
+    }
     txn_put_group_pending(work->txn, work->group->id, pending);
     FIELD_SET(log, floor, floor);
     FIELD_SET(log, pending, log->pending + 1);
     FIELD_SET(log, failed, log->failed + (failure != 0 ? 1 : 0));
+}
+
+void group_pending_put(struct group_work *work, const char *name, uint32_t failure, uint64_t stamp,
+                       bool is_suspect) {
+    pending_put(work, name, failure, stamp, is_suspect, NULL);
+}
+
+void group_pending_suspect(struct group_work *work, const char *name,
+                           const Redoubt__GroupBallot *ballot) {
+    pending_put(work, name, 0, 0, true, ballot);
 }
 
 void group_pending_end(struct group_work *work, const Redoubt__GroupPending *pending) {

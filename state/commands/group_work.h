@@ -37,12 +37,20 @@ void group_epoch_set(Redoubt__GroupEpoch **field, const Redoubt__GroupEpoch *epo
 void group_config_set(struct group_work *work, const Redoubt__GroupConfig *config);
 void group_scan_begin(struct group_work *work, Redoubt__GroupScan scan);
 
+/* Returns true if the log has the fields of LEVEL_OF_MAJORITIES, and they may be written. */
+static inline bool group_log_has_majorities(const Redoubt__GroupLog *log) {
+    return log->has_is_recovering;
+}
+
 /* The caller owns the result, which is NULL if the name is not pending. */
 Redoubt__GroupPending *group_pending_get(const struct group_work *work, const char *name);
 /* Makes `name` pending, or changes its record. `failure` is a Verdict or 0. The name then waits for
  * an item whose stamp is at least `stamp`. */
 void group_pending_put(struct group_work *work, const char *name, uint32_t failure, uint64_t stamp,
                        bool is_suspect);
+/* Makes `name` pending and suspect. Copies `ballot`, which may be NULL. */
+void group_pending_suspect(struct group_work *work, const char *name,
+                           const Redoubt__GroupBallot *ballot);
 void group_pending_end(struct group_work *work, const Redoubt__GroupPending *pending);
 
 #endif

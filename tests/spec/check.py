@@ -49,6 +49,10 @@ CONFIGURATIONS = {
     "groups_majority_pages": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=3),
     "groups_majority_restore": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2),
     "groups_majority_switchover": dict(MAJORITY=1, FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
+    "groups_majority_failing": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=2, FAILURES=1),
+    "groups_majority_reads": dict(MAJORITY=1, FAILOVERS=3, WRITES=2, READS=1),
+    "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1),
+    "groups_majority_elections": dict(MAJORITY=1, FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
 }
 PLANTED = {
     "NO_GENERATION_CHECK": "writes",
@@ -78,6 +82,15 @@ GROUPS_PLANTED = {
     "SUSPECTS_NOT_PULLED": "groups_majority",
     "RESTORED_MEMBER_VOTES": "groups_majority_restore",
     "OFFER_WITHOUT_MAJORITY": "groups_majority_switchover",
+    "EARLY_ACKNOWLEDGEMENT": "groups_majority",
+    "MAJORITY_WITHOUT_PULL": "groups_majority",
+    "RESTORED_MEMBER_ACKNOWLEDGES": "groups_majority_restore",
+    "FAILED_ITEM_ACKNOWLEDGED": "groups_majority_failing",
+    "FAILED_PULL_COUNTS": "groups_majority_failing",
+    "STAMPS_AS_BALLOTS": "groups_majority_reads",
+    "READ_WITHOUT_STAMP": "groups_majority_reads",
+    "INHERITED_STATE_CONFIRMED": "groups_majority_reads",
+    "OLD_PAGE_ENDS_RECOVERY": "groups_majority_late_pages",
 }
 PLANTED_BY_COMMAND = {"planted": PLANTED, "groups_planted": GROUPS_PLANTED}
 MEMORY_MB = 1900
