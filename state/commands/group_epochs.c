@@ -396,7 +396,8 @@ bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *lo
 }
 
 /* Every acknowledged write is in one member of each majority. A recovering candidate may have
- * forgotten a promise to any other member, so it needs all of them. */
+ * forgotten a promise to any other member, so it needs all of them. Its configuration may be old
+ * too, and a member that seems to be joining may be the only one that knows better. */
 static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                               const char *region) {
     const Redoubt__GroupMember *self = group_find_member(group->config, region);
@@ -409,8 +410,10 @@ static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupL
         pulled += peer->is_pulled && member != NULL && !member->is_joining ? 1 : 0;
         votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;
     }
-    return pulled == group_count_voters(group->config) ||
-           (!group_is_recovering(group, log) && votes >= group_majority(group->config));
+    const bool has_all = pulled == group_count_voters(group->config);
+
+    return group_is_recovering(group, log) ? has_all && group_is_answered_by_all(log)
+                                           : has_all || votes >= group_majority(group->config);
 }
 
 bool group_may_take_over(const Redoubt__Group *group, const Redoubt__GroupLog *log,

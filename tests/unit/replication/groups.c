@@ -46,6 +46,7 @@ static Redoubt__WireVerdicts *send_message(struct region *from, struct region *t
                                           .log = state.log,
                                           .to = group_peer(state.log, to->m.region),
                                           .head = state_group_head(from->m.txns[0], ID),
+                                          .after = group_peer(state.log, to->m.region)->cursor,
                                           .now_ms = from->m.now_ms,
                                           .has_page = has_page,
                                           .sends_pending =
