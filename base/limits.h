@@ -32,6 +32,15 @@ enum {
     /* Versions of a key: a rotation each 90 days for fifty years, and those on demand. A record
        stays below 64 KiB, and every use of the key reads it. */
     LIMIT_KEY_VERSIONS = 256,
+    LIMIT_KEY_REGIONS = 65, /* of a multi-Region key, with former ones: a region and its peers */
+    /* Multi-Region keys in one message between regions. The bound on bytes is soft, and leaves room
+       for the material in the response and for the encoding within LIMIT_HTTP_BODY. */
+    LIMIT_KEY_EXCHANGE = 32,
+    LIMIT_KEY_EXCHANGE_BYTES = 256 * 1024,
+    LIMIT_KEY_CALL_MS = 4000, /* two such calls must fit into LIMIT_REQUEST_MS */
+    /* Regions exchange changed keys at once. They compare all keys this often, to find replica
+       keys that were deleted or lost. */
+    LIMIT_KEY_COMPARE_MS = 10 * 1000,
     LIMIT_KEY_ROTATIONS_ON_DEMAND = 25, /* from the service, as are the next ones */
     LIMIT_KEY_DESCRIPTION = 8192,
     LIMIT_KEY_POLICY = 32768,

@@ -301,23 +301,39 @@ enum errc keyring_derived_key(struct keyring *keyring, enum keyring_purpose purp
 
 /* --- KMS keys --- */
 
-enum errc keyring_wrap_new_key(struct keyring *keyring, const char *account, const char *key_id,
-                               uint32_t number, struct buf *out,
-                               uint8_t ret_root[KEYRING_ROOT_ID]) {
-    const struct gcm_binding aad = kms_key_aad(keyring, account, key_id, number);
-    uint8_t key[KEYRING_KEY];
+static const char *key_account(const struct keyring_binding *b) {
+    return b->key_account != NULL ? b->key_account : b->account;
+}
+
+enum errc keyring_wrap_key(struct keyring *keyring, const struct keyring_binding *binding,
+                           const uint8_t material[KEYRING_KEY], struct buf *out,
+                           uint8_t ret_root[KEYRING_ROOT_ID]) {
+    const struct gcm_binding aad =
+        kms_key_aad(keyring, key_account(binding), binding->key_id, binding->key_number);
     struct root root;
     enum errc errc = take_root(keyring, NULL, &root);
 
     if (errc == OK) {
-        world_random(keyring->world, key, sizeof(key));
-        errc = gcm_seal(keyring->world, root.wrap_key, &aad, key, sizeof(key), out);
+        errc = gcm_seal(keyring->world, root.wrap_key, &aad, material, KEYRING_KEY, out);
     }
     if (errc == OK) {
         memcpy(ret_root, root.id, KEYRING_ROOT_ID);
     }
-    wipe(key, sizeof(key));
     wipe(&root, sizeof(root));
+    return errc;
+}
+
+enum errc keyring_wrap_new_key(struct keyring *keyring, const char *account, const char *key_id,
+                               uint32_t number, struct buf *out,
+                               uint8_t ret_root[KEYRING_ROOT_ID]) {
+    const struct keyring_binding binding = {
+        .account = account, .key_id = key_id, .key_number = number};
+    uint8_t key[KEYRING_KEY];
+
+    world_random(keyring->world, key, sizeof(key));
+    const enum errc errc = keyring_wrap_key(keyring, &binding, key, out, ret_root);
+
+    wipe(key, sizeof(key));
     return errc;
 }
 
@@ -363,10 +379,6 @@ enum errc keyring_wrap_again(struct keyring *keyring, const char *account, const
     }
     wipe(key, sizeof(key));
     return errc;
-}
-
-static const char *key_account(const struct keyring_binding *b) {
-    return b->key_account != NULL ? b->key_account : b->account;
 }
 
 /* Digested in one go: in pieces it took a tenth of what opening a value does. False: it is longer
@@ -450,6 +462,27 @@ static enum errc open_kms_key(struct keyring *keyring, const struct keyring_bind
     return errc;
 }
 
+enum errc keyring_unwrap_key(struct keyring *keyring, const struct keyring_binding *binding,
+                             uint8_t out[KEYRING_KEY]) {
+    return open_kms_key(keyring, binding, out);
+}
+
+enum errc keyring_key_tag(struct keyring *keyring, const struct keyring_binding *binding,
+                          const char *text, uint8_t out[KEYRING_TAG]) {
+    static const char label[] = "redoubt kms key tag";
+    const struct digest_piece pieces[] = {{label, sizeof(label)}, {text, strlen(text)}};
+    uint8_t kms_key[KEYRING_KEY];
+    uint8_t tag[DIGEST_SIZE];
+    const enum errc errc = open_kms_key(keyring, binding, kms_key);
+
+    if (errc == OK) {
+        digest_hmac_pieces(kms_key, sizeof(kms_key), pieces, ARRAY_LEN(pieces), tag);
+        memcpy(out, tag, KEYRING_TAG);
+    }
+    wipe(kms_key, sizeof(kms_key));
+    return errc;
+}
+
 enum errc keyring_seal(struct keyring *keyring, const struct keyring_binding *binding,
                        const struct secret *value, struct buf *ret_wrapped_data_key,
                        struct buf *ret_ciphertext) {
@@ -508,6 +541,10 @@ out:
 
 static struct gcm_binding message_aad(const struct keyring *keyring,
                                       const struct keyring_binding *b, const char *context) {
+    if (b->is_multi_region) {
+        return (struct gcm_binding){
+            "redoubt kms multi-region message", {b->account, b->key_id, context}, 3, b->key_number};
+    }
     return (struct gcm_binding){
         "redoubt kms message", {b->account, keyring->region, b->key_id, context}, 4, b->key_number};
 }

@@ -99,7 +99,23 @@ struct keyring_binding {
     uint32_t key_number;
     const uint8_t *wrapped_key; /* the KMS key's material under the root key */
     size_t wrapped_key_len;
+    bool is_multi_region; /* messages are not bound to this region; values of secrets still are */
 };
+
+/* The next three functions serve multi-Region keys. Of the binding, only the KMS key counts. */
+
+/* Decrypts the key's material for a transfer to another region. The caller wipes `out`. */
+MUSTCHECK enum errc keyring_unwrap_key(struct keyring *keyring,
+                                       const struct keyring_binding *binding,
+                                       uint8_t out[KEYRING_KEY]);
+/* Appends `material`, wrapped under the root key in force. `wrapped_key` is ignored. */
+MUSTCHECK enum errc keyring_wrap_key(struct keyring *keyring, const struct keyring_binding *binding,
+                                     const uint8_t material[KEYRING_KEY], struct buf *out,
+                                     uint8_t ret_root[KEYRING_ROOT_ID]);
+/* Computes a tag of `text` that only a holder of the key's material can compute. */
+enum { KEYRING_TAG = 16 };
+MUSTCHECK enum errc keyring_key_tag(struct keyring *keyring, const struct keyring_binding *binding,
+                                    const char *text, uint8_t out[KEYRING_TAG]);
 
 /* A fresh data key, wrapped, and the value under it. Appends to both. */
 MUSTCHECK enum errc keyring_seal(struct keyring *keyring, const struct keyring_binding *binding,

@@ -166,6 +166,10 @@ static const char *state_name(Redoubt__KeyState state) {
         return "Enabled";
     case REDOUBT__KEY_STATE__KEY_DISABLED:
         return "Disabled";
+    case REDOUBT__KEY_STATE__KEY_CREATING:
+        return "Creating";
+    case REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION:
+        return "PendingReplicaDeletion";
     case REDOUBT__KEY_STATE__KEY_PENDING_DELETION:
     case _REDOUBT__KEY_STATE_IS_INT_SIZE:
         break;

@@ -23,6 +23,7 @@
 #include "storage/view.h"
 
 struct json_struct;
+struct peer_call;
 struct pending_changes;
 struct task;
 struct web_identity;
@@ -118,6 +119,20 @@ struct op_context {
     enum errc probe_code; /* OK if that function can be called */
     /* The value of op_command.made, for the function that builds the reply. */
     const void *made;
+    const char *request_id;
+    bool shares_identities; /* [identity] home is set */
+    /* The outcome of the latest op_command.call, or NULL, and the number of calls so far. */
+    const struct peer_call *answer;
+    unsigned n_answers;
+    bool skips_event; /* the event of op.event has not happened yet, and is recorded later */
+};
+
+/* A call to the peer listener of another region. The members are in the arena. */
+struct op_call {
+    const char *region;
+    const char *path;
+    const char *body;
+    unsigned timeout_ms;
 };
 
 /* The command that a WRITE asks the pipeline to propose. The message is in the arena. */
@@ -131,6 +146,10 @@ struct op_command {
     /* If set, nothing is proposed. The pipeline checks whether this rotation function can be
      * called, and prepares again with the outcome (op_context.probed). */
     const char *probe;
+    /* If set, nothing is proposed. The pipeline makes this call, and prepares again with the
+     * outcome (op_context.answer). The other region may have acted by then, so the caller is not
+     * authorized a second time. */
+    const struct op_call *call;
 };
 
 /* The resource of a request, as policies see it. The members point into the arena. */
@@ -144,6 +163,7 @@ struct op_target {
     size_t n_tags;
     const char *boundary;          /* the ARN of a user's or role's boundary policy, or NULL */
     const Redoubt__Secret *secret; /* NULL unless the resource is an existing secret */
+    const Redoubt__Key *key;       /* NULL unless the resource is an existing KMS key */
 };
 
 /* An additional action that the caller needs if the request has a certain member. */
