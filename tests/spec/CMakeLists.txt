@@ -9,6 +9,7 @@ foreach(what switchover failovers pages snapshot majority)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 5 PACKAGES spin)
 endforeach()
 foreach(what restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
-        restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover planted)
+        restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
+        majority_late_pages majority_elections planted)
   suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
 endforeach()
