@@ -1,17 +1,10 @@
 /* Exchanges the messages of a failover group by hand, in orders that are hard to provoke with real
  * processes. EAST is the first primary. */
-#include "tests/unit/replication/lives.h"
+#include "tests/unit/replication/group_members.h"
 
-#include "replication/group_page.h"
-#include "state/commands/group_epochs.h"
 #include "state/commands/group_valid.h"
-#include "state/commands/group_work.h"
-#include "storage/overwritten.h"
 
-enum { ID = 7, ROUNDS = 6, LARGE_VALUE = 60000 };
-
-/* The regions' clock moves only when a test moves it, so that no wait ends under load. */
-static int64_t clock_ms;
+enum { ROUNDS = 6, LARGE_VALUE = 60000 };
 
 struct members {
     struct pair pair;
@@ -20,10 +13,6 @@ struct members {
     uint64_t term;
     unsigned tokens;
 };
-
-static struct group_work state_of(struct region *r) {
-    return group_work_open(r->m.txns[0], NULL, ID);
-}
 
 static void begin_term(struct members *t, struct region *r, bool is_new_life) {
     groups_begin_term(r->m.txns[0], ++t->term, r->m.revisions, is_new_life);
@@ -36,47 +25,6 @@ static void restore(struct members *t, struct region *r, size_t len) {
     begin_term(t, r, true);
 }
 
-/* Returns the receiver's report, which the caller owns. */
-static Redoubt__WireVerdicts *send_message(struct region *from, struct region *to, bool has_page) {
-    AUTO(group_work_fini) struct group_work state = state_of(from);
-    const struct group_message message = {.view = machine_view(&from->m),
-                                          .keyring = from->keyring,
-                                          .region = from->m.region,
-                                          .group = state.group,
-                                          .log = state.log,
-                                          .to = group_peer(state.log, to->m.region),
-                                          .head = state_group_head(from->m.txns[0], ID),
-                                          .after = group_peer(state.log, to->m.region)->cursor,
-                                          .now_ms = from->m.now_ms,
-                                          .has_page = has_page,
-                                          .sends_pending =
-                                              group_is_led_by(state.group, from->m.region)};
-    Redoubt__WireVerdicts *verdicts;
-    struct buf body, answer;
-    struct group_sent sent = {.body = &body};
-
-    buf_init(&body, LIMIT_PEER_BODY);
-    buf_init(&answer, LIMIT_PEER_BODY);
-    assert_int_equal(group_message_write(&message, &(struct group_sources){.n = 0}, &sent), OK);
-    assert_int_equal(region_receive(to, from->m.region, body.data, body.len, &answer), OK);
-    verdicts = redoubt__wire_verdicts__unpack(NULL, answer.len, answer.data);
-    assert_non_null(verdicts);
-    buf_fini(&body);
-    buf_fini(&answer);
-    return verdicts;
-}
-
-static void talk(struct region *from, struct region *to, bool has_page) {
-    Redoubt__WireVerdicts *verdicts = send_message(from, to, has_page);
-    Redoubt__GroupAnswered answered = REDOUBT__GROUP_ANSWERED__INIT;
-
-    answered.region = to->m.region;
-    answered.report = verdicts->group;
-    FIELD_SET(&answered, now_ms, clock_ms);
-    expect_ok(machine_apply(&from->m, COMMAND_GROUP_ANSWERED, &answered.base));
-    redoubt__wire_verdicts__free_unpacked(verdicts, NULL);
-}
-
 static void converge(struct members *t) {
     for (int i = 0; i < 2 * ROUNDS; i++) {
         struct region *from = i % 2 == 0 ? t->east : t->west;
@@ -87,22 +35,6 @@ static void converge(struct members *t) {
                  (group_is_led_by(state.group, from->m.region) ||
                   group_is_sought_by(state.group, to->m.region)));
     }
-}
-
-static void give_order(struct region *r, Redoubt__GroupOrderKind kind, Redoubt__GroupOrder order) {
-    FIELD_SET(&order, kind, kind);
-    FIELD_SET(&order, id, ID);
-    FIELD_SET(&order, now_ms, r->m.now_ms);
-    expect_ok(machine_apply(&r->m, COMMAND_GROUP_ORDER, &order.base));
-}
-
-/* `skipped` may be NULL. */
-static void fail_over(struct region *r, char *skipped) {
-    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
-
-    order.skipped = &skipped;
-    order.n_skipped = skipped != NULL ? 1 : 0;
-    give_order(r, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER, order);
 }
 
 /* The group's members are EAST and, if `n` is 2, WEST. */
@@ -144,28 +76,6 @@ static void write_many(struct members *t, unsigned n) {
     }
 }
 
-/* Returns -1 if the region does not have the secret. */
-static int count_versions(struct region *r, const char *name) {
-    Redoubt__Secret *secret = machine_secret(&r->m, name);
-    const int n = secret != NULL ? (int)secret->n_versions : -1;
-
-    redoubt__secret__free_unpacked(secret, NULL);
-    return n;
-}
-
-static uint64_t count_conflicts(struct region *r) {
-    uint64_t n = 0;
-
-    assert_int_equal(view_overwritten_count(machine_view(&r->m), ACCOUNT, &n), OK);
-    return n;
-}
-
-static bool leads(struct region *r) {
-    AUTO(group_work_fini) struct group_work state = state_of(r);
-
-    return group_role(state.group, r->m.region, NULL) == GROUP_PRIMARY;
-}
-
 static bool is_member(struct region *r) {
     AUTO(group_work_fini) struct group_work state = state_of(r);
 
@@ -178,11 +88,6 @@ static void step(struct region *r) {
     FIELD_SET(&command, id, ID);
     FIELD_SET(&command, now_ms, r->m.now_ms);
     expect_ok(machine_apply(&r->m, COMMAND_GROUP_STEP, &command.base));
-}
-
-static int64_t test_wall_ms(void *arg) {
-    (void)arg;
-    return clock_ms;
 }
 
 static int set_up(void **state) {

@@ -105,6 +105,8 @@ static void test_every_command_is_read_and_written_again(void **state) {
     expect_read_and_written_again(command_kind_find(COMMAND_SECRET_CREATE), "SECRET_CREATE.3");
     expect_read_and_written_again(command_kind_find(COMMAND_SECRET_UPDATE), "SECRET_UPDATE.3");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.2");
+    expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.3");
+    expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.4");
 }
 
 static Redoubt__Result *apply_golden(struct machine *m, const char *name) {
@@ -679,6 +681,33 @@ static void test_a_group_means_what_it_meant_to_its_primary(void **state) {
     machine_fini(&m);
 }
 
+/* A read gets a ticket above the adopted secret's stamp. A forced failover then ends that reign. */
+static void test_a_majority_means_what_it_meant(void **state) {
+    static const char *const commands[] = {"KEY_CREATE", "SECRET_CREATE", "GROUP_ORDER.3"};
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    struct machine m;
+    Redoubt__Result *result;
+
+    machine_init(&m, EAST);
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        expect_ok(apply_golden(&m, commands[i]));
+    }
+    result = apply_golden(&m, "GROUP_BARRIER");
+    assert_int_equal(result->code, OK);
+    assert_int_equal(result->group_ticket->stamp, 2);
+    assert_int_equal(result->group_ticket->lowest, 1);
+    assert_int_equal(result->group_ticket->names[0], UINT64_C(0xde09e13f7b95f663));
+    command_result_free(result);
+    expect_ok(apply_golden(&m, "GROUP_ORDER.4"));
+    assert_int_equal(view_groups(machine_view(&m), &groups), OK);
+    assert_int_equal(group_role(groups->items[0], EAST, NULL), GROUP_PRIMARY);
+    assert_true(groups->items[0]->config->is_automatic);
+    result = apply_golden(&m, "GROUP_BARRIER");
+    assert_int_equal(result->code, ERR_NOT_PRIMARY);
+    command_result_free(result);
+    machine_fini(&m);
+}
+
 /* A region joins with its first page, refuses writes, and takes over from the lost primary. */
 static void test_a_group_means_what_it_meant_to_a_member(void **state) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
@@ -725,6 +754,7 @@ int main(void) {
         cmocka_unit_test(test_a_grant_means_what_it_meant),
         cmocka_unit_test(test_a_group_means_what_it_meant_to_its_primary),
         cmocka_unit_test(test_a_group_means_what_it_meant_to_a_member),
+        cmocka_unit_test(test_a_majority_means_what_it_meant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
