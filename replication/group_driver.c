@@ -1,68 +1,36 @@
 #include "replication/group_driver.h"
 
 #include "base/log.h"
-#include "base/metrics.h"
-#include "replication/group_page.h"
-#include "replication/wire.h"
-#include "state/commands/group_report.h"
+#include "replication/group_lane.h"
 #include "state/commands/group_step.h"
-#include "state/commands/group_valid.h"
 #include "storage/engine/key.h"
+#include "storage/group_quorum.h"
 
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum {
     LANES_MAX = LIMIT_GROUPS * (2 * LIMIT_GROUP_MEMBERS + 2),
     IDLE_MS = 60 * 1000,
-    POLL_MS = 100, /* between two checks of a group's timeouts */
     /* Under load a page collects the changes of this long, and so saves commits in both regions. */
     GAP_MS = 5,
     BACKOFF_MAX_MS = 500,
-    NEWS_MS = 100,  /* a member learns this soon how far the other members are */
-    CALL_MS = 4000, /* a call may take this long, and a millisecond more for each BYTES_PER_MS */
-    BYTES_PER_MS = 64,
+    NEWS_MS = 100,       /* a member learns this soon how far the other members are */
+    WARM_MS = 20 * 1000, /* well below the time after which an unused connection is closed */
     PROPOSAL_WAIT_MS = 100,
 };
 
-enum lane_state { LANE_IDLE, LANE_CALLING, LANE_ANSWERED, LANE_PROPOSING };
-
-/* One exchange at a time between this region and one member of one group. The lane of a group's own
- * steps has an empty region. Times are monotonic. */
-struct lane {
-    struct group_driver *driver;
-    uint64_t id;
-    char region[LIMIT_REGION_NAME + 1];
-    enum lane_state state;
-    struct peer_call *call; /* owned in LANE_ANSWERED */
-    bool is_used;           /* the last scan of the groups has met this lane */
-    bool is_failing;
-    bool is_rotating; /* a rotation attempt ran when the message was sent, or no handover was due */
-    uint64_t sent_ms, ended_ms;
-    uint64_t pending_ms; /* when the member's pending names were last sent */
-    unsigned backoff_ms;
-    /* Digests of the state when the last message was sent. */
-    uint64_t epoch, situation, news;
-    struct group_sent sent; /* valid in LANE_CALLING */
-};
-
 struct group_driver {
-    const struct shipper_options *options;
-    void (*wake)(void *arg);
-    void *arg;
-    struct mailbox *applied; /* proposals that are back */
-    struct lane *lanes[LANES_MAX];
+    struct group_lanes shared;
+    struct group_lane *lanes[LANES_MAX];
     size_t n_lanes;
     bool has_no_groups; /* spares the ticks of most regions a read of the state */
     /* Is false while a tick reads the state, so that no write falls between the two. */
     atomic_bool ignores_writes;
     /* These members are valid during a tick. */
-    bool has_waiting_lane; /* a write would make an idle lane send earlier */
-    struct node *leader;
-    uint64_t now_ms;
+    bool has_waiting_lane; /* a write would make a lane send earlier */
     unsigned wait_ms;
 };
 
@@ -73,9 +41,9 @@ struct group_driver *group_driver_new(const struct shipper_options *options,
     if (driver == NULL) {
         return NULL;
     }
-    *driver = (struct group_driver){
+    driver->shared = (struct group_lanes){
         .options = options, .wake = wake, .arg = arg, .applied = mailbox_new(1)};
-    if (driver->applied == NULL) {
+    if (driver->shared.applied == NULL) {
         free(driver);
         return NULL;
     }
@@ -84,15 +52,15 @@ struct group_driver *group_driver_new(const struct shipper_options *options,
 
 /* Returns true if the time has come, and otherwise makes the tick run then. */
 static bool is_time(struct group_driver *driver, uint64_t at_ms) {
-    if (at_ms > driver->now_ms && at_ms - driver->now_ms < driver->wait_ms) {
-        driver->wait_ms = (unsigned)(at_ms - driver->now_ms);
+    if (at_ms > driver->shared.now_ms && at_ms - driver->shared.now_ms < driver->wait_ms) {
+        driver->wait_ms = (unsigned)(at_ms - driver->shared.now_ms);
     }
-    return at_ms <= driver->now_ms;
+    return at_ms <= driver->shared.now_ms;
 }
 
 /* Returns NULL if there is no room; a later tick then tries again. */
-static struct lane *lane_of(struct group_driver *driver, uint64_t id, const char *region) {
-    struct lane *lane = NULL;
+static struct group_lane *lane_of(struct group_driver *driver, uint64_t id, const char *region) {
+    struct group_lane *lane = NULL;
 
     for (size_t i = 0; lane == NULL && i < driver->n_lanes; i++) {
         if (driver->lanes[i]->id == id && strcmp(driver->lanes[i]->region, region) == 0) {
@@ -100,10 +68,8 @@ static struct lane *lane_of(struct group_driver *driver, uint64_t id, const char
         }
     }
     if (lane == NULL && driver->n_lanes < LANES_MAX) {
-        lane = calloc(1, sizeof(*lane));
+        lane = group_lane_new(&driver->shared, id, region);
         if (lane != NULL) {
-            *lane = (struct lane){.driver = driver, .id = id};
-            (void)snprintf(lane->region, sizeof(lane->region), "%.*s", LIMIT_REGION_NAME, region);
             driver->lanes[driver->n_lanes++] = lane;
         }
     }
@@ -113,189 +79,40 @@ static struct lane *lane_of(struct group_driver *driver, uint64_t id, const char
     return lane;
 }
 
-static void lane_end(struct lane *lane) {
-    peer_call_free(lane->call);
-    lane->call = NULL;
-    lane->state = LANE_IDLE;
-    lane->ended_ms = lane->driver->now_ms;
-}
-
-/* Logs the beginning and the end of an outage. `reason` is NULL after a success. */
-static void lane_set_failure(struct lane *lane, const char *reason) {
-    if (reason != NULL && !lane->is_failing) {
-        LOG_WARN("group.unreachable", F_STR("to", lane->region), F_STR("reason", reason));
-    } else if (reason == NULL && lane->is_failing) {
-        LOG_INFO("group.restored", F_STR("to", lane->region));
-    }
-    lane->is_failing = reason != NULL;
-}
-
-/* Runs on the Raft thread. */
-static void proposal_done(struct proposal *proposal) {
-    const struct group_driver *driver = ((const struct lane *)proposal->arg)->driver;
-    void (*wake)(void *arg) = driver->wake;
-    void *arg = driver->arg;
-
-    mailbox_push_reply(driver->applied, &proposal->message);
-    wake(arg);
-}
-
-static void lane_propose(struct lane *lane, enum command_type type,
-                         const ProtobufCMessage *command) {
-    struct proposal *proposal = proposal_new(type, command);
-
-    lane_end(lane);
-    if (proposal == NULL) {
-        return;
-    }
-    proposal->done_cb = proposal_done;
-    proposal->arg = lane;
-    proposal->is_backlog = true;
-    lane->state = LANE_PROPOSING;
-    if (node_propose(lane->driver->leader, proposal) != OK) {
-        proposal_free(proposal);
-        lane->state = LANE_IDLE;
-        lane->backoff_ms = POLL_MS;
-    }
-}
-
-static void take_applied(struct group_driver *driver) {
-    struct message *message = mailbox_drain(driver->applied);
-
-    while (message != NULL) {
-        struct proposal *proposal = CONTAINER_OF(message, struct proposal, message);
-        struct lane *lane = proposal->arg;
-        message = message->next;
-        if (proposal->code != OK || proposal->result->code != OK) {
-            lane->backoff_ms = POLL_MS;
-        }
-        lane_end(lane);
-        proposal_free(proposal);
-    }
-}
-
-static void record_report(struct lane *lane, Redoubt__GroupReport *report) {
-    Redoubt__GroupAnswered command = REDOUBT__GROUP_ANSWERED__INIT;
-
-    command.region = lane->region;
-    command.report = report;
-    FIELD_SET(&command, is_rotating, lane->is_rotating);
-    FIELD_SET(&command, now_ms, world_wall_ms(lane->driver->options->world));
-    lane_propose(lane, COMMAND_GROUP_ANSWERED, &command.base);
-}
-
-static void take_answer(struct lane *lane) {
-    const struct peer_call *call = lane->call;
-    char reason[GROUP_REFUSAL_MAX];
-    Redoubt__WireVerdicts *answer = NULL;
-    struct wire_memory memory;
-    struct group_report refusal;
-
-    wire_memory_init(&memory, LIMIT_PEER_DECODE);
-    if (call->code != OK) {
-        lane_set_failure(lane, call->error);
-        lane_end(lane);
-    } else if (call->status != 200) {
-        peer_call_refusal(call, reason, sizeof(reason));
-        lane_set_failure(lane, reason);
-        lane_end(lane);
-    } else if (wire_read_verdicts(&memory, call->response.data, call->response.len, &answer) !=
-                   OK ||
-               (answer->group != NULL &&
-                (!group_report_is_valid(answer->group) || answer->group->id != lane->id))) {
-        lane_set_failure(lane, "the response does not match the message");
-        lane_end(lane);
-    } else {
-        lane_set_failure(lane, NULL);
-        group_report_refuse(&refusal, lane->id, lane->region,
-                            "The region's level is too low for failover groups.");
-        record_report(lane, answer->group != NULL ? answer->group : &refusal.message);
-    }
-    redoubt__wire_verdicts__free_unpacked(answer, &memory.allocator);
-}
-
-static void call_done(struct peer_call *call) {
-    struct lane *lane = call->arg;
-
-    lane->state = LANE_ANSWERED;
-    lane->driver->wake(lane->driver->arg);
-}
-
 static uint64_t epoch_digest(const Redoubt__GroupEpoch *epoch) {
     return epoch != NULL ? ((uint64_t)epoch->began_ms * 1021 + epoch->round) * 1021 + epoch->term
                          : 0;
-}
-
-/* Writes the message into the lane's call. It may copy items from the calls of the group's other
- * lanes, if they were sent in the same epoch. */
-static enum errc write_body(struct lane *lane, const struct group_message *message) {
-    const struct group_driver *driver = lane->driver;
-    struct group_sources sources = {.n = 0};
-
-    lane->epoch = epoch_digest(message->group->epoch);
-    for (size_t i = 0; i < driver->n_lanes && sources.n < ARRAY_LEN(sources.pages); i++) {
-        const struct lane *other = driver->lanes[i];
-        if (other->id == lane->id && other->state == LANE_CALLING && other->epoch == lane->epoch) {
-            sources.pages[sources.n++] = &other->sent;
-        }
-    }
-    buf_fini(&lane->call->body);
-    buf_init(&lane->call->body, LIMIT_PEER_BODY);
-    lane->sent.body = &lane->call->body;
-    lane->sent.n_items = 0;
-    return group_message_write(message, &sources, &lane->sent);
-}
-
-static void lane_send(struct lane *lane, const struct group_message *message) {
-    const struct shipper_options *options = lane->driver->options;
-    const Redoubt__Group *group = message->group;
-    struct peer_call *call = peer_call_new();
-    enum errc code = call != NULL ? OK : ERR_NO_MEMORY;
-
-    lane->call = call;
-    lane->sent_ms = lane->driver->now_ms;
-    lane->pending_ms = message->sends_pending ? lane->sent_ms : lane->pending_ms;
-    /* No attempt begins during a handover, so one that is not running now cannot be missed. */
-    lane->is_rotating = group->handover == NULL ||
-                        (options->is_rotating != NULL &&
-                         options->is_rotating(options->is_rotating_arg, group->config->account,
-                                              group->config->prefix));
-    code = code == OK ? write_body(lane, message) : code;
-    if (code == OK) {
-        call->region = lane->region;
-        call->path = WIRE_PATH;
-        call->content_type = WIRE_CONTENT_TYPE;
-        call->timeout_ms = CALL_MS + (unsigned)(call->body.len / BYTES_PER_MS);
-        call->done_cb = call_done;
-        call->arg = lane;
-        lane->state = LANE_CALLING;
-        metric_add_at(METRIC_SHIP_BYTES, metrics_place(METRIC_BY_REGION, lane->region),
-                      (int64_t)call->body.len);
-        code = peer_client_call(options->client, call);
-    }
-    if (code != OK) {
-        lane_set_failure(lane, code == ERR_INVALID_PARAMETER ? "the region is not a peer"
-                                                             : errc_sentence(code));
-        lane_end(lane);
-        (void)is_time(lane->driver, lane->driver->now_ms + POLL_MS);
-    }
 }
 
 static uint64_t digest_of(const uint64_t *numbers, size_t n) {
     return key_hash(0, numbers, n * sizeof(*numbers));
 }
 
-/* Changes whenever an exchange has made progress, or this region has something else to say. */
-static uint64_t situation_of(const struct group_message *message) {
+/* Changes whenever this region has something else to say, apart from new writes. */
+static uint64_t stance_of(const struct group_message *message) {
     const Redoubt__Group *group = message->group;
-    const Redoubt__GroupPeer *to = message->to;
+    const bool is_fenced = group->handover != NULL && group->handover->is_fenced;
     const uint64_t numbers[] = {
         epoch_digest(group->epoch),
         epoch_digest(group->promised),
         group->handover != NULL ? epoch_digest(group->handover->epoch) : 0,
-        group->handover != NULL && group->handover->is_fenced,
+        is_fenced,
+        /* In a majority group the offer waits for this. */
+        is_fenced && group->config->acks_majority &&
+            group_majority_has(group, message->log, message->head),
         group->config->version,
         message->has_page,
+    };
+
+    return digest_of(numbers, ARRAY_LEN(numbers));
+}
+
+/* Changes with the stance, and whenever an exchange has made progress. */
+static uint64_t situation_of(const struct group_message *message) {
+    const Redoubt__GroupPeer *to = message->to;
+    const char *suspects = to->suspects_cursor != NULL ? to->suspects_cursor : "";
+    const uint64_t numbers[] = {
+        stance_of(message),
         epoch_digest(to->epoch),
         epoch_digest(to->promised),
         to->version,
@@ -303,6 +120,10 @@ static uint64_t situation_of(const struct group_message *message) {
         to->pending,
         to->failed,
         (uint64_t)to->is_confirmed,
+        to->life,
+        (uint64_t)to->is_recovering,
+        (uint64_t)to->knows_promises,
+        key_hash(0, suspects, strlen(suspects)),
     };
 
     return digest_of(numbers, ARRAY_LEN(numbers));
@@ -321,11 +142,13 @@ static uint64_t news_of(const struct group_message *message) {
 }
 
 /* Fills in what the primary sends. Returns true if the member should get it at once. */
-static bool plan_as_primary(const struct lane *lane, struct group_message *message) {
+static bool plan_as_primary(const struct group_lane *lane, struct group_message *message) {
     const Redoubt__Group *group = message->group;
     const Redoubt__GroupPeer *to = message->to;
     const Redoubt__GroupMember *member = group_find_member(group->config, to->region);
     const bool agrees = group_peer_agrees(group, to);
+    /* Only a response shows that a restarted member counts for a majority again. */
+    const bool is_recovering = !to->knows_promises || (to->is_recovering && to->pending == 0);
 
     /* Only a region that is known to be a member gets values. A first copy waits for the adoption,
      * because until then the primary cannot tell which names the group does not have. */
@@ -334,13 +157,13 @@ static bool plan_as_primary(const struct lane *lane, struct group_message *messa
                         (to->has_copy || (agrees && !message->log->has_scan));
     message->sends_pending =
         agrees && (to->pending > to->failed ||
-                   lane->driver->now_ms - lane->pending_ms >= LIMIT_GROUP_HEARTBEAT_MS);
+                   lane->lanes->now_ms - lane->pending_ms >= LIMIT_GROUP_HEARTBEAT_MS);
     if (to->has_left || (to->refusal != NULL && lane->backoff_ms >= BACKOFF_MAX_MS)) {
         return false;
     }
     return !agrees || to->version != group->config->version || to->is_busy || !to->has_copy ||
            !to->is_confirmed || to->complete < message->head || to->pending > to->failed ||
-           lane->is_failing ||
+           lane->is_failing || (group->config->acks_majority && is_recovering) ||
            (group->handover != NULL && strcmp(group->handover->epoch->region, to->region) == 0);
 }
 
@@ -370,23 +193,92 @@ static bool primary_is_silent(const struct group_message *message) {
            group_has_waited(primary->heard_ms, message->now_ms, LIMIT_GROUP_SILENCE_MS);
 }
 
-static void drive_member(struct lane *lane, struct group_message *message) {
-    struct group_driver *driver = lane->driver;
+/* The message may copy items from the latest messages of the group's lanes, if they were sent in
+ * the same epoch. Returns false if it could not be sent. */
+static bool send_message(struct group_driver *driver, struct group_lane *lane,
+                         const struct group_message *message, unsigned address) {
+    const uint64_t epoch = epoch_digest(message->group->epoch);
+    struct group_sources sources = {.n = 0};
+
+    for (size_t i = 0; i < driver->n_lanes && sources.n < ARRAY_LEN(sources.pages); i++) {
+        const struct group_lane *other = driver->lanes[i];
+        if (other->id == lane->id && other->epoch == epoch && group_lane_latest(other) != NULL) {
+            sources.pages[sources.n++] = group_lane_latest(other);
+        }
+    }
+    lane->sent_ms = driver->shared.now_ms;
+    lane->pending_ms = message->sends_pending ? lane->sent_ms : lane->pending_ms;
+    lane->head = message->head;
+    lane->stance = stance_of(message);
+    lane->situation = situation_of(message);
+    lane->news = group_is_led_by(message->group, message->region) ? news_of(message) : 0;
+    if (!group_lane_send(lane, message, &sources, address)) {
+        (void)is_time(driver, driver->shared.now_ms + GROUP_POLL_MS);
+        return false;
+    }
+    lane->epoch = epoch;
+    return true;
+}
+
+/* Returns true if clients wait for the member's response to a page. */
+static bool is_pipelined(const struct group_message *message) {
+    return message->group->config->acks_majority && message->has_page &&
+           group_is_led_by(message->group, message->region);
+}
+
+/* Returns the number of messages that all groups await from the lane's region. The groups share
+ * the connections. *ret_groups is the number of these groups, and includes the lane's own. */
+static size_t count_awaited(const struct group_driver *driver, const struct group_lane *lane,
+                            size_t *ret_groups) {
+    size_t awaited = 0;
+
+    *ret_groups = 0;
+    for (size_t i = 0; i < driver->n_lanes; i++) {
+        const struct group_lane *other = driver->lanes[i];
+        if (strcmp(other->region, lane->region) == 0) {
+            const size_t n = group_window_awaited(&other->window);
+            awaited += n;
+            *ret_groups += n > 0 || other == lane ? 1 : 0;
+        }
+    }
+    return awaited;
+}
+
+/* A write that finds all connections busy would wait two more round trips for a new one. Copies of
+ * a heartbeat open several connections, and keep them from expiring. */
+static void keep_warm(struct group_driver *driver, struct group_lane *lane,
+                      const struct group_message *message) {
+    size_t groups;
+
+    if (lane->warmed_ms != 0 && driver->shared.now_ms - lane->warmed_ms < WARM_MS) {
+        return;
+    }
+    lane->warmed_ms = driver->shared.now_ms;
+    for (size_t n = count_awaited(driver, lane, &groups); n < GROUP_WINDOW_BURST; n++) {
+        if (!group_window_has_room(&lane->window) || !send_message(driver, lane, message, 0)) {
+            return;
+        }
+    }
+}
+
+/* The state shows the member's latest response, so the message begins at the member's cursor. */
+static void drive_idle_lane(struct group_driver *driver, struct group_lane *lane,
+                            const struct group_message *message, bool is_urgent) {
     const bool leads = group_is_led_by(message->group, message->region);
-    const bool is_urgent = leads ? plan_as_primary(lane, message) : plan_as_member(message);
-    const uint64_t situation = situation_of(message);
-    const uint64_t news = leads ? news_of(message) : 0;
     /* A message that has changed nothing is repeated at growing intervals. */
-    const bool is_repeated = situation == lane->situation;
+    const bool is_repeated = situation_of(message) == lane->situation &&
+                             !(is_pipelined(message) && message->head > lane->head);
     uint64_t at_ms = lane->sent_ms + LIMIT_GROUP_HEARTBEAT_MS;
 
-    driver->has_waiting_lane = driver->has_waiting_lane || !is_urgent;
-    if (is_urgent) {
-        at_ms = is_repeated ? lane->ended_ms + lane->backoff_ms : lane->sent_ms + GAP_MS;
-    } else if (news != lane->news) {
+    driver->has_waiting_lane = driver->has_waiting_lane || !is_urgent || is_pipelined(message);
+    if (is_urgent && is_repeated) {
+        at_ms = lane->ended_ms + lane->backoff_ms;
+    } else if (is_urgent) {
+        at_ms = lane->sent_ms + (message->group->config->acks_majority ? 0 : GAP_MS);
+    } else if (leads && news_of(message) != lane->news) {
         at_ms = lane->sent_ms + NEWS_MS;
     } else if (!leads && !primary_is_silent(message)) {
-        (void)is_time(driver, driver->now_ms + LIMIT_GROUP_HEARTBEAT_MS);
+        (void)is_time(driver, driver->shared.now_ms + LIMIT_GROUP_HEARTBEAT_MS);
         return;
     }
     if (!is_time(driver, at_ms)) {
@@ -394,27 +286,91 @@ static void drive_member(struct lane *lane, struct group_message *message) {
     }
     lane->backoff_ms = is_urgent && is_repeated ? 2 * lane->backoff_ms + GAP_MS : GAP_MS;
     lane->backoff_ms = lane->backoff_ms < BACKOFF_MAX_MS ? lane->backoff_ms : BACKOFF_MAX_MS;
-    lane->situation = situation;
-    lane->news = news;
-    lane_send(lane, message);
+    group_window_restart(&lane->window);
+    if (send_message(driver, lane, message, 0) && !is_urgent && is_pipelined(message)) {
+        keep_warm(driver, lane, message);
+    }
+}
+
+static void extend_chain(struct group_driver *driver, struct group_lane *lane,
+                         struct group_message *message) {
+    const struct group_window *window = &lane->window;
+    size_t groups;
+    const size_t awaited = count_awaited(driver, lane, &groups);
+
+    if (is_time(driver, group_window_next_ms(window, awaited, groups))) {
+        message->after =
+            group_window_after(window, message->to->cursor, window->latest.through < lane->head);
+        /* The names that the last round trip carried are still listed as pending. */
+        message->sends_pending = message->sends_pending &&
+                                 driver->shared.now_ms - lane->pending_ms > window->round_trip_ms;
+        (void)send_message(driver, lane, message, 0);
+    }
+}
+
+/* Returns true if the member lacks changes that no page in flight has. */
+static bool has_unsent(const struct group_lane *lane, const struct group_message *message) {
+    return message->head > lane->window.through && message->head > message->to->cursor;
+}
+
+/* Returns true if a late response is a reason to repeat the message. */
+static bool is_hurried(const struct group_lane *lane, const struct group_message *message) {
+    return message->group->config->acks_majority && !lane->is_failing;
+}
+
+/* The lane waits for a response, but has something urgent to send. */
+static void drive_busy_lane(struct group_driver *driver, struct group_lane *lane,
+                            struct group_message *message) {
+    if (stance_of(message) != lane->stance) {
+        group_window_restart(&lane->window);
+        (void)send_message(driver, lane, message, 0);
+    } else if (is_hurried(lane, message) &&
+               driver->shared.now_ms >= group_window_overdue_ms(&lane->window)) {
+        const unsigned address = group_window_repeat(&lane->window, driver->shared.now_ms);
+        (void)send_message(driver, lane, message, address);
+    } else if (is_pipelined(message) && has_unsent(lane, message)) {
+        extend_chain(driver, lane, message);
+    }
+}
+
+static void drive_member(struct group_driver *driver, struct group_lane *lane,
+                         struct group_message *message) {
+    const bool is_urgent = group_is_led_by(message->group, message->region)
+                               ? plan_as_primary(lane, message)
+                               : plan_as_member(message);
+    const uint64_t latest = lane->window.latest.number;
+
+    if (group_lane_is_idle(lane)) {
+        drive_idle_lane(driver, lane, message, is_urgent);
+    } else if (is_urgent) {
+        drive_busy_lane(driver, lane, message);
+    }
+    if (is_pipelined(message) && !has_unsent(lane, message)) {
+        driver->has_waiting_lane = true;
+    } else if (is_pipelined(message) && lane->window.latest.number != latest) {
+        (void)is_time(driver, driver->shared.now_ms + 1); /* the page was full */
+    }
+    if (is_urgent && is_hurried(lane, message)) {
+        (void)is_time(driver, group_window_overdue_ms(&lane->window));
+    }
 }
 
 static void drive_steps(struct group_driver *driver, const struct group_message *message) {
     const Redoubt__Group *group = message->group;
-    struct lane *lane = lane_of(driver, group->id, "");
+    struct group_lane *lane = lane_of(driver, group->id, "");
     Redoubt__GroupStep step = REDOUBT__GROUP_STEP__INIT;
 
-    if (lane != NULL && lane->state == LANE_IDLE &&
+    if (lane != NULL && !lane->is_proposing &&
         group_step_is_due(group, message->log, message->region, message->now_ms) &&
         is_time(driver, lane->ended_ms + lane->backoff_ms)) {
         FIELD_SET(&step, id, group->id);
         FIELD_SET(&step, now_ms, message->now_ms);
         lane->backoff_ms = 0;
-        lane_propose(lane, COMMAND_GROUP_STEP, &step.base);
+        group_lane_propose(lane, COMMAND_GROUP_STEP, &step.base);
     }
     if (group->is_leaving || group->handover != NULL || !group->is_confirmed ||
         group_is_sought_by(group, message->region) || (lane != NULL && lane->backoff_ms > 0)) {
-        (void)is_time(driver, driver->now_ms + POLL_MS);
+        (void)is_time(driver, driver->shared.now_ms + GROUP_POLL_MS);
     }
 }
 
@@ -431,21 +387,21 @@ static enum errc drive_group(struct group_driver *driver, struct group_message b
     base.log = log;
     drive_steps(driver, &base);
     for (size_t i = 0; i < log->n_peers; i++) {
-        struct lane *lane = lane_of(driver, base.group->id, log->peers[i]->region);
+        struct group_lane *lane = lane_of(driver, base.group->id, log->peers[i]->region);
         struct group_message message = base;
         message.to = log->peers[i];
         message.after = message.to->cursor;
-        if (lane != NULL && lane->state == LANE_IDLE &&
-            !peer_client_is_paused(driver->options->client, lane->region)) {
-            drive_member(lane, &message);
+        if (lane != NULL && group_window_has_room(&lane->window) &&
+            !peer_client_is_paused(driver->shared.options->client, lane->region)) {
+            drive_member(driver, lane, &message);
         }
     }
-    (void)is_time(driver, driver->now_ms + LIMIT_GROUP_HEARTBEAT_MS);
+    (void)is_time(driver, driver->shared.now_ms + LIMIT_GROUP_HEARTBEAT_MS);
     return OK;
 }
 
 static void drive_groups(struct group_driver *driver) {
-    const struct shipper_options *options = driver->options;
+    const struct shipper_options *options = driver->shared.options;
     struct group_message base = {.keyring = options->keyring,
                                  .region = options->region,
                                  .now_ms = world_wall_ms(options->world)};
@@ -462,7 +418,7 @@ static void drive_groups(struct group_driver *driver) {
     driver->has_no_groups = code == OK && groups == NULL;
     if (code != OK) {
         LOG_ERROR("group.unreadable", F_STR("error", errc_sentence(code)));
-        (void)is_time(driver, driver->now_ms + LIMIT_GROUP_HEARTBEAT_MS);
+        (void)is_time(driver, driver->shared.now_ms + LIMIT_GROUP_HEARTBEAT_MS);
     }
 }
 
@@ -470,12 +426,12 @@ static void drop_unused_lanes(struct group_driver *driver) {
     size_t n = 0;
 
     for (size_t i = 0; i < driver->n_lanes; i++) {
-        struct lane *lane = driver->lanes[i];
-        if (lane->is_used || lane->state != LANE_IDLE) {
+        struct group_lane *lane = driver->lanes[i];
+        if (lane->is_used || lane->is_proposing || lane->calls != NULL) {
             lane->is_used = false;
             driver->lanes[n++] = lane;
         } else {
-            free(lane);
+            group_lane_free(lane);
         }
     }
     driver->n_lanes = n;
@@ -487,15 +443,13 @@ unsigned group_driver_tick(struct group_driver *driver, struct node *leader, boo
     if (driver->n_lanes == 0 && (driver->has_no_groups || leader == NULL)) {
         return IDLE_MS;
     }
-    driver->leader = leader;
-    driver->now_ms = world_mono_ms(driver->options->world);
+    driver->shared.leader = leader;
+    driver->shared.now_ms = world_mono_ms(driver->shared.options->world);
     driver->wait_ms = IDLE_MS;
     driver->has_waiting_lane = false;
-    take_applied(driver);
+    group_lanes_take_applied(&driver->shared);
     for (size_t i = 0; i < driver->n_lanes; i++) {
-        if (driver->lanes[i]->state == LANE_ANSWERED) {
-            (leader != NULL ? take_answer : lane_end)(driver->lanes[i]);
-        }
+        group_lane_take_answers(driver->lanes[i]);
     }
     if (leader != NULL) {
         drive_groups(driver);
@@ -513,18 +467,17 @@ void group_driver_free(struct group_driver *driver) {
     if (driver == NULL) {
         return;
     }
-    struct pollfd applied = {.fd = mailbox_fd(driver->applied), .events = POLLIN};
+    struct pollfd applied = {.fd = mailbox_fd(driver->shared.applied), .events = POLLIN};
 
     for (size_t i = 0; i < driver->n_lanes; i++) {
-        for (take_applied(driver); driver->lanes[i]->state == LANE_PROPOSING;
-             take_applied(driver)) {
+        for (group_lanes_take_applied(&driver->shared); driver->lanes[i]->is_proposing;
+             group_lanes_take_applied(&driver->shared)) {
             (void)poll(&applied, 1, PROPOSAL_WAIT_MS);
         }
     }
     for (size_t i = 0; i < driver->n_lanes; i++) {
-        peer_call_free(driver->lanes[i]->call);
-        free(driver->lanes[i]);
+        group_lane_free(driver->lanes[i]);
     }
-    mailbox_free(driver->applied);
+    mailbox_free(driver->shared.applied);
     free(driver);
 }

@@ -2,7 +2,7 @@
  * steps of their local work. See GROUPS.md.
  *
  * The driver runs in the shipper's tick, and acts only on the leader. It derives every message from
- * the state, and keeps only timers in memory. */
+ * the state, and keeps only timers and the messages in flight in memory (group_lane.h). */
 #ifndef REPLICATION_GROUP_DRIVER_H
 #define REPLICATION_GROUP_DRIVER_H
 
