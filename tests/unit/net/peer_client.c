@@ -579,6 +579,66 @@ static void test_waiting_calls_end_in_time(void **state) {
     server_stop(server);
 }
 
+static void test_a_probe_does_not_wait_for_a_connection(void **state) {
+    enum { N = LIMIT_PEER_CONNECTIONS };
+    struct server *server = start(WEST, WEST_KEY, TLS1_3_VERSION);
+    struct peer_client *client = client_start(paths[CA], server->port);
+    struct peer_call *calls[N + 1];
+    unsigned times[N + 1];
+
+    for (unsigned i = 0; i <= N; i++) {
+        calls[i] = call_new(i < N ? "/slow" : "/echo", &times[i]);
+        calls[i]->is_probe = i == N;
+        assert_int_equal(peer_client_call(client, calls[i]), OK);
+    }
+    wait_for(1);
+    assert_int_equal(times[N], 1);
+    assert_int_equal(calls[N]->status, 200);
+    peer_client_stop(client);
+    for (unsigned i = 0; i <= N; i++) {
+        peer_call_free(calls[i]);
+    }
+    server_stop(server);
+}
+
+static void test_a_call_can_choose_its_address(void **state) {
+    static const struct {
+        unsigned address;
+        const char *path;
+        int requests[2];
+    } steps[] = {{0, "/echo", {1, 0}}, {2, "/echo", {1, 1}},    {0, "/echo", {1, 2}},
+                 {3, "/echo", {2, 2}}, {2, "/garbage", {2, 3}}, {0, "/echo", {3, 3}}};
+    struct server *servers[] = {start(WEST, WEST_KEY, TLS1_3_VERSION),
+                                start(WEST, WEST_KEY, TLS1_3_VERSION)};
+    char addresses[64];
+    const struct peer peer = {.region = "us-west-2", .address = addresses};
+    const struct peer_client_options options = {
+        .tls = {.ca_path = paths[CA], .cert_path = paths[EAST], .key_path = paths[EAST_KEY]},
+        .peers = &peer,
+        .n_peers = 1};
+    struct peer_client *client = NULL;
+    struct err err;
+
+    (void)snprintf(addresses, sizeof(addresses), "127.0.0.1:%u,127.0.0.1:%u", servers[0]->port,
+                   servers[1]->port);
+    waiter.n_done = 0;
+    assert_int_equal(peer_client_new(&options, &client, &err), OK);
+    assert_int_equal(peer_client_start(client, &err), OK);
+    for (unsigned i = 0; i < ARRAY_LEN(steps); i++) {
+        unsigned times;
+        struct peer_call *call = call_new(steps[i].path, &times);
+        call->address = steps[i].address;
+        assert_int_equal(peer_client_call(client, call), OK);
+        wait_for(i + 1);
+        assert_int_equal(atomic_load(&servers[0]->n_requests), steps[i].requests[0]);
+        assert_int_equal(atomic_load(&servers[1]->n_requests), steps[i].requests[1]);
+        peer_call_free(call);
+    }
+    peer_client_stop(client);
+    server_stop(servers[0]);
+    server_stop(servers[1]);
+}
+
 static void test_bounds(void **state) {
     struct peer_client *client = client_new(paths[CA], 1);
     static struct peer_call *calls[LIMIT_PEER_CALLS + 1];
@@ -716,6 +776,8 @@ int main(void) {
         cmocka_unit_test(test_stop_ends_every_call),
         cmocka_unit_test(test_cancelled_calls),
         cmocka_unit_test(test_waiting_calls_end_in_time),
+        cmocka_unit_test(test_a_probe_does_not_wait_for_a_connection),
+        cmocka_unit_test(test_a_call_can_choose_its_address),
         cmocka_unit_test(test_bounds),
         cmocka_unit_test(test_forwards_leave_room),
         cmocka_unit_test(test_addresses),
