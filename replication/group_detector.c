@@ -1,6 +1,7 @@
 #include "replication/group_detector.h"
 
 #include "base/log.h"
+#include "replication/group_audit.h"
 #include "replication/group_probes.h"
 #include "replication/wire.h"
 #include "storage/group_role.h"
@@ -25,6 +26,10 @@ struct watched_group {
     uint64_t id;
     struct group_watch watch;
     uint64_t order_at_ms; /* no candidacy is proposed before this time */
+    /* The latest takeover that this node has reported. Its region is the own one, or NULL if there
+     * is no such takeover. */
+    Redoubt__GroupEpoch audited;
+    uint64_t step_at_ms; /* `audited` is not proposed again before this time */
 };
 
 /* The result of one round, from which other threads answer probes. */
@@ -157,6 +162,31 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
     }
 }
 
+/* The record is written before the state forgets the takeover. If the leader changes in between,
+ * the next leader writes the record again. */
+static void audit_takeovers(struct group_detector *detector, struct watched_group *watched,
+                            const struct group_scene *scene) {
+    Redoubt__GroupStep step = REDOUBT__GROUP_STEP__INIT;
+
+    for (size_t i = 0; i < scene->log->n_unaudited; i++) {
+        const Redoubt__GroupTakeover *takeover = scene->log->unaudited[i];
+        if (watched->audited.region == NULL ||
+            group_epoch_compare(takeover->epoch, &watched->audited) > 0) {
+            group_audit_takeover(&detector->options->auditor, scene->group, takeover);
+            watched->audited = *takeover->epoch;
+            watched->audited.region = (char *)(uintptr_t)scene->region;
+            watched->step_at_ms = scene->now_ms + POLL_MS; /* the trail writes in the background */
+        }
+    }
+    if (scene->now_ms >= watched->step_at_ms) {
+        FIELD_SET(&step, id, watched->id);
+        FIELD_SET(&step, now_ms, world_wall_ms(detector->options->world));
+        step.audited = scene->log->unaudited[scene->log->n_unaudited - 1]->epoch;
+        watched->step_at_ms = scene->now_ms + RETRY_MS;
+        propose(detector, COMMAND_GROUP_STEP, &step.base);
+    }
+}
+
 static enum errc visit_group(struct group_detector *detector, const struct view *view, size_t index,
                              struct bulletin *bulletin) {
     struct watched_group *watched = &detector->groups[index];
@@ -173,6 +203,10 @@ static enum errc visit_group(struct group_detector *detector, const struct view 
         return code;
     }
     scene.log = log;
+    if (log->n_unaudited > 0 && bulletin->is_able) {
+        audit_takeovers(detector, watched, &scene);
+    }
+    detector->has_work = detector->has_work || log->n_unaudited > 0;
     if (group->config->is_automatic && !group->is_leaving) {
         watch_group(detector, watched, &scene, bulletin);
         detector->has_work = true;

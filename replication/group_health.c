@@ -93,7 +93,7 @@ static bool reaches_majority(struct group_watch *watch, const struct group_scene
             watch->exchanges[i].heard_ms = peer->heard_ms;
             watch->exchanges[i].changed_ms = scene->now_ms;
         }
-        if (group_peer_counts(scene->group, peer) &&
+        if (group_peer_acknowledges(scene->group, peer) &&
             scene->now_ms - later(heard_ms, watch->began_ms) < HEALTH_SILENT_MS &&
             scene->now_ms - later(watch->exchanges[i].changed_ms, watch->began_ms) <
                 HEALTH_EXCHANGE_MS) {

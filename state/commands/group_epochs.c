@@ -1,5 +1,6 @@
 #include "state/commands/group_epochs.h"
 
+#include "state/commands/group_takeovers.h"
 #include "state/commands/state.h"
 #include "storage/group_quorum.h"
 
@@ -338,6 +339,7 @@ void group_take_over(struct group_work *work) {
     Redoubt__GroupLog *log = work->log;
     const uint64_t whole = group_whole(log);
 
+    group_takeover_note(work);
     branch_off(work, whole);
     FIELD_SET(log, complete, whole);
     FIELD_SET(group, is_settling, log->pending > 0);

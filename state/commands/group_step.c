@@ -5,6 +5,8 @@
 #include "state/commands/group_changes.h"
 #include "state/commands/group_epochs.h"
 #include "state/commands/group_majority.h"
+#include "state/commands/group_takeovers.h"
+#include "state/commands/group_valid.h"
 #include "state/commands/overwritten.h"
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
@@ -312,9 +314,11 @@ void group_step_apply(struct txn *txn, const struct apply_context *context,
                       const Redoubt__GroupStep *command, Redoubt__Result *result) {
     AUTO(group_work_fini) struct group_work work = group_work_open(txn, context, command->id);
 
-    if (!time_is_valid(command->has_now_ms, command->now_ms)) {
+    if (!time_is_valid(command->has_now_ms, command->now_ms) ||
+        (command->audited != NULL && !group_epoch_is_valid(command->audited))) {
         refuse_malformed(result);
     } else if (work.group != NULL) {
+        group_takeovers_drop(&work, command->audited);
         group_advance(&work);
         if (may_claim(work.group, work.log, context->region)) {
             claim_replicas(&work);

@@ -125,7 +125,7 @@ static void member_init(unsigned self) {
     for (unsigned i = 0; i < t.n; i++) {
         redoubt__group_peer__init(&member->peers[i]);
         member->peers[i].region = names[i];
-        member->peers[i].has_copy = member->peers[i].has_is_recovering = true;
+        member->peers[i].has_copy = member->peers[i].knows_promises = true;
         member->witnesses[i] =
             (struct group_witness){.region = names[i], .contact = contact_begin(t.now_ms)};
         if (i != self) {
@@ -340,7 +340,7 @@ static void test_a_recovering_member_is_no_majority_for_the_primary(void **state
     t.members[A].is_cut[B] = true;
     assert_int_equal(run(LONG_MS), NOBODY);
     assert_int_equal(t.members[A].opinion.duty, REDOUBT__GROUP_DUTY__GROUP_DUTY_PRIMARY);
-    t.members[A].peers[C].is_recovering = true;
+    t.members[A].peers[C].knows_promises = false;
     assert_int_equal(run(STEP_MS), NOBODY);
     assert_int_equal(t.members[A].opinion.duty, REDOUBT__GROUP_DUTY__GROUP_DUTY_NONE);
 }
