@@ -38,7 +38,7 @@ endif()
 # A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
 set(ALL backup_drill cut_off helm history_groups history_regions import_vault install manual_tools monitoring moving_page packages tools_ansible tools_models
-    tools_sdks tools_tofu tools_tofu_groups tools_vault)
+    tools_sdks tools_tofu tools_tofu_groups tools_vault guarantees soak)
 # These files would take the tier full beyond 30 minutes. Run them before a release, and when you change their subject.
 list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
     root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
@@ -50,7 +50,7 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     install js link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_models tools_sdks tools_tofu tools_tofu_groups
-    tools_vault upgrade)
+    guarantees soak tools_vault upgrade)
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
@@ -80,6 +80,7 @@ needs("mount;e2fsprogs" backup_target_faults)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
 needs(nginx-light history_groups)
+needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
@@ -88,7 +89,8 @@ set(COSTS packages=400 history_groups=400 upgrade=150 groups=60 every_administra
     history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
     backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
     budget=50 cloud_lag=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
-    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 harness=3 health=3 versions=3 wire=3)
+    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 harness=3 health=3 versions=3 wire=3
+    guarantees=700 soak=250)
 
 set(PROGRAMS redoubt redoubt_crash redoubt_ahead_1 redoubt_ahead_2 failing_disk slow_disk load credentials_program target_program moments_program)
 if(TARGET redoubt_failing_memory)
@@ -129,7 +131,7 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what MATCHES "^(packages|history_groups)$") # the first builds and downloads, and the second runs 200 switchovers
+  if(what MATCHES "^(packages|history_groups|guarantees|soak)$") # the first builds and downloads, and the others wait for many failovers
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
