@@ -262,8 +262,7 @@ static bool majority_is_current(const struct member_state *primary, uint64_t sta
 
     for (size_t i = 0; i < primary->log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = primary->log->peers[i];
-        const bool is_current = group_peer_is_voter(group, peer) && !peer->is_recovering &&
-                                group_peer_agrees(group, peer) &&
+        const bool is_current = group_peer_counts(group, peer) && group_peer_agrees(group, peer) &&
                                 peer->version == group->config->version &&
                                 peer->complete >= stamp && peer->pending == 0;
 
@@ -503,7 +502,7 @@ static enum errc check_new_options(struct task *task) {
     const struct group_survey *survey = task->work;
     const Redoubt__GroupConfig *config = change->checks.config;
     const struct member_state *primary = group_survey_state(survey, change->checks.primary);
-    size_t voters = 0, ready = 0;
+    size_t answering = 0, storing = 0, recovered = 0;
 
     if (change->before->acks_majority || !group_options_are_used(config)) {
         return OK;
@@ -520,15 +519,22 @@ static enum errc check_new_options(struct task *task) {
                                     : err_set(task->err, ERR_INVALID_REQUEST,
                                               "Nothing was changed. %s", obstacle);
         }
-        voters += member->is_joining ? 0 : 1;
-        ready += !member->is_joining && state->group != NULL && state->log->failed == 0 ? 1 : 0;
+        answering += state->group != NULL ? 1 : 0;
+        if (!member->is_joining && state->group != NULL && state->log->failed == 0) {
+            storing++;
+            recovered += group_is_recovering(state->group, state->log) ? 0 : 1;
+        }
     }
-    if (config->acks_majority && ready < group_majority(config)) {
+    /* A restarted member recovers in a moment if all members answer. */
+    const size_t ready = answering >= change->before->n_members ? storing : recovered;
+    const size_t needed = group_majority(config) > 1 ? group_majority(config) : 2;
+
+    if (config->acks_majority && ready < needed) {
         return err_set(task->err, ERR_INVALID_REQUEST,
                        "Nothing was changed, because writes would stop. --acks majority needs %zu "
-                       "of the %zu members of the group %s to answer and to store every secret. "
+                       "members of the group %s that answer and have every secret, and it has %zu. "
                        "See: redoubt failover-group show %s",
-                       group_majority(config), voters, config->name, config->name);
+                       needed, config->name, ready, config->name);
     }
     return OK;
 }

@@ -5,11 +5,14 @@
 #include "api/admin/group_survey.h"
 #include "base/iso_time.h"
 #include "model/secret_id.h"
+#include "storage/group_quorum.h"
 
 #include <inttypes.h>
 
 enum {
-    WAIT_MS = 5000, /* after this time the answer says `is_pending`, and the caller asks again */
+    WAIT_MS = 5000,    /* after this time the answer says `is_pending`, and the caller asks again */
+    PROMISE_MS = 3000, /* the members that a candidate reaches promise within this time */
+    STALL_MS = 10000,  /* a candidate is stalled if it has received no page for this long */
     REGIONS_TEXT = LIMIT_PEERS * (LIMIT_REGION_NAME + 1),
 };
 
@@ -20,7 +23,8 @@ DECLARE_SHAPE_STRUCT(in, FAILOVER_IN)
 OP_IN_SUBSET(switchover, SWITCHOVER_IN)
 OP_IN_SUBSET(failover, FAILOVER_IN)
 
-/* `method` is "switchover", "failover", or "none" if the region is the primary already. */
+/* `method` is "switchover", "failover", or "none" if the region is the primary already.
+ * `note` says what a group that needs a majority has kept, or why it acknowledges no writes. */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, STR, group)                                                                      \
     OUT_MEMBER(X, STR, primary)                                                                    \
@@ -32,12 +36,15 @@ OP_IN_SUBSET(failover, FAILOVER_IN)
     OUT_MEMBER(X, BOOL, can_move)                                                                  \
     OUT_MEMBER(X, STR, obstacle)                                                                   \
     OUT_MEMBER(X, BOOL, may_lose_changes)                                                          \
-    OUT_MEMBER(X, STR, missing) OUT_MEMBER(X, STR, unreachable)
+    OUT_MEMBER(X, STR, missing) OUT_MEMBER(X, STR, unreachable) OUT_MEMBER(X, STR, note)
 OP_OUT(OUT)
+
+#define KEPT_ALL "A majority of the members takes part, so no acknowledged write is lost."
 
 struct move {
     struct group_survey survey;
     bool may_fail_over;
+    bool may_force; /* the target takes over without a majority if it finds none by itself */
     uint64_t until_ms;
     char *unreachable[LIMIT_GROUP_MEMBERS];
     size_t n_unreachable;
@@ -54,6 +61,84 @@ static bool takes_writes(const struct group_survey *survey, const char *region) 
 
     return group_survey_is_led_by(survey, region) &&
            group_role(state->group, region, NULL) == GROUP_PRIMARY;
+}
+
+/* --- Candidates that need a majority --- */
+
+static bool needs_majority(const struct group_survey *survey) {
+    return survey->newest->config->acks_majority;
+}
+
+static bool is_candidate(const struct group_survey *survey, const struct member_state *state) {
+    return state->group != NULL && group_is_sought_by(state->group, state->region) &&
+           group_epoch_compare(state->group->promised, group_survey_promised(survey)) == 0;
+}
+
+/* Returns true if the members that have promised the candidate's epoch let it take over. */
+static bool has_promises(const struct member_state *candidate) {
+    const Redoubt__Group *group = candidate->group;
+    struct group_votes votes = {.voters = group_count_voters(group->config)};
+
+    group_votes_add(&votes, (struct group_voter){0});
+    for (size_t i = 0; i < candidate->log->n_peers; i++) {
+        const Redoubt__GroupPeer *peer = candidate->log->peers[i];
+
+        if (group_peer_is_voter(group, peer) &&
+            group_epoch_compare(peer->promised, group->promised) == 0) {
+            group_votes_add(&votes, (struct group_voter){.is_recovering = peer->is_recovering});
+        }
+    }
+    return group_is_recovering(group, candidate->log) ? votes.answering >= votes.voters
+                                                      : group_votes_suffice(&votes, false);
+}
+
+/* Returns true for a candidate that gets no further. Such a candidate waits without a time limit.
+ * A page that fails is sent again and again, so it is no sign of progress. */
+static bool is_stalled(const struct group_survey *survey, const struct member_state *state) {
+    if (!needs_majority(survey) || !is_candidate(survey, state) || state->log->is_forced) {
+        return false;
+    }
+    const int64_t since_ms =
+        state->log->failed > 0 ? state->group->promised->began_ms : state->log->waiting_ms;
+
+    return group_has_waited(since_ms, state->now_ms, STALL_MS);
+}
+
+static const char *stall_reason(struct task *task, const struct member_state *candidate) {
+    if (candidate->log->failed > 0) {
+        return arena_printf(task->arena, "%s cannot store %" PRIu64 " of the secrets.",
+                            candidate->region, candidate->log->failed);
+    }
+    return arena_printf(task->arena, "%s gets no answer from a majority of the members.",
+                        candidate->region);
+}
+
+static enum errc refuse_stalled(struct task *task, const struct member_state *candidate) {
+    const char *group = candidate->group->config->name;
+    const char *reason = stall_reason(task, candidate);
+
+    return reason == NULL
+               ? ERR_NO_MEMORY
+               : err_set(task->err, ERR_INVALID_REQUEST,
+                         "The group %s has not moved, and takes no writes. %s It takes over by "
+                         "itself when that is corrected. Otherwise fail over to another member, or "
+                         "run: redoubt failover --to %s --group %s --accept-data-loss",
+                         group, reason, candidate->region, group);
+}
+
+static task_fn await_move;
+
+static enum errc order_failover(struct task *task, bool is_forced) {
+    struct move *move = task->work;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    FIELD_SET(&order, kind, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER);
+    FIELD_SET(&order, id, move->survey.newest->id);
+    order.above = group_survey_promised(&move->survey);
+    order.skipped = move->unreachable;
+    order.n_skipped = move->n_unreachable;
+    order.has_is_forced = order.is_forced = is_forced;
+    return group_order_send(task, ((const struct in *)task->in)->region, &order, await_move);
 }
 
 /* --- Waiting for the new primary --- */
@@ -73,7 +158,11 @@ static bool is_under_way(const struct group_survey *survey, const char *target) 
 static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
     struct out *out = task->out;
 
-    if (log->n_missed > 0 && out->missing == NULL) {
+    if (needs_majority(task->work) && !log->is_forced) {
+        out->may_lose_changes = op_bool(false);
+        out->missing = NULL;
+        out->note = KEPT_ALL;
+    } else if (log->n_missed > 0 && out->missing == NULL) {
         out->may_lose_changes = op_bool(true);
         out->missing = arena_printf(task->arena,
                                     "%s%s did not answer the new primary in time, so changes may "
@@ -84,7 +173,7 @@ static void note_missed(struct task *task, const Redoubt__GroupLog *log) {
 
 static enum errc members_polled(struct task *task) {
     const char *target = ((const struct in *)task->in)->region;
-    const struct move *move = task->work;
+    struct move *move = task->work;
     const struct group_survey *survey = &move->survey;
     const struct member_state *state = group_survey_state(survey, target);
     struct out *out = task->out;
@@ -95,6 +184,14 @@ static enum errc members_polled(struct task *task) {
         out->is_moved = op_bool(true);
         note_missed(task, state->log);
         return OK;
+    }
+    if (move->may_force && is_candidate(survey, state) && !has_promises(state) &&
+        group_has_waited(state->log->waiting_ms, state->now_ms, PROMISE_MS)) {
+        move->may_force = false;
+        return order_failover(task, true);
+    }
+    if (is_stalled(survey, state)) {
+        return refuse_stalled(task, state);
     }
     /* Only the target knows of a failover at first, but the primary knows of every switchover. */
     if ((state->answers || !move->may_fail_over) && !is_under_way(survey, target)) {
@@ -150,13 +247,48 @@ static const char *target_obstacle(struct task *task, const struct member_state 
     return NULL;
 }
 
-/* Returns true if the primary answers, but has lost its connection to `region`. */
-static bool is_cut_off(const struct member_state *primary, const char *region) {
-    const Redoubt__GroupPeer *peer =
-        primary->group != NULL ? group_peer(primary->log, region) : NULL;
+/* Returns why a takeover would find no majority, or NULL if it would find one or needs none. */
+static const char *majority_obstacle(struct task *task) {
+    const struct group_votes votes = group_survey_votes(task->work, NULL);
 
-    return peer != NULL &&
-           group_has_waited(peer->heard_ms, primary->now_ms, LIMIT_GROUP_SILENCE_MS);
+    if (!needs_majority(task->work) || group_votes_suffice(&votes, false)) {
+        return NULL;
+    }
+    return arena_printf(
+        task->arena,
+        "A majority is %" PRIu64 " of the %" PRIu64 " members, and %" PRIu64 " %s available.%s",
+        group_votes_needed(&votes), votes.voters, votes.counting,
+        votes.counting == 1 ? "is" : "are",
+        votes.counting < votes.answering
+            ? " A region that has restarted counts only when all members have answered it."
+            : "");
+}
+
+/* Returns why `target` cannot take over although other members are a majority, or NULL. */
+static const char *candidate_obstacle(struct task *task, const struct member_state *target) {
+    const struct group_survey *survey = task->work;
+    const struct group_votes votes = group_survey_votes(survey, NULL);
+
+    if (target->log->failed > 0) {
+        return arena_printf(task->arena,
+                            "%s cannot store %" PRIu64 " of the secrets. Correct the failures that "
+                            "`redoubt failover-group show %s` lists.",
+                            target->region, target->log->failed, survey->name);
+    }
+    return needs_majority(survey) && group_is_recovering(target->group, target->log) &&
+                   votes.answering < votes.voters
+               ? arena_printf(
+                     task->arena,
+                     "%s has restarted, and can take over only when all members have answered it.",
+                     target->region)
+               : NULL;
+}
+
+static const char *writes_note(struct task *task) {
+    return arena_printf(task->arena,
+                        "Writes need a majority. To go on without one: redoubt failover-group "
+                        "update %s --acks 1",
+                        ((const struct group_survey *)task->work)->name);
 }
 
 static const char *handover_obstacle(struct task *task, const struct member_state *target) {
@@ -177,16 +309,16 @@ static const char *handover_obstacle(struct task *task, const struct member_stat
                             "failover` if that region is lost.",
                             other);
     }
-    if (target->log->failed > 0) {
-        return arena_printf(task->arena,
-                            "%s cannot store %" PRIu64 " of the secrets. Correct the failures that "
-                            "`redoubt failover-group show %s` lists.",
-                            target->region, target->log->failed, move->survey.name);
+    const char *obstacle = majority_obstacle(task);
+
+    obstacle = obstacle != NULL ? obstacle : candidate_obstacle(task, target);
+    if (obstacle != NULL) {
+        return obstacle;
     }
     /* A real switchover waits for the connection, which may just have come back. */
     const bool waits =
         !move->may_fail_over && !admin_how_has(((const struct in *)task->in)->how, "dry-run");
-    return !waits && is_cut_off(primary, target->region)
+    return !waits && group_survey_is_cut_off(primary, target->region)
                ? arena_printf(task->arena,
                               "The primary %s does not reach %s. Repair that connection, or resume "
                               "it if it is paused.",
@@ -216,7 +348,7 @@ static const char *describe_loss(struct task *task, const struct member_state *t
     const struct out *out = task->out;
     const struct member_state *primary = group_survey_state(&move->survey, out->primary);
     const int64_t complete_ms = best_complete_ms(&move->survey);
-    const bool is_lost = primary->group == NULL || is_cut_off(primary, target->region);
+    const bool is_lost = primary->group == NULL || group_survey_is_cut_off(primary, target->region);
     char time[ISO_TIME];
     struct buf text;
 
@@ -253,9 +385,7 @@ static enum errc refuse_move(struct task *task, const char *obstacle) {
 
 static enum errc fail_over(struct task *task, const struct member_state *target) {
     const struct in *in = task->in;
-    struct move *move = task->work;
     struct out *out = task->out;
-    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
     const char *missing = describe_loss(task, target);
 
     if (missing == NULL) {
@@ -273,12 +403,75 @@ static enum errc fail_over(struct task *task, const struct member_state *target)
                        "when their region returns. To fail over anyway, add --accept-data-loss.",
                        in->group, in->region, missing);
     }
-    FIELD_SET(&order, kind, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER);
-    FIELD_SET(&order, id, move->survey.newest->id);
-    order.above = group_survey_promised(&move->survey);
-    order.skipped = move->unreachable;
-    order.n_skipped = move->n_unreachable;
-    return group_order_send(task, in->region, &order, await_move);
+    return order_failover(task, false);
+}
+
+/* Returns a member that counts and stores every secret, or NULL. */
+static const char *find_complete_member(const struct group_survey *survey) {
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct member_state *state = &survey->states[i];
+
+        if (state->group != NULL && state->group->has_copy && !state->group->is_leaving &&
+            state->log->failed == 0 && !group_is_recovering(state->group, state->log)) {
+            return state->region;
+        }
+    }
+    return NULL;
+}
+
+static enum errc fail_over_without_majority(struct task *task, const struct member_state *target,
+                                            const char *obstacle) {
+    const struct in *in = task->in;
+    struct move *move = task->work;
+    struct out *out = task->out;
+    const struct group_votes votes = group_survey_votes(&move->survey, NULL);
+    const bool has_stalled = is_stalled(&move->survey, target);
+    /* A stalled candidate may not reach the members that this region reaches. */
+    const bool has_all = group_votes_cover_writes(&votes) && target->log->failed == 0 &&
+                         (votes.answering == 1 || !has_stalled);
+    const char *loss = has_all ? "Only writes that were never acknowledged may be missing."
+                               : describe_loss(task, target);
+
+    out->may_lose_changes = op_bool(true);
+    out->missing = loss == NULL ? NULL
+                                : arena_printf(task->arena, "%s %s", obstacle,
+                                               loss[0] != '\0' ? loss : "Changes may be missing.");
+    out->note = writes_note(task);
+    if (out->missing == NULL || admin_how_has(in->how, "dry-run")) {
+        return out->missing != NULL ? OK : ERR_NO_MEMORY;
+    }
+    if (!admin_how_has(in->how, "accept-data-loss")) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "The group %s was not moved to %s. %s To fail over without a majority, add "
+                       "--accept-data-loss.",
+                       in->group, in->region, out->missing);
+    }
+    /* Another region than this one may reach more members, so it first tries for a majority. */
+    move->may_force = !has_stalled && strcmp(in->region, task->service->region) != 0;
+    return order_failover(task, !move->may_force);
+}
+
+static enum errc fail_over_majority_group(struct task *task, const struct member_state *target) {
+    const struct in *in = task->in;
+    struct out *out = task->out;
+    const char *complete = find_complete_member(task->work);
+    const char *own = candidate_obstacle(task, target);
+    const char *obstacle = majority_obstacle(task);
+
+    out->method = "failover";
+    if (obstacle == NULL && own != NULL && complete != NULL) {
+        obstacle = arena_printf(task->arena, "%s %s can take over without a loss.", own, complete);
+        return obstacle != NULL ? refuse_move(task, obstacle) : ERR_NO_MEMORY;
+    }
+    if (obstacle == NULL && is_stalled(task->work, target)) {
+        obstacle = stall_reason(task, target);
+    }
+    if (obstacle != NULL || task->arena->failed) {
+        return obstacle != NULL ? fail_over_without_majority(task, target, obstacle)
+                                : ERR_NO_MEMORY;
+    }
+    out->note = KEPT_ALL;
+    return admin_how_has(in->how, "dry-run") ? OK : order_failover(task, false);
 }
 
 static enum errc switch_over(struct task *task) {
@@ -328,16 +521,39 @@ static enum errc begin_reply(struct task *task) {
     return out->unreachable != NULL ? OK : ERR_NO_MEMORY;
 }
 
+/* A switchover is in no hurry, so a slow primary gets a second chance. So does a slow member before
+ * the command does without a majority. */
+static bool wants_patience(struct task *task) {
+    const struct move *move = task->work;
+    const struct group_survey *survey = &move->survey;
+
+    return survey->timeout_ms < GROUP_PATIENT_MS &&
+           ((!move->may_fail_over &&
+             !group_survey_state(survey, survey->newest->epoch->region)->answers) ||
+            (majority_obstacle(task) != NULL &&
+             !admin_how_has(((const struct in *)task->in)->how, "wait")));
+}
+
+/* Returns true if an earlier order has taken effect, and only the target's last steps remain. */
+static bool is_finishing(struct task *task, const struct member_state *target) {
+    const struct group_survey *survey = task->work;
+
+    if (group_survey_is_led_by(survey, target->region)) {
+        return target->group->handover == NULL;
+    }
+    return needs_majority(survey) && is_candidate(survey, target) &&
+           majority_obstacle(task) == NULL && !is_stalled(survey, target);
+}
+
 static enum errc move_surveyed(struct task *task) {
     const struct in *in = task->in;
     struct move *move = task->work;
     const struct member_state *target = group_survey_state(&move->survey, in->region);
-    const char *primary = move->survey.newest->epoch->region;
+    struct out *out = task->out;
 
-    /* A switchover is in no hurry, so a slow primary gets a second chance. */
-    if (!move->may_fail_over && !group_survey_state(&move->survey, primary)->answers &&
-        move->survey.timeout_ms < GROUP_PATIENT_MS) {
+    if (wants_patience(task)) {
         move->survey.timeout_ms = GROUP_PATIENT_MS;
+        move->survey.skipped = NULL;
         return group_survey_run(task, move_surveyed);
     }
     const enum errc code = begin_reply(task);
@@ -349,18 +565,29 @@ static enum errc move_surveyed(struct task *task) {
         return obstacle != NULL ? refuse_move(task, obstacle) : ERR_NO_MEMORY;
     }
     if (takes_writes(&move->survey, in->region) && target->group->handover == NULL) {
-        ((struct out *)task->out)->method = "none";
+        const struct group_votes votes = group_survey_votes(&move->survey, target);
+
+        out->method = "none";
+        out->note = needs_majority(&move->survey) && !group_votes_suffice(&votes, true)
+                        ? writes_note(task)
+                        : NULL;
         return OK;
     }
-    if (group_survey_is_led_by(&move->survey, in->region) && target->group->handover == NULL) {
-        ((struct out *)task->out)->method = "failover"; /* it is settling after a failover */
+    if (is_finishing(task, target)) {
+        out->method = target->log->cause == REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER
+                          ? "switchover"
+                          : "failover";
         return admin_how_has(in->how, "dry-run") ? OK : await_move(task);
     }
     obstacle = handover_obstacle(task, target);
     if (obstacle == NULL) {
         return task->arena->failed ? ERR_NO_MEMORY : switch_over(task);
     }
-    return move->may_fail_over ? fail_over(task, target) : refuse_move(task, obstacle);
+    if (!move->may_fail_over) {
+        return refuse_move(task, obstacle);
+    }
+    return needs_majority(&move->survey) ? fail_over_majority_group(task, target)
+                                         : fail_over(task, target);
 }
 
 static enum errc move_group(struct task *task, bool may_fail_over) {

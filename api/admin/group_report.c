@@ -1,7 +1,9 @@
 /* Lists the failover groups of a region, and describes one group as its members report it. */
 #include "api/admin/group_options.h"
 #include "api/admin/group_survey.h"
+#include "api/status/group_read.h"
 #include "state/commands/link_message.h"
+#include "storage/group_quorum.h"
 
 #define LIST_IN(X)     IN_REGION(X, F_NONE)
 #define DESCRIBE_IN(X) IN_GROUP(X, F_REQ)
@@ -29,7 +31,8 @@ DECLARE_SHAPE_STRUCT(member, MEMBER)
 #define MEMBER_FIELD(...) OP_FIELD(struct member, __VA_ARGS__)
 OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
 
-/* `regions`, `keys` and `functions` have the form in which CreateFailoverGroup takes them. */
+/* `regions`, `keys` and `functions` have the form in which CreateFailoverGroup takes them.
+ * `has_majority`, `spare_members` and `can_fail_over` are set only if `acks` is "majority". */
 #define SUMMARY(X)                                                                                 \
     OUT_MEMBER(X, STR, name)                                                                       \
     OUT_MEMBER(X, STR, account)                                                                    \
@@ -40,9 +43,12 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
 #define DETAILS(X)                                                                                 \
     SUMMARY(X)                                                                                     \
     OUT_MEMBER(X, BOOL, is_settled)                                                                \
-    OUT_MEMBER(X, STR, moving_to)                                                                  \
-    OUT_MEMBER(X, STR, handover_failure)                                                           \
-    OUT_MEMBER(X, STR, keys) OUT_MEMBER(X, STR, functions) OUT_LIST(X, members, member_shape)
+    OUT_MEMBER(X, BOOL, has_majority)                                                              \
+    OUT_MEMBER(X, INT, spare_members)                                                              \
+    OUT_MEMBER(X, BOOL, can_fail_over) OUT_MEMBER(X, STR, takeover_cause)                          \
+        OUT_MEMBER(X, STR, former_primary) OUT_MEMBER(X, STR, moving_to)                           \
+            OUT_MEMBER(X, STR, handover_failure) OUT_MEMBER(X, STR, keys)                          \
+                OUT_MEMBER(X, STR, functions) OUT_LIST(X, members, member_shape)
 DECLARE_SHAPE_STRUCT(part, DETAILS)
 OP_SHAPE(summary, struct part, OP_FIELD_PART, SUMMARY)
 OP_SHAPE(details, struct part, OP_FIELD_PART, DETAILS)
@@ -142,6 +148,9 @@ static const char *member_state_word(const struct member_state *state,
     if (state->log->failed > 0) {
         return "failed";
     }
+    if (group->config->acks_majority && group->has_copy && group_is_recovering(group, state->log)) {
+        return "recovering";
+    }
     if (primary == NULL) {
         return "no-primary";
     }
@@ -215,6 +224,23 @@ static enum errc describe_member(struct task *task, const char *region,
     return code;
 }
 
+static void describe_majority(const struct group_survey *survey, const struct member_state *primary,
+                              struct part *out) {
+    const Redoubt__GroupConfig *config = survey->newest->config;
+    const struct group_votes votes = group_survey_votes(survey, primary);
+
+    if (primary != NULL) {
+        out->takeover_cause = group_cause_word(primary->log);
+        out->former_primary = out->takeover_cause != NULL ? primary->log->deposed : NULL;
+    }
+    if (config->acks_majority) {
+        out->has_majority = op_bool(group_votes_suffice(&votes, primary != NULL));
+        out->spare_members = op_int((int64_t)group_votes_spare(&votes));
+        out->can_fail_over =
+            op_bool(config->is_automatic && group_votes_allow_failover(&votes, primary != NULL));
+    }
+}
+
 static enum errc describe_surveyed(struct task *task) {
     const struct group_survey *survey = task->work;
     const Redoubt__Group *group = survey->newest;
@@ -228,7 +254,9 @@ static enum errc describe_surveyed(struct task *task) {
     *out = summary_of(task, group);
     out->keys = mappings_text(task, config->keys, config->n_keys);
     out->functions = mappings_text(task, config->functions, config->n_functions);
-    out->is_settled = op_bool(primary != NULL);
+    describe_majority(survey, primary, out);
+    out->is_settled =
+        op_bool(primary != NULL && (!config->acks_majority || out->has_majority.value));
     if (group_epoch_compare(promised, group->epoch) > 0) {
         out->moving_to = promised->region;
     } else if (primary != NULL && primary->group->handover != NULL) {

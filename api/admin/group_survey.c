@@ -1,7 +1,9 @@
 #include "api/admin/group_survey.h"
 
 #include "base/bytes.h"
+#include "state/commands/group_epochs.h"
 #include "state/commands/group_valid.h"
+#include "storage/group_quorum.h"
 
 enum {
     NAMES_MAX = 20,   /* the pending names that a member lists for `failover-group show` */
@@ -401,6 +403,36 @@ bool group_survey_is_led_by(const struct group_survey *survey, const char *regio
 
     return group != NULL && group_is_led_by(group, region) &&
            group_epoch_compare(group->epoch, group_survey_promised(survey)) == 0;
+}
+
+bool group_survey_is_cut_off(const struct member_state *primary, const char *region) {
+    const Redoubt__GroupPeer *peer =
+        primary->group != NULL ? group_peer(primary->log, region) : NULL;
+
+    return peer != NULL &&
+           group_has_waited(peer->heard_ms, primary->now_ms, LIMIT_GROUP_SILENCE_MS);
+}
+
+struct group_votes group_survey_votes(const struct group_survey *survey,
+                                      const struct member_state *primary) {
+    const Redoubt__GroupConfig *config = survey->newest->config;
+    struct group_votes votes = {.voters = group_count_voters(config)};
+
+    for (size_t i = 0; i < config->n_members; i++) {
+        const struct member_state *state = group_survey_state(survey, config->members[i]->region);
+
+        if (!config->members[i]->is_joining && state->group != NULL && state->group->has_copy &&
+            !state->group->is_leaving &&
+            (primary == NULL || !group_survey_is_cut_off(primary, state->region))) {
+            group_votes_add(
+                &votes,
+                (struct group_voter){.awaits_answers = state->log->is_recovering &&
+                                                       !group_is_answered_by_all(state->log),
+                                     .is_recovering = group_is_recovering(state->group, state->log),
+                                     .has_failures = state->log->failed > 0});
+        }
+    }
+    return votes;
 }
 
 const char *group_survey_handover_failure(const struct group_survey *survey) {

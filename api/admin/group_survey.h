@@ -4,6 +4,7 @@
 #define API_ADMIN_GROUP_SURVEY_H
 
 #include "api/admin/group_admission.h"
+#include "api/status/group_votes.h"
 #include "storage/group_role.h"
 
 #define IN_GROUP(X, flags) IN_TEXT(X, group, flags, LIMIT_GROUP_NAME)
@@ -55,6 +56,11 @@ const struct member_state *group_survey_state(const struct group_survey *survey,
 Redoubt__GroupEpoch *group_survey_promised(const struct group_survey *survey);
 /* Returns true if the region answers, is the primary, and no region knows of a higher epoch. */
 bool group_survey_is_led_by(const struct group_survey *survey, const char *region);
+/* Returns true if the primary answers, but has lost its connection to `region`. */
+bool group_survey_is_cut_off(const struct member_state *primary, const char *region);
+/* Counts the voters that answer. If `primary` is not NULL, they must also answer that member. */
+struct group_votes group_survey_votes(const struct group_survey *survey,
+                                      const struct member_state *primary);
 /* Returns why the primary's last switchover has ended without effect, or NULL. */
 const char *group_survey_handover_failure(const struct group_survey *survey);
 

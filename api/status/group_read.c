@@ -1,7 +1,7 @@
 #include "api/status/group_read.h"
 
 #include "base/metrics.h"
-#include "storage/group_role.h"
+#include "storage/group_quorum.h"
 #include "storage/overwritten.h"
 
 #include <stdio.h>
@@ -101,9 +101,11 @@ enum errc group_member_summary_read(const struct view *view, const Redoubt__Grou
                        peer->refusal != NULL ? peer->refusal : "The region has left the group.");
     }
     ret->failed = peer->failed;
+    ret->is_recovering = group->config->acks_majority && peer->is_recovering;
+    ret->awaits_answers = group->config->acks_majority && !peer->knows_promises;
     ret->is_in_sync = !is_behind && !ret->is_silent && !ret->is_joining && !log->has_scan &&
                       ret->refusal[0] == '\0' && group_peer_agrees(group, peer) &&
-                      peer->pending == 0 && !peer->is_busy;
+                      peer->pending == 0 && !peer->is_busy && !ret->is_recovering;
     return code;
 }
 
@@ -135,6 +137,54 @@ static bool hears_primary(const Redoubt__Group *group, const Redoubt__GroupLog *
            group_peer_agrees(group, primary) && !is_silent(group, primary, now_ms);
 }
 
+const char *group_cause_word(const Redoubt__GroupLog *log) {
+    static const char *const words[] = {
+        [REDOUBT__GROUP_CAUSE__GROUP_CAUSE_RESTART] = GROUP_BY_RESTART,
+        [REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER] = GROUP_BY_SWITCHOVER,
+        [REDOUBT__GROUP_CAUSE__GROUP_CAUSE_FAILOVER] = GROUP_BY_FAILOVER,
+        [REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC] = GROUP_BY_AUTOMATIC};
+
+    return log->has_cause && (size_t)log->cause < ARRAY_LEN(words) ? words[log->cause] : NULL;
+}
+
+static struct group_votes primary_votes(const struct group_summary *report) {
+    struct group_votes votes = {.voters = report->voters};
+
+    group_votes_add(&votes, (struct group_voter){0});
+    for (size_t i = 0; i < report->n_members; i++) {
+        group_member_add_vote(&report->members[i], &votes);
+    }
+    return votes;
+}
+
+/* *ret has the region's role and its members already. */
+static void read_mode(const Redoubt__Group *group, const Redoubt__GroupLog *log, const char *self,
+                      struct group_summary *ret) {
+    const Redoubt__GroupConfig *config = group->config;
+    const Redoubt__GroupMember *own = group_find_member(config, self);
+
+    (void)snprintf(ret->acks, sizeof(ret->acks), "%s", config->acks_majority ? "majority" : "1");
+    ret->is_automatic = config->is_automatic;
+    if (group_is_led_by(group, self) && group_cause_word(log) != NULL) {
+        (void)snprintf(ret->cause, sizeof(ret->cause), "%s", group_cause_word(log));
+        (void)snprintf(ret->deposed, sizeof(ret->deposed), "%s",
+                       log->deposed != NULL ? log->deposed : "");
+    }
+    if (!config->acks_majority) {
+        return;
+    }
+    ret->voters = group_count_voters(config);
+    ret->is_joining = own == NULL || own->is_joining || !group->has_copy;
+    ret->is_recovering = group_is_recovering(group, log);
+    ret->failed = log->failed;
+    if (group_summary_is(ret, GROUP_IS_PRIMARY)) {
+        const struct group_votes votes = primary_votes(ret);
+
+        group_summary_conclude(ret, &votes, true);
+        ret->is_writable = ret->has_majority;
+    }
+}
+
 static enum errc read_group(const struct view *view, const Redoubt__Group *group, const char *self,
                             int64_t now_ms, struct group_summary *ret) {
     const Redoubt__GroupConfig *config = group->config;
@@ -164,6 +214,7 @@ static enum errc read_group(const struct view *view, const Redoubt__Group *group
                                              &ret->members[ret->n_members++]);
         }
     }
+    read_mode(group, log, self, ret);
     return code;
 }
 
@@ -209,12 +260,13 @@ enum errc group_summaries_read(struct engine *engine, const struct group_conflic
 /* --- metrics --- */
 
 static void set_member_metrics(const struct group_summary *report, unsigned place) {
-    int64_t absent = 0, joining = 0, failed = 0, lag_ms = 0;
+    int64_t absent = 0, joining = 0, recovering = 0, failed = 0, lag_ms = 0;
 
     for (size_t i = 0; i < report->n_members; i++) {
         const struct group_member_summary *member = &report->members[i];
         absent += member->is_silent || member->refusal[0] != '\0' ? 1 : 0;
         joining += member->is_joining ? 1 : 0;
+        recovering += member->is_recovering && !member->is_silent ? 1 : 0;
         failed += (int64_t)member->failed;
         lag_ms = member->lag_ms > lag_ms ? member->lag_ms : lag_ms;
     }
@@ -222,12 +274,21 @@ static void set_member_metrics(const struct group_summary *report, unsigned plac
     metric_set_at(METRIC_GROUP_JOINING, place, joining);
     metric_set_at(METRIC_GROUP_FAILED, place, failed);
     metric_set_at(METRIC_GROUP_LAG, place, lag_ms);
+    if (group_summary_needs_majority(report) && group_summary_is(report, GROUP_IS_PRIMARY)) {
+        metric_set_at(METRIC_GROUP_NO_MAJORITY, place, !report->has_majority);
+        metric_set_at(METRIC_GROUP_RECOVERING, place, recovering);
+        metric_set_at(METRIC_GROUP_SPARE, place, (int64_t)report->spare);
+        metric_set_at(METRIC_GROUP_CAN_FAIL_OVER, place, report->can_fail_over);
+    }
 }
 
 void group_metrics_set(const struct group_summary *reports, size_t n) {
     static const enum metric gauges[] = {
-        METRIC_GROUP_PRIMARY, METRIC_GROUP_EPOCH,  METRIC_GROUP_NO_PRIMARY, METRIC_GROUP_ABSENT,
-        METRIC_GROUP_JOINING, METRIC_GROUP_FAILED, METRIC_GROUP_LAG,        METRIC_GROUP_CONFLICTS};
+        METRIC_GROUP_PRIMARY,   METRIC_GROUP_EPOCH,        METRIC_GROUP_NO_PRIMARY,
+        METRIC_GROUP_ABSENT,    METRIC_GROUP_JOINING,      METRIC_GROUP_FAILED,
+        METRIC_GROUP_LAG,       METRIC_GROUP_CONFLICTS,    METRIC_GROUP_ACKS_MAJORITY,
+        METRIC_GROUP_AUTOMATIC, METRIC_GROUP_NO_MAJORITY,  METRIC_GROUP_RECOVERING,
+        METRIC_GROUP_SPARE,     METRIC_GROUP_CAN_FAIL_OVER};
 
     for (size_t i = 0; i < ARRAY_LEN(gauges); i++) {
         metric_unset(gauges[i]);
@@ -237,9 +298,13 @@ void group_metrics_set(const struct group_summary *reports, size_t n) {
         metrics_label(METRIC_BY_GROUP, i, report->name);
         metric_set_at(METRIC_GROUP_CONFLICTS, i, (int64_t)report->conflicts);
         if (group_summary_is_member(report)) {
-            metric_set_at(METRIC_GROUP_PRIMARY, i, group_summary_is(report, GROUP_IS_PRIMARY));
+            const bool is_primary = group_summary_is(report, GROUP_IS_PRIMARY);
+
+            metric_set_at(METRIC_GROUP_PRIMARY, i, is_primary && report->is_writable);
             metric_set_at(METRIC_GROUP_EPOCH, i, (int64_t)report->epoch);
-            metric_set_at(METRIC_GROUP_NO_PRIMARY, i, !report->is_writable);
+            metric_set_at(METRIC_GROUP_NO_PRIMARY, i, !is_primary && !report->is_writable);
+            metric_set_at(METRIC_GROUP_ACKS_MAJORITY, i, group_summary_needs_majority(report));
+            metric_set_at(METRIC_GROUP_AUTOMATIC, i, report->is_automatic);
         }
         if (report->n_members > 0) {
             set_member_metrics(report, i);

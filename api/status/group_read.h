@@ -27,6 +27,9 @@ MUSTCHECK enum errc group_member_summary_read(const struct view *view, const Red
                                               const Redoubt__GroupMember *member, int64_t now_ms,
                                               struct group_member_summary *ret);
 
+/* Returns a GROUP_BY_ word for the region's last takeover, or NULL if none is recorded. */
+const char *group_cause_word(const Redoubt__GroupLog *log);
+
 /* The caller frees *ret, also after an error. *ret is NULL if there is nothing to report. */
 MUSTCHECK enum errc group_summaries_read(struct engine *engine,
                                          const struct group_conflicts *conflicts, int64_t now_ms,

@@ -3,6 +3,7 @@
 #ifndef API_STATUS_GROUP_SUMMARY_H
 #define API_STATUS_GROUP_SUMMARY_H
 
+#include "api/status/group_votes.h"
 #include "base/limits.h"
 #include "model/json_struct.h"
 
@@ -12,19 +13,26 @@ enum {
 };
 
 /* The roles of the reporting region. They are text, because later releases may add roles. */
-#define GROUP_IS_PRIMARY   "primary"
-#define GROUP_IS_FENCED    "fenced"    /* it has stopped writing for a switchover */
-#define GROUP_IS_CANDIDATE "candidate" /* it is taking over */
-#define GROUP_IS_RESTARTED "restarted" /* it was the primary, and waits for a majority */
-#define GROUP_IS_FOLLOWER  "follower"
-#define GROUP_IS_LEAVING   "leaving"
-#define GROUP_IS_LEFT      "left" /* only conflicts remain of the group */
+#define GROUP_IS_PRIMARY    "primary"
+#define GROUP_IS_FENCED     "fenced"    /* it has stopped writing for a switchover */
+#define GROUP_IS_CANDIDATE  "candidate" /* it is taking over */
+#define GROUP_IS_RESTARTED  "restarted" /* it was the primary, and waits for a majority */
+#define GROUP_IS_FOLLOWER   "follower"
+#define GROUP_IS_LEAVING    "leaving"
+#define GROUP_IS_LEFT       "left" /* only conflicts remain of the group */
+
+/* The causes of a takeover. */
+#define GROUP_BY_RESTART    "restart"
+#define GROUP_BY_SWITCHOVER "switchover"
+#define GROUP_BY_FAILOVER   "failover"
+#define GROUP_BY_AUTOMATIC  "automatic"
 
 /* Another member, as the primary sees it. */
 struct group_member_summary {
     char region[LIMIT_REGION_NAME + 1];
     bool is_in_sync; /* the member answers and has every change */
     bool is_joining, is_silent;
+    bool is_recovering, awaits_answers;  /* see struct group_voter; only if a majority is needed */
     char refusal[GROUP_SUMMARY_REFUSAL]; /* why the member takes no changes; "" if it does */
     uint64_t failed;                     /* secrets that the member could not apply */
     int64_t lag_ms;
@@ -42,7 +50,19 @@ struct group_summary {
     bool is_writable; /* the region is a writable primary, or hears from its primary */
     char switching_to[LIMIT_REGION_NAME + 1];
     uint64_t conflicts; /* in this region */
-    /* Only the primary reports the other members. */
+    char acks[16];      /* "1" or "majority"; a release without this option reports "" */
+    bool is_automatic;
+    /* The following members are set only in a group that needs a majority. */
+    uint64_t voters;
+    bool is_joining, is_recovering; /* these and `failed` describe the reporting region */
+    uint64_t failed;
+    /* A primary concludes these from its members. The overview concludes them from all reports. */
+    bool has_majority;
+    uint64_t spare;     /* so many more regions can be lost without stopping a write */
+    bool can_fail_over; /* the members would replace the primary by themselves */
+    /* Only the primary reports why it took over, and the other members. */
+    char cause[16]; /* "" if the group has not moved since it reached LEVEL_OF_MAJORITIES */
+    char deposed[LIMIT_REGION_NAME + 1];
     struct group_member_summary members[LIMIT_GROUP_MEMBERS];
     size_t n_members;
 };
@@ -52,5 +72,12 @@ extern const struct json_struct group_summary_json;
 bool group_summary_is(const struct group_summary *report, const char *role);
 /* Returns true unless the region has left the group or is leaving it. */
 bool group_summary_is_member(const struct group_summary *report);
+bool group_summary_needs_majority(const struct group_summary *report);
+
+/* Counts the member if it is a voter that answers the primary. */
+void group_member_add_vote(const struct group_member_summary *member, struct group_votes *votes);
+/* Sets the report's conclusions. `has_primary` says that `votes` includes a working primary. */
+void group_summary_conclude(struct group_summary *report, const struct group_votes *votes,
+                            bool has_primary);
 
 #endif

@@ -505,6 +505,7 @@ enum errc overview_judge(struct overview *overview) {
     if (overview->problems == NULL || overview->notices == NULL) {
         return ERR_NO_MEMORY;
     }
+    judge_conclude_groups(overview);
     for (size_t i = 0; i < overview->n_regions; i++) {
         judge.region = &overview->regions[i];
         judge_region(&judge);

@@ -39,7 +39,21 @@ void judge_explain_effects(struct judge *judge);
 void judge_explain_group_effects(struct judge *judge);
 /* Returns another member of a failover group whose primary is the silent region, or NULL. */
 const char *judge_find_group_heir(const struct judge *judge);
+/* Returns the report of `group` by `region`, or NULL if the region does not report as a member. */
+const struct group_summary *judge_find_group(const struct overview_region *region,
+                                             const struct group_summary *group);
 void judge_failover_groups(struct judge *judge);
+
+/* Gives all reports of a group the same conclusions about its majority. Call this first. */
+void judge_conclude_groups(struct overview *overview);
+/* In the following functions, `group` must be a result of overview_group_source. */
+void judge_report_no_majority(struct judge *judge, const struct group_summary *group);
+/* Ends an advice that has begun with a condition, such as "If that region is lost". */
+void judge_advise_failover(struct judge *judge, const struct group_summary *group);
+/* Call this after reporting that a member cannot store some secrets. */
+void judge_explain_unstored(struct judge *judge, const struct group_summary *group);
+void judge_last_takeover(struct judge *judge, const struct group_summary *group);
+
 void judge_peers(struct judge *judge);
 void judge_silence(struct judge *judge);
 

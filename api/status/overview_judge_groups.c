@@ -9,8 +9,7 @@
 /* `status` reports lag earlier than packaging/monitoring/alerts.yml, as it does for replicas. */
 enum { LAG_MAX_MS = MINUTE_MS };
 
-/* Returns the report of `group` by `region`, or NULL if the region does not report as a member. */
-static const struct group_summary *report_by(const struct overview_region *region,
+const struct group_summary *judge_find_group(const struct overview_region *region,
                                              const struct group_summary *group) {
     for (size_t i = 0; region != NULL && i < region->n_groups; i++) {
         if (region->groups[i].id == group->id && group_summary_is_member(&region->groups[i])) {
@@ -38,7 +37,7 @@ const struct group_summary *overview_group_source(const struct overview *overvie
     const struct group_summary *best = NULL;
 
     for (size_t i = 0; i < overview->n_regions; i++) {
-        const struct group_summary *report = report_by(&overview->regions[i], group);
+        const struct group_summary *report = judge_find_group(&overview->regions[i], group);
         if (report != NULL && (best == NULL || knows_more(report, best))) {
             best = report;
         }
@@ -50,7 +49,8 @@ bool overview_group_is_writable(const struct overview *overview,
                                 const struct group_summary *group) {
     return group->is_writable &&
            (group_summary_is(group, GROUP_IS_PRIMARY) ||
-            !judge_is_out_of_service(judge_find_region(overview, group->primary)));
+            !judge_is_out_of_service(judge_find_region(overview, group->primary))) &&
+           (!group_summary_needs_majority(group) || group->has_majority);
 }
 
 void judge_explain_group_effects(struct judge *judge) {
@@ -93,6 +93,10 @@ static void judge_primary(struct judge *judge, const struct group_summary *group
     if (overview_group_is_writable(judge->overview, group)) {
         return;
     }
+    if (group_summary_is(group, GROUP_IS_PRIMARY)) {
+        judge_report_no_majority(judge, group);
+        return;
+    }
     REPORT(judge, PROBLEM_GROUP_NO_PRIMARY,
            "The failover group %s accepts no writes: ", group->name);
     if (group_summary_is(group, GROUP_IS_FENCED)) {
@@ -108,11 +112,14 @@ static void judge_primary(struct judge *judge, const struct group_summary *group
         EXPLAIN(judge, "its primary %s does not answer, or has not finished taking over.",
                 group->primary);
         ADVISE(judge, "Check %s and the connections to it. If that region is lost", group->primary);
+    } else if (group_summary_needs_majority(group) && !group->has_majority) {
+        EXPLAIN(judge, "%s is taking over, and waits for a majority of the members.", own);
+        ADVISE(judge, "Start or reconnect the other members. If they are lost");
     } else {
         EXPLAIN(judge, "%s is taking over, and collects the changes of the other members.", own);
         ADVISE(judge, "The failover ends by itself. If it does not");
     }
-    ADVISE(judge, ": redoubt failover --to %s --group %s", own, group->name);
+    judge_advise_failover(judge, group);
 }
 
 static bool disagrees(const struct group_summary *report, const struct group_summary *group) {
@@ -122,7 +129,7 @@ static bool disagrees(const struct group_summary *report, const struct group_sum
 static void judge_agreement(struct judge *judge, const struct group_summary *group) {
     for (size_t i = 0; i < judge->overview->n_regions; i++) {
         const struct overview_region *region = &judge->overview->regions[i];
-        const struct group_summary *report = report_by(region, group);
+        const struct group_summary *report = judge_find_group(region, group);
         if (!disagrees(report, group)) {
             continue;
         }
@@ -131,7 +138,9 @@ static void judge_agreement(struct judge *judge, const struct group_summary *gro
                "), but %s still takes %s for the primary (epoch %" PRIu64 ").",
                group->name, group->primary, group->epoch, region->region, report->primary,
                report->epoch);
-        if (report->is_writable) {
+        if (group_summary_needs_majority(report)) {
+            EXPLAIN(judge, " Writes in %s are not acknowledged.", region->region);
+        } else if (report->is_writable) {
             EXPLAIN(judge, " Writes in %s will become conflicts.", region->region);
         }
         ADVISE(judge, "Keep clients away from %s, and repair its connection to %s.", region->region,
@@ -150,7 +159,7 @@ static bool is_silence_explained(const struct judge *judge, const struct group_s
             return true;
         }
     }
-    return judge_is_out_of_service(region) || disagrees(report_by(region, group), group);
+    return judge_is_out_of_service(region) || disagrees(judge_find_group(region, group), group);
 }
 
 static void judge_member(struct judge *judge, const struct group_summary *group,
@@ -177,6 +186,18 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
                "%s has no complete copy of the failover group %s yet, so it cannot take over.",
                member->region, group->name);
         ADVISE(judge, "To follow progress: redoubt replication status --region %s", member->region);
+    } else if (member->is_recovering) {
+        /* A group without a majority has this among the causes of that problem. */
+        if (group->has_majority || !member->awaits_answers) {
+            REPORT(judge, PROBLEM_GROUP_MEMBER_RECOVERING,
+                   "%s has restarted or was restored, and does not count for a majority of the "
+                   "failover group %s yet.",
+                   member->region, group->name);
+            ADVISE(judge,
+                   "It counts again when every other member has answered it and it has caught up. "
+                   "Check its connections. Remove a member that is lost for good with `redoubt "
+                   "failover-group update`.");
+        }
     } else if (member->lag_ms > LAG_MAX_MS) {
         REPORT(judge, PROBLEM_GROUP_LAG, "%s is %" PRId64 " s behind in the failover group %s.",
                member->region, member->lag_ms / 1000, group->name);
@@ -186,6 +207,7 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
     if (member->failed > 0) {
         REPORT(judge, PROBLEM_GROUP_SECRETS_FAILED, "%s cannot store %s of the failover group %s.",
                member->region, count_text(many, member->failed, "secret", "secrets"), group->name);
+        judge_explain_unstored(judge, group);
         ADVISE(judge, "To see the reasons: redoubt replication status --region %s", member->region);
     }
 }
@@ -199,6 +221,7 @@ void judge_failover_groups(struct judge *judge) {
         if (overview_group_source(judge->overview, group) == group) {
             judge_primary(judge, group);
             judge_agreement(judge, group);
+            judge_last_takeover(judge, group);
             for (size_t k = 0; k < group->n_members; k++) {
                 judge_member(judge, group, &group->members[k]);
             }

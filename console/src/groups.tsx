@@ -7,6 +7,7 @@ interface Member {
   in_sync: boolean;
   joining: boolean;
   silent: boolean;
+  recovering?: boolean;
   refusal?: string;
   failed: number;
   lag_ms: number;
@@ -19,6 +20,12 @@ export interface Group {
   epoch?: number;
   epoch_began_ms?: number;
   writable: boolean;
+  acks?: string;
+  automatic?: boolean;
+  has_majority?: boolean;
+  spare_members?: number;
+  can_fail_over?: boolean;
+  takeover_cause?: string;
   members?: Member[];
 }
 
@@ -33,12 +40,14 @@ function sources(regions: readonly Region[]): Group[] {
 
 // A follower notices only after some seconds that its primary is gone.
 const isWritable = (group: Group, regions: readonly Region[]) =>
-  group.writable && !regions.some((region) => region.region === group.primary && (!region.answers || region.leader === undefined));
+  group.writable && (group.acks !== "majority" || group.has_majority === true) &&
+  !regions.some((region) => region.region === group.primary && (!region.answers || region.leader === undefined));
 
 function stateOf(member: Member): readonly [tone: "good" | "warn" | "bad", word: string] {
   if (member.refusal !== undefined) return ["bad", "refuses"];
   if (member.silent) return ["bad", "silent"];
   if (member.joining) return ["warn", "joining"];
+  if (member.recovering) return ["warn", "recovering"];
   if (member.failed > 0) return ["warn", `${member.failed} failed`];
   return member.in_sync ? ["good", "in sync"] : ["warn", "catching up"];
 }
@@ -48,6 +57,21 @@ function MemberLine({ member }: { member: Member }) {
   return <li title={member.refusal}>{member.region} <Badge tone={tone}>{word}</Badge>{member.lag_ms > 0 ? ` ${duration(member.lag_ms)} behind` : ""}</li>;
 }
 
+function Majority({ group }: { group: Group }) {
+  if (!group.has_majority) return <Badge tone="bad">not available</Badge>;
+  return (group.spare_members ?? 0) > 0 ? <Badge tone="good">survives a loss</Badge> : <Badge tone="warn">no member to spare</Badge>;
+}
+
+function Mode({ group }: { group: Group }) {
+  return (
+    <ul class="plain">
+      {group.acks === "majority" ? <li>majority <Majority group={group} /></li> : <li>asynchronous</li>}
+      {group.automatic && <li>automatic failover {group.can_fail_over ? <Badge tone="good">possible</Badge> : <Badge tone="warn">not possible</Badge>}</li>}
+      {group.takeover_cause !== undefined && <li>last takeover: {group.takeover_cause}</li>}
+    </ul>
+  );
+}
+
 export function Groups({ regions }: { regions: Region[] }) {
   const groups = sources(regions);
   return groups.length === 0 ? null : (
@@ -55,7 +79,7 @@ export function Groups({ regions }: { regions: Region[] }) {
       <h2>Failover groups</h2>
       <Scroll label="Failover groups">
         <table>
-          <thead><tr><th>Group</th><th>Primary</th><th class="number">Epoch</th><th>Other members</th></tr></thead>
+          <thead><tr><th>Group</th><th>Primary</th><th class="number">Epoch</th><th>Other members</th><th>Mode</th></tr></thead>
           <tbody>
             {groups.map((group) => (
               <tr key={group.id}>
@@ -63,6 +87,7 @@ export function Groups({ regions }: { regions: Region[] }) {
                 <td>{group.primary} {isWritable(group, regions) ? <Badge tone="good">writable</Badge> : <Badge tone="bad">no writes</Badge>}</td>
                 <td class="number">{group.epoch}</td>
                 <td><ul class="plain">{group.members?.map((member) => <MemberLine key={member.region} member={member} />)}</ul></td>
+                <td><Mode group={group} /></td>
               </tr>
             ))}
           </tbody>

@@ -412,6 +412,49 @@ groups:
           summary: Region {{ $labels.region }} knows no writable primary of the failover group {{ $labels.group }}.
           description: Run `redoubt status` for the cause. If the primary is lost, run `redoubt failover`.
 
+      - alert: RedoubtGroupWithoutMajority
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_without_majority[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          problems: group_no_majority
+          summary: The primary of the failover group {{ $labels.group }} in {{ $labels.region }} has no majority, and acknowledges no writes.
+          description: Bring the other members back. `redoubt status` names them, and says how to go on without them.
+
+      # A group of two never has a member to spare, so the rule also requires a member that is missing.
+      - alert: RedoubtGroupMajorityAtRisk
+        expr: |
+          max by (job, region, group) (
+            (
+              max_over_time(redoubt_failover_group_spare_members[1m]) == 0
+              and max_over_time(redoubt_failover_group_without_majority[1m]) == 0
+              and max_over_time(redoubt_failover_group_absent_members[1m]) + max_over_time(redoubt_failover_group_recovering_members[1m]) > 0
+            ) * on (job, instance) group_left (region) redoubt:node
+          ) == 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          problems: group_member_silent group_member_refusing group_member_recovering
+          summary: The failover group {{ $labels.group }} of {{ $labels.region }} stops taking writes if it loses another member.
+          description: Run `redoubt status` to see which members are missing. Bring them back or replace them.
+
+      - alert: RedoubtGroupFailedOver
+        expr: |
+          sum by (job, region) (
+            increase(redoubt_failover_group_takeovers_total{cause="automatic"}[15m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        labels:
+          severity: warning
+        annotations:
+          problems: group_failed_over
+          summary: Region {{ $labels.region }} has taken over a failover group in an automatic failover.
+          description: Run `redoubt status` to see the group, and find out what happened to its former primary. The primary does not move back by itself.
+
       - alert: RedoubtGroupPrimariesDisagree
         expr: |
           max by (job, region, group) (
@@ -451,6 +494,19 @@ groups:
           problems: group_member_joining
           summary: In the failover group {{ $labels.group }}, {{ $value }} of the members have no complete copy and cannot take over.
           description: Run `redoubt replication status` in {{ $labels.region }} for the secrets that are missing.
+
+      - alert: RedoubtGroupMemberRecovering
+        expr: |
+          max by (job, region, group) (
+            max_over_time(redoubt_failover_group_recovering_members[1m]) * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: group_member_recovering
+          summary: In the failover group {{ $labels.group }}, {{ $value }} of the members have restarted and do not count for a majority yet.
+          description: Run `redoubt status` to see the members. A member counts again when every other member has answered it and it has caught up.
 
       - alert: RedoubtGroupLag
         expr: |

@@ -123,6 +123,36 @@ static void print_options(const json_t *group) {
           member_is(group, "reads", "linearizable") ? " --reads linearizable" : "");
 }
 
+static void print_majority(struct cli *cli, const json_t *group) {
+    const int64_t spare = member_int(group, "spare_members");
+    char many[COUNT_TEXT];
+
+    if (!member_bool(group, "has_majority")) {
+        cli_sentence(cli,
+                     "No majority of the members is available, so no write is acknowledged. "
+                     "`redoubt status` says how to go on.",
+                     group);
+    } else if (spare > 0) {
+        print(stdout, "A majority is available. The group would survive the loss of %s.\n",
+              count_text(many, (uint64_t)spare, "region", "regions"));
+    } else {
+        print(stdout, "A majority is available, but the loss of another region can stop writes.\n");
+    }
+    if (member_bool(group, "automatic")) {
+        print(stdout, "An automatic failover is %s now.\n",
+              member_bool(group, "can_fail_over") ? "possible" : "not possible");
+    }
+}
+
+static const char *takeover_sentence(const json_t *group) {
+    if (member_is(group, "takeover_cause", "automatic")) {
+        return "{primary} took over from {former_primary} in an automatic failover.";
+    }
+    return member_is(group, "takeover_cause", "restart")
+               ? "{primary} took over again after a restart."
+               : "{primary} took over from {former_primary} in a {takeover_cause}.";
+}
+
 static void print_group(struct cli *cli, const json_t *group) {
     const json_t *member;
     size_t i;
@@ -133,7 +163,13 @@ static void print_group(struct cli *cli, const json_t *group) {
                      : "The group {name} has the secrets {prefix}* of account {account}.",
                  group);
     cli_sentence(cli, "Its primary is {primary}, in epoch {epoch}.", group);
+    if (member_get(group, "takeover_cause") != NULL) {
+        cli_sentence(cli, takeover_sentence(group), group);
+    }
     print_options(group);
+    if (member_is(group, "acks", "majority")) {
+        print_majority(cli, group);
+    }
     if (member_get(group, "moving_to") != NULL) {
         cli_sentence(cli, "{moving_to} is taking over.", group);
     }

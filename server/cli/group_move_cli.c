@@ -54,6 +54,9 @@ static enum errc await_move(struct cli *cli, const struct moves *moves, json_t *
             member_set(answer, "is_moved", json_boolean(member_bool(later, "is_moved")));
             member_set(answer, "is_pending", json_boolean(member_bool(later, "is_pending")));
         }
+        if (member_get(later, "note") != NULL) {
+            member_set_text(answer, "note", member_text(later, "note"));
+        }
         if (member_bool(later, "may_lose_changes") && !member_bool(answer, "may_lose_changes")) {
             member_set(answer, "may_lose_changes", json_true());
             member_set_text(answer, "missing", member_text(later, "missing"));
@@ -111,6 +114,9 @@ static void move_group(struct cli *cli, struct moves *moves, const char *group) 
         cli_sentence(cli, group_sentence(cli, answer), answer);
         if (member_bool(answer, "may_lose_changes")) {
             cli_sentence(cli, "  {missing}", answer);
+        }
+        if (member_get(answer, "note") != NULL && !member_is(answer, "method", "switchover")) {
+            cli_sentence(cli, "  {note}", answer);
         }
     }
     /* The following groups need not wait for a lost primary again. */
@@ -251,7 +257,9 @@ const struct command group_move_commands[] = {
      .description = "If the primary answers and can hand over, this is a switchover. Otherwise the "
                     "command says which changes may be missing. They are kept as conflicts when "
                     "their region returns. Without --group, all groups of which REGION is a "
-                    "member move, and then the home of the identities.\nA primary that waits for "
+                    "member move, and then the home of the identities.\nWith --acks majority, a "
+                    "failover that reaches a majority of the members loses no acknowledged write. "
+                    "Without a majority it needs --accept-data-loss.\nA primary that waits for "
                     "lost members after a restart or during a switchover takes writes again after "
                     "a failover to itself.",
      .args = ARGS(OPT_MOVE, OPT_SWITCH("accept-data-loss", "Go on even if changes may be missing"),

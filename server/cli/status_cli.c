@@ -107,6 +107,7 @@ static struct state state_of_member(const struct group_member_summary *member) {
     return member->refusal[0] != '\0' ? (struct state){"refuses", COLOUR_RED}
            : member->is_silent        ? (struct state){"silent", COLOUR_RED}
            : member->is_joining       ? (struct state){"joining", COLOUR_YELLOW}
+           : member->is_recovering    ? (struct state){"recovering", COLOUR_YELLOW}
            : member->failed > 0       ? (struct state){"incomplete", COLOUR_YELLOW}
            : member->is_in_sync       ? (struct state){"in sync", COLOUR_GREEN}
                                       : (struct state){"catching up", COLOUR_NONE};
@@ -133,24 +134,45 @@ static void add_group(struct text_table *table, const struct overview *overview,
     }
 }
 
+static void add_majority(struct text_table *table, const struct group_summary *group) {
+    const char *failover = group->can_fail_over ? "automatic" : "automatic, not possible now";
+
+    TEXT_CELLS(table, group->name, group->acks);
+    table->colour = group->has_majority ? COLOUR_GREEN : COLOUR_RED;
+    TEXT_CELLS(table, group->has_majority ? "yes" : "no");
+    table->colour = group->spare > 0 ? COLOUR_GREEN : COLOUR_YELLOW;
+    TEXT_CELLS(table, group->spare > 0 ? "yes" : "no");
+    table->colour = group->is_automatic && !group->can_fail_over ? COLOUR_YELLOW : COLOUR_NONE;
+    TEXT_CELLS(table, group->is_automatic ? failover : "manual",
+               group->cause[0] != '\0' ? group->cause : "-");
+}
+
+/* The second table has only the groups that need a majority. */
 static void print_groups(const struct overview *overview, FILE *out) {
-    struct text_table table;
-    size_t n = 0;
+    struct text_table table, majorities;
+    size_t n = 0, n_majorities = 0;
 
     text_table_init(&table, "FAILOVER GROUP,PRIMARY,EPOCH,WRITABLE,MEMBER,STATE,LAG");
+    text_table_init(&majorities,
+                    "FAILOVER GROUP,ACKS,HAS MAJORITY,SURVIVES A LOSS,FAILOVER,LAST TAKEOVER");
     for (size_t i = 0; i < overview->n_regions; i++) {
         for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
             const struct group_summary *group = &overview->regions[i].groups[k];
-            if (overview_group_source(overview, group) == group) {
-                add_group(&table, overview, group);
-                n++;
+            if (overview_group_source(overview, group) != group) {
+                continue;
+            }
+            add_group(&table, overview, group);
+            n++;
+            if (group_summary_needs_majority(group)) {
+                add_majority(&majorities, group);
+                n_majorities++;
             }
         }
     }
-    if (n > 0) {
-        print(out, "\n");
-    }
+    print(out, "%s", n > 0 ? "\n" : "");
     text_table_end(&table, n > 0 ? out : NULL);
+    print(out, "%s", n_majorities > 0 ? "\n" : "");
+    text_table_end(&majorities, n_majorities > 0 ? out : NULL);
 }
 
 /* In a deployment of one region no secret can have a replica, so the figure is left out. */

@@ -84,6 +84,11 @@ class Watch:
         self.resolved |= self.fired - names
         self.fired |= names
 
+    def expect_among(self, *alerts):
+        """Waits until these alerts fire, whatever else does. A short alert may end before the others of its fault have begun."""
+        eventually(lambda: set(alerts) <= {self.name(alert) for alert in self.prometheus.firing(self.job)}, PATIENCE, 0.5, str(alerts))
+        self.fired |= {"Redoubt" + alert.split()[0] for alert in alerts}
+
 
 def restart(cluster, node, **how):
     cluster.stop(node)
@@ -277,6 +282,22 @@ def a_failover_group_is_split(watch):
         cluster.spoil({})
         watch.expect(f"GroupConflicts {EAST}")
         discard_conflicts(cluster, EAST)
+        watch.expect()
+
+
+@story
+def a_failover_group_loses_its_majority(watch):
+    """The primary is killed, and the others fail over. Then one of them restarts, and cannot recover without the former primary."""
+    with Cluster() as cluster:
+        lost, heir, third = groups.EUROPE, groups.EAST, groups.WEST
+        groups.create(cluster.start(), regions=(lost, heir, third), options=("--acks", "majority", "--automatic", "--prefer", heir))
+        watch.begin(cluster)
+        cluster.kill(lost)
+        watch.expect_among(f"GroupFailedOver {heir}")
+        watch.expect_among(f"GroupMajorityAtRisk {heir}")
+        restart(cluster, third)
+        watch.expect_among(f"GroupWithoutMajority {heir}", f"GroupMemberRecovering {heir}")
+        cluster.start(lost)
         watch.expect()
 
 

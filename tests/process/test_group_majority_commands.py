@@ -1,9 +1,17 @@
 """The commands and the status of failover groups that acknowledge writes with a majority."""
+import json
+import pathlib
+import re
+
 import pytest
 
 import groups
-from cluster import REGIONS, Cluster
+from cluster import REGIONS, Cluster, eventually
+from golden import Folder
 from groups import EAST, EUROPE, WEST, command, run
+from test_status import expect, status
+
+MAJORITY = ("--acks", "majority")
 
 
 @pytest.fixture(scope="module")
@@ -43,3 +51,86 @@ def test_an_update_keeps_the_options_that_it_does_not_name(cluster):
     assert options(command(cluster, EAST, *update, "--remove-region", EUROPE)) == ("1", False, [WEST], "local")
     assert options(command(cluster, EAST, *update, "--prefer", "none")) == ("1", False, [], "local")
     command(cluster, EAST, "failover-group", "delete", "kept")
+
+
+def majority_row(cluster, region):
+    """Returns the cells of the group's row in the table of majorities, after its name."""
+    return re.split(r"  +", re.search(r"(?m)^apps +(majority.*)$", status(cluster, region).stdout)[1].strip())
+
+
+def write(cluster, region, value):
+    cluster.client(region, retries=3).put_secret_value(SecretId="app/db", SecretString=value)
+
+
+def read(cluster, region):
+    return cluster.client(region, retries=3).get_secret_value(SecretId="app/db")["SecretString"]
+
+
+def test_moves_with_a_majority_lose_nothing():
+    with Cluster() as cluster:
+        groups.create(cluster.start(), options=MAJORITY)
+        cluster.client(EAST).create_secret(Name="app/db", SecretString="first")
+        moved = groups.switchover(cluster, WEST, at=EUROPE)
+        assert (moved["method"], moved["is_moved"], moved["may_lose_changes"]) == ("switchover", True, False)
+        groups.wait_settled(cluster, WEST)
+        eventually(lambda: majority_row(cluster, EAST) == ["majority", "yes", "yes", "manual", "switchover"], every=0.1)
+        assert cluster.metric(WEST, "redoubt_failover_group_spare_members") == 1
+
+        write(cluster, WEST, "acknowledged")
+        cluster.kill(WEST)
+        done = run(cluster, EAST, "failover", "--to", EUROPE, "--group", "apps")
+        assert done.returncode == 0 and "no acknowledged write is lost" in done.stdout and "missing" not in done.stdout, done
+        assert read(cluster, EUROPE) == "acknowledged"
+        assert majority_row(cluster, EAST) == ["majority", "yes", "no", "manual", "failover"]
+        shown = run(cluster, EAST, "failover-group", "show", "apps").stdout
+        assert f"{EUROPE} took over from {WEST} in a failover." in shown and "the loss of another region can stop writes" in shown
+
+        # A region that restarts while another one is down does not count.
+        cluster.stop(EAST)
+        cluster.start(EAST)
+        expect(cluster, (WEST, "region_down"), (EUROPE, "group_no_majority"), node=EUROPE)
+        assert groups.states(cluster, EUROPE)[EAST] == "recovering" and not groups.show(cluster, EUROPE)["has_majority"]
+        assert "A majority is 2 of the 3 members, and 1 is available" in refusal(cluster, EUROPE, "switchover", "--to", EAST, "--group", "apps")
+        forced = groups.failover(cluster, EAST, at=EUROPE)
+        assert forced["is_moved"] and forced["may_lose_changes"] and "--acks 1" in forced["note"]
+        assert read(cluster, EAST) == "acknowledged"
+
+
+def test_one_of_two_members_goes_on_as_the_status_says():
+    def follow_advice(region, kind):
+        def find():
+            return next((row["fix"] for row in json.loads(status(cluster, region, "--json").stdout)["problems"] if row["kind"] == kind), None)
+        done = [run(cluster, region, *words.split()) for words in re.findall(r"redoubt ([^,]+)", eventually(find, every=0.1))]
+        assert all(one.returncode == 0 for one in done), done
+        return "".join(one.stdout for one in done)
+
+    with Cluster([EAST, WEST]) as cluster:
+        groups.create(cluster.start(), options=MAJORITY)
+        cluster.client(EAST).create_secret(Name="app/db", SecretString="acknowledged")
+        cluster.kill(EAST)
+        assert "add --accept-data-loss" in refusal(cluster, WEST, "failover", "--to", WEST, "--group", "apps")
+        assert "Only writes that were never acknowledged may be missing" in follow_advice(WEST, "group_no_primary")
+        assert read(cluster, WEST) == "acknowledged"
+        write(cluster, WEST, "alone")
+        assert "writes would stop" in refusal(cluster, WEST, "failover-group", "update", "apps", *MAJORITY)
+
+        cluster.start(EAST)
+        command(cluster, WEST, "failover-group", "update", "apps", *MAJORITY)
+        assert read(cluster, EAST) == "alone"
+        cluster.kill(EAST)
+        follow_advice(WEST, "group_no_majority")
+        write(cluster, WEST, "alone again")
+
+
+@pytest.mark.tier_all
+def test_every_member_needs_the_level():
+    with Folder(pathlib.Path(__file__).parents[1] / "golden" / "level_9" / "dev.tar.xz") as folder:
+        first, second = folder.start().regions
+        update = ("failover-group", "update", "golden", *MAJORITY)
+        create = ("failover-group", "create", "new", "--prefix", "new/", "--regions", f"{first},{second}", *MAJORITY)
+        groups.wait_settled(folder, second, "golden")
+        eventually(lambda: run(folder, first, "node", "raise-level").returncode == 0, every=0.1)
+        for words in (update, create):
+            eventually(lambda: f"{second} is below level 10" in refusal(folder, first, *words), every=0.1)
+        eventually(lambda: run(folder, second, "node", "raise-level").returncode == 0, every=0.1)
+        assert command(folder, first, *update)["acks"] == "majority"

@@ -107,6 +107,16 @@ def test_failover_groups():
         assert groups.command(cluster, THIRD, "failover-group", "conflicts")["conflicts"] == []
 
         groups.wait_settled(cluster, THIRD)
+        machines.follow(manual["Acknowledge with a majority"])
+        machines.follow(manual["Automatic failover"])
+        groups.switchover(cluster, EAST)
+        groups.wait_settled(cluster, EAST)
+        machines.stop(WEST, EAST)
+        machines.follow(manual["When there is no majority"])
+        cluster.client(THIRD).put_secret_value(SecretId="app/db", SecretString="unsent")
+        machines.start(EAST, WEST)
+
+        groups.wait_settled(cluster, THIRD)
         # A reader is slower than the removed member, which has to leave before it can join again.
         machines.follow(manual["Change or delete a group"], looks=["--add-region"])
         wait_in_sync(cluster.client(THIRD), "app/db", [EAST, WEST])

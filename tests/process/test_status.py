@@ -62,7 +62,7 @@ def test_problems_and_alerts_know_the_same_failures():
     rules = re.findall(r"(?s)- alert: (\w+)\n(.*?)(?=- alert: |\Z)", (ROOT / "packaging/monitoring/alerts.yml").read_text())
     named = {alert: set("".join(re.findall(r"(?m)^ +problems: (.*)$", rule)).split()) for alert, rule in rules}
     assert len(kinds) > 30 and len(named) > 30
-    assert [alert for alert, own in named.items() if not own or not own <= kinds] == [], "status has no problem for these alerts"
+    assert [alert for alert, own in named.items() if not own or not own <= set(dict(table))] == [], "status has no problem for these alerts"
     assert kinds - set().union(*named.values()) == set(), "there is no alert for these problems"
 
 

@@ -217,15 +217,18 @@ async function groups() {
   await signIn(page);
   const row = card(page, "Failover groups").getByRole("row").nth(1);
   const shows = (...cells) => row.filter({ hasText: new RegExp(`^${cells.join("")}$`) }).waitFor();
-  await shows("apps", "us-east-1 writable", "1", "(\\S+ in sync){2}");
+  await shows("apps", "us-east-1 writable", "1", "(\\S+ in sync){2}", "asynchronous");
+  redoubt("failover-group", "update", "apps", "--acks", "majority", "--automatic");
   redoubt("switchover", "--to", "eu-west-1", "--group", "apps");
-  await shows("apps", "eu-west-1 writable", "2", "(\\S+ in sync){2}");
+  await shows("apps", "eu-west-1 writable", "2", "(\\S+ in sync){2}", "majority survives a loss", "automatic failover possible", "last takeover: switchover");
 
   const faults = card(page, "Cause a fault");
   await faults.getByLabel("One end of the link").selectOption("eu-west-1");
   await faults.getByLabel("The other end").selectOption("us-west-2");
   await faults.getByRole("button", { name: "Cut" }).click();
   await row.getByText("us-west-2 silent").waitFor();
+  await row.getByText("majority no member to spare").waitFor();
+  await row.getByText("automatic failover not possible").waitFor();
   for (const [width, colorScheme] of [[375, "light"], [1280, "dark"]]) {
     await page.setViewportSize({ width, height: 900 });
     await page.emulateMedia({ colorScheme });

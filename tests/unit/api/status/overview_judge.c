@@ -462,6 +462,72 @@ static void test_primaries_of_failover_groups(void **state) {
           west_group.epoch = 1, own_group.members[0].is_silent = true);
 }
 
+/* The group needs a majority. With three voters, the third one is not part of the overview. */
+static void add_majority_group(unsigned voters) {
+    add_group();
+    SAY(own_group.acks, "majority");
+    SAY(west_group.acks, "majority");
+    own_group.voters = west_group.voters = voters;
+    if (voters == 3) {
+        own_group.members[own_group.n_members++] =
+            (struct group_member_summary){.region = "us-west-2"};
+        own_group.is_automatic = west_group.is_automatic = true;
+    }
+}
+
+static void assert_says(const char *text) {
+    char out[8192];
+
+    if (strstr(judged(out, sizeof(out)), text) == NULL) {
+        fail_msg("\"%s\" is not in: %s", text, out);
+    }
+}
+
+static void test_a_majority_of_three(void **state) {
+    struct group_member_summary *const members = own_group.members;
+
+    FINDS("", add_majority_group(3));
+    assert_true(own_group.has_majority && own_group.spare == 1 && own_group.can_fail_over);
+    assert_true(west_group.has_majority && west_group.can_fail_over);
+    /* The primary has not noticed yet that the member is gone. */
+    FINDS("region_down", add_majority_group(3), lose(&west));
+    assert_true(own_group.has_majority && own_group.spare == 0 && !own_group.can_fail_over);
+    FINDS("group_member_recovering", add_majority_group(3), members[0].is_recovering = true);
+    assert_true(own_group.has_majority && own_group.spare == 0 && !own_group.can_fail_over);
+    FINDS("group_no_majority group_member_silent", add_majority_group(3),
+          members[0].is_recovering = members[0].awaits_answers = members[1].is_silent = true);
+    assert_says("it needs 2 of its 3 members, and its primary us-east-1 has 1. eu-west-1 has "
+                "restarted, and counts only when all members have answered it. us-west-2 does not "
+                "answer. | Bring the missing members back. They may have chosen another primary");
+    FINDS("group_secrets_failed", add_majority_group(3), members[0].failed = 1);
+    assert_says("The other members still acknowledge writes to these secrets.");
+    assert_true(own_group.spare == 0 && !own_group.can_fail_over);
+    members[1].failed = 1;
+    assert_says("Writes to a secret that no majority can store are not acknowledged.");
+    FINDS("(group_failed_over)", add_majority_group(3), SAY(own_group.cause, GROUP_BY_AUTOMATIC));
+    own_group.began_ms = west_group.began_ms = NOW_MS - (int64_t)15 * 60 * 1000;
+    assert_string_equal(kinds_found(), "");
+}
+
+static void test_how_one_of_two_members_goes_on(void **state) {
+    FINDS("", add_majority_group(2));
+    assert_true(own_group.has_majority && own_group.spare == 0);
+    FINDS("group_no_majority region_down", add_majority_group(2), lose(&west));
+    assert_says("To go on without a majority, run in us-east-1: redoubt failover-group update apps "
+                "--acks 1\n");
+    FINDS("region_down group_no_primary", add_majority_group(2), lose(&region));
+    assert_says("redoubt failover --to eu-west-1 --group apps --accept-data-loss, and then: "
+                "redoubt failover-group update apps --acks 1\n");
+    FINDS("group_no_primary region_down", add_majority_group(2), lose(&west),
+          SAY(own_group.role, GROUP_IS_RESTARTED), own_group.is_writable = false,
+          own_group.is_recovering = true);
+    assert_says("redoubt failover --to us-east-1 --group apps --accept-data-loss, and then: ");
+    /* A takeover with all members needs no force, even if all of them have restarted. */
+    FINDS("group_no_primary", add_majority_group(2), SAY(own_group.role, GROUP_IS_RESTARTED),
+          own_group.is_writable = false, own_group.is_recovering = west_group.is_recovering = true);
+    assert_says("redoubt failover --to us-east-1 --group apps\n");
+}
+
 /* Runs last. A kind that nothing reports would satisfy the comparison with the alert rules. */
 static void test_every_kind_was_reported(void **state) {
     for (unsigned kind = 0; kind < PROBLEM_KINDS; kind++) {
@@ -507,6 +573,8 @@ int main(void) {
         cmocka_unit_test(test_a_full_list_keeps_urgent_problems_and_counts_the_rest),
         cmocka_unit_test(test_members_of_failover_groups),
         cmocka_unit_test(test_primaries_of_failover_groups),
+        cmocka_unit_test(test_a_majority_of_three),
+        cmocka_unit_test(test_how_one_of_two_members_goes_on),
         cmocka_unit_test(test_every_kind_was_reported)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,144 @@
+/* Evaluates the failover groups that need a majority. */
+#include "api/status/overview_judge.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* The alert RedoubtGroupFailedOver lasts as long. */
+enum { FAILOVER_NOTICE_MS = 15 * MINUTE_MS };
+
+/* The primary knows which members it reaches, but notices a lost region only after some seconds.
+ * Without a primary, each region that reports counts. */
+static struct group_votes count_votes(const struct overview *overview,
+                                      const struct group_summary *group) {
+    struct group_votes votes = {.voters = group->voters};
+
+    if (group_summary_is(group, GROUP_IS_PRIMARY)) {
+        group_votes_add(&votes, (struct group_voter){0});
+        for (size_t i = 0; i < group->n_members; i++) {
+            if (!judge_is_out_of_service(judge_find_region(overview, group->members[i].region))) {
+                group_member_add_vote(&group->members[i], &votes);
+            }
+        }
+        return votes;
+    }
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        const struct group_summary *report = judge_find_group(&overview->regions[i], group);
+
+        if (report != NULL && !report->is_joining &&
+            !judge_is_out_of_service(&overview->regions[i])) {
+            group_votes_add(&votes, (struct group_voter){.is_recovering = report->is_recovering,
+                                                         .has_failures = report->failed > 0});
+        }
+    }
+    return votes;
+}
+
+void judge_conclude_groups(struct overview *overview) {
+    for (size_t i = 0; i < overview->n_regions; i++) {
+        for (size_t k = 0; k < overview->regions[i].n_groups; k++) {
+            struct group_summary *group = &overview->regions[i].groups[k];
+
+            if (group_summary_needs_majority(group) && group_summary_is_member(group)) {
+                const struct group_summary *source = overview_group_source(overview, group);
+                const struct group_votes votes = count_votes(overview, source);
+
+                group_summary_conclude(group, &votes, group_summary_is(source, GROUP_IS_PRIMARY));
+            }
+        }
+    }
+}
+
+static void explain_absent(struct judge *judge, const struct group_summary *group) {
+    for (size_t i = 0; i < group->n_members; i++) {
+        const struct group_member_summary *member = &group->members[i];
+        const bool is_down =
+            judge_is_out_of_service(judge_find_region(judge->overview, member->region));
+
+        if (member->is_joining) {
+            continue;
+        }
+        if (member->is_silent || is_down) {
+            EXPLAIN(judge, " %s does not answer.", member->region);
+        } else if (member->refusal[0] != '\0') {
+            EXPLAIN(judge, " %s refuses the changes.", member->region);
+        } else if (member->awaits_answers) {
+            EXPLAIN(judge, " %s has restarted, and counts only when all members have answered it.",
+                    member->region);
+        }
+    }
+}
+
+void judge_report_no_majority(struct judge *judge, const struct group_summary *group) {
+    const struct group_votes votes = count_votes(judge->overview, group);
+    const char *own = judge->region->region;
+
+    if (votes.voters == 1) {
+        REPORT(judge, PROBLEM_GROUP_NO_MAJORITY,
+               "The failover group %s acknowledges no writes until a second member has its first "
+               "copy.",
+               group->name);
+        ADVISE(judge, "To follow progress: redoubt failover-group show %s", group->name);
+        return;
+    }
+    REPORT(judge, PROBLEM_GROUP_NO_MAJORITY,
+           "The failover group %s acknowledges no writes: it needs %" PRIu64 " of its %" PRIu64
+           " members, and its primary %s has %" PRIu64 ".",
+           group->name, group_votes_needed(&votes), votes.voters, own, votes.acknowledging);
+    explain_absent(judge, group);
+    ADVISE(judge, "Bring the missing members back. ");
+    if (votes.voters > 2) {
+        ADVISE(judge, "They may have chosen another primary, so check that they are down and not "
+                      "just cut off. ");
+    }
+    ADVISE(judge,
+           "To go on without a majority, run in %s: redoubt failover-group update %s --acks 1", own,
+           group->name);
+}
+
+void judge_advise_failover(struct judge *judge, const struct group_summary *group) {
+    const char *own = judge->region->region;
+
+    if (!group_summary_needs_majority(group) || group->has_majority) {
+        if (group->can_fail_over && group_summary_is(group, GROUP_IS_FOLLOWER)) {
+            EXPLAIN(judge, " A majority of the members answers, and fails over by itself.");
+        }
+        ADVISE(judge, ": redoubt failover --to %s --group %s", own, group->name);
+        return;
+    }
+    const struct group_votes votes = count_votes(judge->overview, group);
+
+    EXPLAIN(judge,
+            " A takeover needs %" PRIu64 " of the %" PRIu64 " members, and has %" PRIu64 ".%s",
+            group_votes_needed(&votes), votes.voters, votes.counting,
+            votes.counting < votes.answering
+                ? " A region that has restarted counts only when all members have answered it."
+                : "");
+    ADVISE(judge,
+           ", go on without a majority: redoubt failover --to %s --group %s --accept-data-loss, "
+           "and then: redoubt failover-group update %s --acks 1",
+           own, group->name, group->name);
+}
+
+void judge_explain_unstored(struct judge *judge, const struct group_summary *group) {
+    const struct group_votes votes = count_votes(judge->overview, group);
+
+    if (group_summary_needs_majority(group) && group->has_majority) {
+        EXPLAIN(judge, votes.complete < group_votes_needed(&votes)
+                           ? " Writes to a secret that no majority can store are not acknowledged."
+                           : " The other members still acknowledge writes to these secrets.");
+    }
+}
+
+void judge_last_takeover(struct judge *judge, const struct group_summary *group) {
+    const int64_t age_ms = judge->overview->now_ms - group->began_ms;
+
+    if (strcmp(group->cause, GROUP_BY_AUTOMATIC) == 0 && age_ms < FAILOVER_NOTICE_MS) {
+        REPORT(judge, PROBLEM_GROUP_FAILED_OVER,
+               "The failover group %s has failed over by itself from %s to %s in the last 15 "
+               "minutes.",
+               group->name, group->deposed, group->primary);
+        ADVISE(judge, "The primary stays in %s. To move it back: redoubt switchover --to %s",
+               group->primary, group->deposed);
+    }
+}
