@@ -336,9 +336,19 @@ static void group_fence(struct group_work *work, const Redoubt__GroupPeer *peer,
     }
 }
 
+static void make_voter(struct group_work *work, Redoubt__GroupMember *member) {
+    Redoubt__GroupConfig *config = work->group->config;
+
+    if (member != NULL && member->is_joining && group_may_change_voters(work)) {
+        FIELD_SET(member, is_joining, false);
+        FIELD_SET(config, version, config->version + 1);
+        group_receipts_sync(work);
+    }
+}
+
 static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
                         const Redoubt__GroupAnswered *answered) {
-    Redoubt__GroupConfig *config = work->group->config;
+    const Redoubt__GroupConfig *config = work->group->config;
     Redoubt__GroupMember *member = group_find_member(config, peer->region);
 
     peer_update(work, peer, answered->report->self);
@@ -349,13 +359,14 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
         !group_peer_agrees(work->group, peer)) {
         return;
     }
-    if (member->is_joining && peer->has_copy && (!config->acks_majority || peer->knows_promises) &&
-        group_may_change_voters(work)) {
-        FIELD_SET(member, is_joining, false);
-        FIELD_SET(config, version, config->version + 1);
-        group_receipts_sync(work);
+    if (peer->has_copy && (!config->acks_majority || peer->knows_promises)) {
+        make_voter(work, member);
     }
     group_receipt_put(work, peer);
+    /* This region may have taken over while it was still listed as joining. */
+    if (work->context->level >= LEVEL_OF_MAJORITIES) {
+        make_voter(work, group_find_member(config, work->context->region));
+    }
     group_fence(work, peer, answered->is_rotating);
 }
 

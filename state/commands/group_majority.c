@@ -54,6 +54,14 @@ static bool match_voters(Redoubt__GroupReceipts *receipts, const Redoubt__GroupC
     return has_changed;
 }
 
+/* A member that has its first copy can take over before any primary has made it a voter. */
+static size_t count_own_vote(const struct group_work *work) {
+    const Redoubt__GroupMember *self =
+        group_find_member(work->group->config, work->context->region);
+
+    return self != NULL && !self->is_joining ? 1 : 0;
+}
+
 void group_receipts_sync(struct group_work *work) {
     const Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
@@ -77,7 +85,7 @@ void group_receipts_sync(struct group_work *work) {
         FIELD_SET(log->receipts, anchor, state_group_head(work->txn, group->id));
     }
     /* The primary of a new group is its only voter, but must not acknowledge a write alone. */
-    const size_t others = group_majority(group->config) - 1;
+    const size_t others = group_majority(group->config) - count_own_vote(work);
 
     FIELD_SET(log->receipts, needed, others > 0 ? (uint32_t)others : 1);
 }
@@ -115,7 +123,7 @@ void group_receipt_put(struct group_work *work, const Redoubt__GroupPeer *peer) 
 bool group_may_change_voters(const struct group_work *work) {
     const Redoubt__Group *group = work->group;
     const Redoubt__GroupReceipts *receipts = work->log->receipts;
-    size_t votes = 1;
+    size_t votes = count_own_vote(work);
 
     for (size_t i = 0; receipts != NULL && i < receipts->n_items; i++) {
         const Redoubt__GroupReceipt *receipt = receipts->items[i];
