@@ -118,17 +118,36 @@ static void propose(struct client *client, struct sim_node *node, struct proposa
     must(sim_server_propose(client->region, node, proposal), "a client's proposal");
 }
 
+static bool takes_commands(const struct region *region, const struct sim_node *node) {
+    return node != NULL && region->world->now_us >= node->paused_until_us &&
+           !sim_node_is_full(&region->group, node);
+}
+
+/* These clients do not wait for their answers, so that a primary which is cut off gets writes. */
+static void turn_with_majority(struct client *client, struct sim_node *node) {
+    struct region *region = client->region;
+
+    if ((!region->world->is_calm || region->world->majority->has_clients) &&
+        takes_commands(region, node)) {
+        majority_client_turn(region, node);
+    }
+    rest(client);
+}
+
 void client_turn(struct client *client) {
     struct region *region = client->region;
     struct sim_node *node = find_leader(region);
     struct proposal *proposal = NULL;
     enum wish_kind kind = WISH_KINDS; /* none */
 
+    if (region->world->majority != NULL) {
+        turn_with_majority(client, node);
+        return;
+    }
     if (region->world->is_calm) {
         return;
     }
-    if (node != NULL && region->world->now_us >= node->paused_until_us &&
-        !sim_node_is_full(&region->group, node)) {
+    if (takes_commands(region, node)) {
         if (region->world->groups != NULL) {
             const Redoubt__Group *group = group_watch_group(region);
             /* A handover is short, so the clients hurry in order to meet the fence. */

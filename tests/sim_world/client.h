@@ -14,7 +14,6 @@
 struct region;
 
 #define WORLD_ACCOUNT "123456789012"
-#define OTHER_ALIAS   "alias/other"
 enum { REGION_CLIENTS = 3, WORLD_NAMES = 3, WORLD_TOKEN = 40, WORLD_VALUE = 48 };
 extern const char *const secret_names[WORLD_NAMES];
 

@@ -23,7 +23,7 @@ struct cloud_lag;
 struct cloud_watch;
 
 /* Its place in region_names; other places behind the last region mean one that nobody knows. */
-enum { CLOUD_REGION = 5, CLOUD_LAG_MS = 150 };
+enum { CLOUD_REGION = 6, CLOUD_LAG_MS = 150 };
 
 struct cloud_side {
     struct cloud cloud;

@@ -15,6 +15,7 @@ enum {
     DELETE_PER_MILLE = 100,   /* an order deletes the group, in the runs that allow it */
     REPAIR_PER_MILLE = 50,    /* a member that cannot store a secret gets the missing key */
     LOOK_MS = 100,
+    RESCUE_MS = 4000,
     DISSOLVE_LOOK_MS = 2 * LIMIT_GROUP_ANSWER_MS, /* a failover ends between two orders */
     /* A member that hears nothing asks after LIMIT_GROUP_SILENCE_MS, and a failed name is tried
      * again with a heartbeat. */
@@ -64,6 +65,9 @@ static struct proposal *configure(struct region *region, struct sim_node *node,
             members[i].region = (char *)(uintptr_t)region_names[id];
             list[config.n_members++] = &members[i];
         }
+    }
+    if (region->world->majority != NULL) {
+        majority_configure(region->world, &config, group == NULL);
     }
     order.config = &config;
     return order_of(region, node,
@@ -117,15 +121,20 @@ static struct proposal *fail_over(struct region *region, struct sim_node *node) 
     return order_of(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER, &order);
 }
 
-static struct proposal *any_write(struct region *region, struct sim_node *node, bool may_create) {
+enum wish_kind group_any_wish(struct dice *dice) {
     static const enum wish_kind kinds[] = {
         WISH_CREATE, WISH_CREATE, WISH_CREATE,    WISH_CREATE,  WISH_PUT,     WISH_PUT,
         WISH_PUT,    WISH_PUT,    WISH_PUT,       WISH_UPDATE,  WISH_KEY,     WISH_STAGE,
         WISH_TAG,    WISH_UNTAG,  WISH_POLICY,    WISH_ROTATE,  WISH_DELETE,  WISH_DELETE,
         WISH_PURGE,  WISH_PRUNE,  WISH_REPLICATE, WISH_RESTORE, WISH_NEW_KEY, WISH_REMOVE,
         WISH_REMOVE, WISH_TOUCH};
+
+    return kinds[dice_roll(dice, 0, ARRAY_LEN(kinds) - 1)];
+}
+
+static struct proposal *any_write(struct region *region, struct sim_node *node, bool may_create) {
     struct dice *dice = &region->group.dice;
-    const enum wish_kind kind = kinds[dice_roll(dice, 0, ARRAY_LEN(kinds) - 1)];
+    const enum wish_kind kind = group_any_wish(dice);
     const unsigned name = (unsigned)dice_roll(dice, 0, WORLD_NAMES - 1);
 
     return kind != WISH_CREATE || may_create ? wish_prepare(region, node, kind, name) : NULL;
@@ -176,8 +185,31 @@ static void forget(struct proposal *proposal) {
 static void submit(struct region *region, struct sim_node *node, struct proposal *proposal) {
     if (proposal != NULL) {
         proposal->done_cb = forget;
-        must(sim_server_propose(region, node, proposal), "a proposal after the healing");
+        must(sim_server_propose(region, node, proposal), "an administrator's proposal");
     }
+}
+
+void group_order_members(struct region *region, struct sim_node *node, unsigned other) {
+    submit(region, node, configure(region, node, group_watch_group(region), other));
+}
+
+void group_order_any_members(struct region *region, struct sim_node *node) {
+    submit(region, node, change_members(region, node, group_watch_group(region)));
+}
+
+void group_order_switchover(struct region *region, struct sim_node *node) {
+    submit(region, node, switch_over(region, node));
+}
+
+void group_order_forced_failover(struct region *region, struct sim_node *node) {
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    FIELD_SET(&order, is_forced, true);
+    submit(region, node, order_of(region, node, REDOUBT__GROUP_ORDER_KIND__GROUP_FAILOVER, &order));
+}
+
+void group_order_failover(struct region *region, struct sim_node *node) {
+    submit(region, node, fail_over(region, node));
 }
 
 /* A member that lacks the other key gets it, so that no name stays pending. */
@@ -190,7 +222,7 @@ static void complete_setup(struct region *region) {
         view_free(view);
         return;
     }
-    must(view_alias(view, WORLD_ACCOUNT, OTHER_ALIAS, &key_id), "an alias");
+    must(view_alias(view, WORLD_ACCOUNT, region->world->other_alias, &key_id), "an alias");
     view_free(view);
     if (region->id == group_watch_founder(region->world->groups) && awaits_group(region->world) &&
         group_watch_group(region) == NULL) {
@@ -251,7 +283,7 @@ static struct proposal *dissolve(struct region *region, struct sim_node *node,
     return fail_over(region, node);
 }
 
-static struct sim_node *usable_leader(struct region *region) {
+struct sim_node *group_usable_leader(struct region *region) {
     struct sim_node *node = group_leader(&region->group);
 
     return node != NULL && !sim_node_is_full(&region->group, node) ? node : NULL;
@@ -262,11 +294,12 @@ static void administer(struct sim_world *world) {
     for (unsigned i = 0; i < world->n_regions; i++) {
         struct region *region = &world->regions[i];
         const Redoubt__Group *group = group_watch_group(region);
-        struct sim_node *node = usable_leader(region);
+        struct sim_node *node = group_usable_leader(region);
         if (group == NULL || node == NULL || group->is_leaving) {
             continue;
         }
-        if (has_void_promise(world, group) || lacks_majority(region, group)) {
+        if (world->majority == NULL &&
+            (has_void_promise(world, group) || lacks_majority(region, group))) {
             submit(region, node, fail_over(region, node));
             return;
         }
@@ -290,7 +323,7 @@ static void dissolve_all(struct sim_world *world) {
         for (unsigned i = 0; i < world->n_regions; i++) {
             struct region *region = &world->regions[i];
             const Redoubt__Group *group = group_watch_group(region);
-            struct sim_node *node = usable_leader(region);
+            struct sim_node *node = group_usable_leader(region);
             has_group = has_group || group != NULL;
             if (group != NULL && node != NULL && !group->is_leaving) {
                 submit(region, node, dissolve(region, node, group));
@@ -318,6 +351,9 @@ void group_clients_settle(struct sim_world *world) {
         }
         if (unrest != NULL) {
             administer(world);
+        }
+        if (unrest != NULL && world->majority != NULL && ms % RESCUE_MS == RESCUE_MS / 2) {
+            majority_rescue(world);
         }
     }
     group_watch_judge(world);

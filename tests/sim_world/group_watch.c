@@ -4,6 +4,7 @@
 #include "small_limits.h"
 #include "state/commands/envelope.h"
 #include "state/commands/state.h"
+#include "storage/group_quorum.h"
 #include "storage/overwritten.h"
 #include "storage/vault.h"
 #include "world.h"
@@ -29,6 +30,7 @@ struct member {
     uint64_t head;
     bool is_outside[WORLD_NAMES]; /* see note_outside */
     bool went_back;               /* the next state does not follow from the last one */
+    bool is_replaying;            /* the region was restored, and has not begun its new life yet */
 };
 
 /* The fate of one group id. Epochs are represented by their began_ms. */
@@ -107,14 +109,17 @@ static uint64_t digest_of(const Redoubt__Secret *secret) {
         hash, (uint64_t)(secret->rotation_work != NULL && secret->rotation_work->run != NULL));
 }
 
-struct group_watch *group_watch_new(uint64_t seed) {
+struct group_watch *group_watch_new(uint64_t seed, bool has_majority) {
     static const size_t pages[] = {1, 2, 1, 1, LIMIT_GROUP_PAGE_CHANGES};
     struct group_watch *watch = calloc(1, sizeof(*watch));
 
     CHECK(watch != NULL);
     /* The divisors have no common factor, so that all combinations occur. */
     watch->run = (enum group_run)(seed % GROUP_RUNS);
-    watch->may_delete = seed % 4 == 0;
+    watch->may_delete = seed % 4 == 0 && !has_majority;
+    if (has_majority && watch->run == RUN_SWITCHOVERS) {
+        watch->run = RUN_RESTORES;
+    }
     small_limits.page_changes = pages[seed % ARRAY_LEN(pages)];
     small_limits.history = seed % 7 == 0 ? 2 : LIMIT_GROUP_HISTORY;
     return watch;
@@ -162,11 +167,32 @@ const Redoubt__Group *group_watch_group(const struct region *region) {
     return group_of(&region->world->groups->members[region->id]);
 }
 
+bool group_watch_has_recovered(const struct region *region) {
+    const struct member *member = &region->world->groups->members[region->id];
+    const Redoubt__Group *group = group_of(member);
+
+    return group != NULL && group->has_copy && !member->is_replaying &&
+           !group_is_recovering(group, member->log);
+}
+
+bool group_watch_uses_key(const struct region *region, unsigned name, const char *alias) {
+    const Redoubt__Secret *secret = region->world->groups->members[region->id].secrets[name];
+
+    return secret != NULL && texts_are_equal(secret->kms_key_id, alias);
+}
+
+enum wish_kind group_watch_next_wish(const struct region *region, unsigned name) {
+    const Redoubt__Secret *secret = region->world->groups->members[region->id].secrets[name];
+
+    return secret == NULL ? WISH_CREATE : secret->has_deletion_ms ? WISH_RESTORE : WISH_UPDATE;
+}
+
 void group_watch_went_back(struct region *region) {
     struct group_watch *watch = region->world->groups;
 
     if (watch != NULL) {
         watch->members[region->id].went_back = true;
+        watch->members[region->id].is_replaying = true;
         /* The restore may bring back a deleted group. */
         watch->is_split |= region->world->counts.deletions > 0;
     }
@@ -384,8 +410,18 @@ static void count_transitions(struct region *region, const Redoubt__Group *was,
     if (!group_is_led_by(now, region->group.name)) {
         return;
     }
+    if (world->majority != NULL) {
+        majority_took_over(region);
+        counts->automatic +=
+            now->epoch->round == 0 && world->groups->members[region->id].log->cause ==
+                                          REDOUBT__GROUP_CAUSE__GROUP_CAUSE_AUTOMATIC;
+    }
     if (now->epoch->round > 0) {
         counts->rounds++;
+    } else if (world->majority != NULL) {
+        const bool is_offered = world->groups->members[region->id].log->cause ==
+                                REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER;
+        *(is_offered ? &counts->switchovers : &counts->failovers) += 1;
     } else if (group_is_sought_by(was, region->group.name) || type != COMMAND_GROUP_RECEIVE) {
         counts->failovers++;
     } else {
@@ -429,12 +465,14 @@ static void print_member(const struct region *region, const struct member *membe
                   group->promised->number, group->promised->round, group->promised->region,
                   member->head, member->log->complete, group_whole(member->log),
                   member->log->pending, member->log->failed);
-    (void)fprintf(stderr, "%s%s%s%s%s%s, members", group->has_copy ? "" : " joining",
+    (void)fprintf(stderr, "%s%s%s%s%s%s%s, members", group->has_copy ? "" : " joining",
+                  member->log->is_recovering ? " recovering" : "",
                   group->is_confirmed ? "" : " unconfirmed",
                   group->has_rewind_to ? " rewinding" : "", group->is_settling ? " settling" : "",
                   group->is_leaving ? " leaving" : "", group->handover != NULL ? " handover" : "");
     for (size_t i = 0; i < group->config->n_members; i++) {
-        (void)fprintf(stderr, " %.2s", group->config->members[i]->region);
+        (void)fprintf(stderr, " %.2s%s", group->config->members[i]->region,
+                      group->config->members[i]->is_joining ? "?" : "");
     }
     (void)fprintf(stderr, "\n");
 }
@@ -453,6 +491,19 @@ static void note_outside(const struct member *was, struct member *now) {
     }
 }
 
+/* The time of the last change tells apart most states that have equal contents. */
+static void trace_ancestry(struct region *region, const struct member *now, bool is_by_client) {
+    uint64_t digests[WORLD_NAMES] = {0};
+
+    for (unsigned name = 0; name < WORLD_NAMES; name++) {
+        const Redoubt__Secret *secret = now->secrets[name];
+        if (secret != NULL && secret->group != NULL) {
+            digests[name] = digest_of(secret) ^ (uint64_t)secret->changed_ms << 16;
+        }
+    }
+    ancestry_see(region, group_of(now), digests, is_by_client);
+}
+
 void group_watch_see(struct region *region, const struct view *view, uint16_t type) {
     struct group_watch *watch = region->world->groups;
     struct member *now = &watch->members[region->id];
@@ -462,6 +513,10 @@ void group_watch_see(struct region *region, const struct view *view, uint16_t ty
 
     *now = member_read(view);
     note_outside(&was, now);
+    now->is_replaying = was.is_replaying && group_of(now) != NULL && group_of(now)->is_confirmed;
+    if (region->world->majority != NULL) {
+        trace_ancestry(region, now, is_by_client);
+    }
     if (was.went_back) {
         return;
     }
@@ -508,6 +563,20 @@ static const struct member *find_primary(const struct sim_world *world) {
     return primary;
 }
 
+struct region *group_watch_primary(struct sim_world *world) {
+    struct region *primary = NULL;
+
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        const Redoubt__Group *group = group_watch_group(&world->regions[i]);
+        if (group != NULL && group_role(group, region_names[i], NULL) == GROUP_PRIMARY &&
+            (primary == NULL ||
+             group_epoch_compare(group->epoch, group_watch_group(primary)->epoch) > 0)) {
+            primary = &world->regions[i];
+        }
+    }
+    return primary;
+}
+
 /* Returns true if both regions are primaries, and neither is a member of the other's group. */
 static bool are_estranged(const struct sim_world *world, unsigned a, unsigned b) {
     const Redoubt__Group *of_a = group_watch_group(&world->regions[a]);
@@ -534,6 +603,9 @@ static bool is_deleted_by_stranger(const struct sim_world *world, unsigned id) {
 }
 
 bool group_watch_is_split(const struct sim_world *world) {
+    if (world->majority != NULL) {
+        return false; /* orders that a majority confirms cannot contradict each other */
+    }
     for (unsigned i = 0; i < world->n_regions * world->n_regions; i++) {
         if (are_estranged(world, i / world->n_regions, i % world->n_regions) ||
             is_deleted_by_stranger(world, i % world->n_regions)) {
@@ -567,6 +639,11 @@ const char *group_watch_unrest(const struct sim_world *world) {
              !group->has_copy || !group->is_confirmed)) {
             return "a member has not caught up";
         }
+        if (is_member && world->majority != NULL &&
+            (!group_watch_has_recovered(&world->regions[i]) ||
+             group_count_voters(group->config) != leading->config->n_members)) {
+            return "a member does not count for a majority";
+        }
     }
     return NULL;
 }
@@ -597,6 +674,9 @@ void group_watch_judge(const struct sim_world *world) {
                         hash_text(hash_command(group_of(primary)->epoch), secret->suffix)) != 0) {
             sim_fail("%s has returned after the final primary deleted it", secret->name);
         }
+    }
+    if (world->majority != NULL) {
+        ancestry_judge(&world->regions[primary - watch->members]);
     }
     if (watch->run == RUN_SWITCHOVERS && world->counts.conflicts > 0) {
         sim_fail("a switchover has caused a conflict");

@@ -21,7 +21,7 @@
 struct region;
 struct sim_node;
 
-enum { NO_REGION = 99, LEDGER_REGIONS = 6, LEDGER_PLACES = 8 };
+enum { NO_REGION = 99, LEDGER_REGIONS = 7, LEDGER_PLACES = 8 };
 
 /* The link that a replica came by, or a promoted secret had come by. */
 struct source {

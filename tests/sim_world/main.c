@@ -7,6 +7,7 @@
  *   sim_world --from A --to B       many
  *   --past ...                      regions go back in time, too (past.h)
  *   --groups ...                    the regions are a failover group (groups.h)
+ *   --majority ...                  that group acknowledges writes by majority (majority.h)
  *   ... --trace                     tells everything as it happens
  *
  * A failure names the seed and prints what happened last; the same seed fails again the same way. A
@@ -30,6 +31,8 @@ enum {
     PAST_SEEDS = 20,     /* of runs with a past */
     GROUP_SEEDS = 24,    /* the fixed list of runs with a failover group */
     GROUP_MS = 5000,
+    MAJORITY_SEEDS = 20, /* the fixed list of runs with majorities */
+    MAJORITY_MS = 7000,
     TELL_EVERY = 500,
     LOOK_MS = 50,
     RETRIES = 12,
@@ -40,9 +43,19 @@ enum {
     PAST_DRAIN_MS = DRAIN_MS + 10 * 1000,
 };
 
-static bool is_told;  /* everything, as it happens */
-static bool has_past; /* regions go back in time */
-static bool has_groups;
+static const struct {
+    const char *option;
+    const char *program;
+    uint64_t ms;
+} kinds[WORLD_KINDS] = {
+    [WORLD_PLAIN] = {NULL, "sim_world", DEFAULT_MS},
+    [WORLD_PAST] = {"--past", "sim_world --past", DEFAULT_MS},
+    [WORLD_GROUPS] = {"--groups", "sim_world --groups", GROUP_MS},
+    [WORLD_MAJORITY] = {"--majority", "sim_world --majority", MAJORITY_MS},
+};
+
+static bool is_told; /* everything, as it happens */
+static enum world_kind kind;
 static uint64_t longest_drain_ms;
 
 /* ---- a run ---- */
@@ -106,23 +119,24 @@ static uint64_t run_seed(uint64_t seed, uint64_t ms) {
     uint64_t hash;
 
     CHECK(world != NULL);
-    sim_run_begin(&(struct sim_run){.program = has_groups ? "sim_world --groups"
-                                               : has_past ? "sim_world --past"
-                                                          : "sim_world",
+    sim_run_begin(&(struct sim_run){.program = kinds[kind].program,
                                     .seed = seed,
                                     .ms = ms,
                                     .now_us = &world->now_us,
                                     .tell = tell_last,
                                     .arg = world});
-    world_init(world, seed, has_past, has_groups);
+    world_init(world, seed, kind);
     world->is_told = is_told;
     world_run(world, world->now_us + ms * MS);
     if (world->ambush_end_us > world->now_us) {
         world_run(world, world->ambush_end_us);
     }
     world_heal(world);
-    if (has_groups) {
+    if (world->groups != NULL) {
         group_clients_settle(world);
+        if (world->majority != NULL) {
+            majority_scenes(world);
+        }
     } else {
         run_until_quiet(world);
         retry_failed(world);
@@ -163,9 +177,13 @@ static void print_totals(uint64_t seeds, uint64_t hash) {
            hash, longest_drain_ms);
 #define X(name) printf(#name " %" PRIu64 " ", total.name);
     WORLD_COUNTS(X)
-    if (has_groups) {
+    if (kind == WORLD_GROUPS || kind == WORLD_MAJORITY) {
         printf("\n");
         GROUP_COUNTS(X)
+        if (kind == WORLD_MAJORITY) {
+            MAJORITY_COUNTS(X)
+            MAJORITY_RARE_COUNTS(X)
+        }
     } else {
         CLOUD_COUNTS(X)
     }
@@ -215,6 +233,16 @@ static void check_group_coverage(void) {
     must_have("partitions", total.cuts);
 }
 
+static void check_majority_coverage(void) {
+#define X(name) must_have(#name, total.name);
+    MAJORITY_COUNTS(X)
+    X(switchovers)
+    X(failovers)
+    X(conflicts)
+    X(returns)
+#undef X
+}
+
 static void run_seeds(uint64_t from, uint64_t to, uint64_t ms) {
     uint64_t hash = 0;
 
@@ -225,13 +253,13 @@ static void run_seeds(uint64_t from, uint64_t to, uint64_t ms) {
         }
     }
     print_totals(to - from + 1, hash);
-    if (has_groups) {
-        if (to - from + 1 >= GROUP_SEEDS) {
-            check_group_coverage();
-        }
-    } else if (has_past && to - from + 1 >= PAST_SEEDS) {
+    if (kind == WORLD_MAJORITY && to - from + 1 >= MAJORITY_SEEDS) {
+        check_majority_coverage();
+    } else if (kind == WORLD_GROUPS && to - from + 1 >= GROUP_SEEDS) {
+        check_group_coverage();
+    } else if (kind == WORLD_PAST && to - from + 1 >= PAST_SEEDS) {
         check_past_coverage();
-    } else if (!has_past && to - from + 1 >= COVERING_SEEDS) {
+    } else if (kind == WORLD_PLAIN && to - from + 1 >= COVERING_SEEDS) {
         check_coverage();
     }
 }
@@ -253,11 +281,15 @@ static const struct {
 static void run_list(void) {
     uint32_t fresh;
 
-    if (has_groups) {
+    if (kind == WORLD_MAJORITY) {
+        run_seeds(1, MAJORITY_SEEDS, MAJORITY_MS);
+        return;
+    }
+    if (kind == WORLD_GROUPS) {
         run_seeds(1, GROUP_SEEDS, GROUP_MS);
         return;
     }
-    if (has_past) {
+    if (kind == WORLD_PAST) {
         run_seeds(1, PAST_SEEDS, DEFAULT_MS);
         return;
     }
@@ -282,17 +314,20 @@ int main(int argc, char **argv) {
     (void)mallopt(M_MMAP_THRESHOLD, 256 * 1024 * 1024);
     (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024 * 1024);
     log_setup((enum log_level)(LOG_LEVEL_ERROR + 1), "sim"); /* nothing */
-    has_past = argc > 1 && strcmp(argv[1], "--past") == 0;
-    has_groups = argc > 1 && strcmp(argv[1], "--groups") == 0;
-    seeds.ms = has_groups ? GROUP_MS : DEFAULT_MS;
-    const int modes = has_past || has_groups;
+    for (enum world_kind i = WORLD_PAST; argc > 1 && i < WORLD_KINDS; i++) {
+        kind = strcmp(argv[1], kinds[i].option) == 0 ? i : kind;
+    }
+    seeds.ms = kinds[kind].ms;
+    const int modes = kind != WORLD_PLAIN;
 
     if (!seeds_parse(argc - modes, argv + modes, &seeds, &is_told)) {
-        (void)fprintf(stderr, "usage: sim_world [--past | --groups] [--seed N | --from N --to N] "
-                              "[--steps MS] [--trace]\n");
+        (void)fprintf(
+            stderr,
+            "usage: sim_world [--past | --groups | --majority] [--seed N | --from N --to N] "
+            "[--steps MS] [--trace]\n");
         return 2;
     }
-    if (has_groups) {
+    if (kind == WORLD_GROUPS || kind == WORLD_MAJORITY) {
         disks_stay_open(); /* the other kinds of run cover the store's recovery */
     }
     if (seeds.from == 0 && seeds.to == 0) {

@@ -48,6 +48,7 @@ struct asked {
 
 struct past {
     struct copy copies[WORLD_REGIONS];
+    struct copy blanks[WORLD_REGIONS];
     uint64_t back_us[WORLD_REGIONS]; /* when it last went back; 0: never */
     struct change *changes;          /* owned */
     size_t n;
@@ -77,6 +78,7 @@ void past_free(struct past *past) {
     }
     for (unsigned i = 0; i < WORLD_REGIONS; i++) {
         copy_fini(&past->copies[i]);
+        copy_fini(&past->blanks[i]);
     }
     free(past->changes);
     free(past->lives.items);
@@ -86,9 +88,7 @@ void past_free(struct past *past) {
 
 /* ---- copies ---- */
 
-static void take_copy(struct region *region) {
-    struct copy *copy = &region->world->past->copies[region->id];
-
+static void take_copy(struct region *region, struct copy *copy) {
     copy_fini(copy);
     copy->taken_us = region->world->now_us;
     for (unsigned id = 1; id <= region->group.size; id++) {
@@ -111,10 +111,9 @@ static void forget_since(struct past *past, const struct region *region, uint64_
     }
 }
 
-static void go_back(struct region *region) {
+static void go_back(struct region *region, const struct copy *copy) {
     struct sim_world *world = region->world;
     struct past *past = world->past;
-    const struct copy *copy = &past->copies[region->id];
 
     group_note(&region->group, 0, "** BACK to %" PRIu64 " from %" PRIu64, copy->mark.last,
                region->ledger.last);
@@ -131,6 +130,29 @@ static void go_back(struct region *region) {
     for (unsigned i = 0; i < world->n_regions; i++) {
         world->regions[i].ledger.is_loose = true;
     }
+}
+
+void past_copy(struct region *region) {
+    take_copy(region, &region->world->past->copies[region->id]);
+}
+
+bool past_restore(struct region *region) {
+    const struct copy *copy = &region->world->past->copies[region->id];
+
+    if (copy->taken_us != 0) {
+        go_back(region, copy);
+    }
+    return copy->taken_us != 0;
+}
+
+void past_copy_blank(struct region *region) {
+    take_copy(region, &region->world->past->blanks[region->id]);
+}
+
+/* The ledger forgets the log that the region's last copy belongs to, so that copy goes too. */
+void past_wipe(struct region *region) {
+    copy_fini(&region->world->past->copies[region->id]);
+    go_back(region, &region->world->past->blanks[region->id]);
 }
 
 /* Something has gone on between this region and another one since the copy was taken. */
@@ -170,9 +192,9 @@ bool past_fault(struct sim_world *world) {
     if (copy->taken_us != 0 &&
         (has_moved_on(region, &copy->mark) ||
          dice_chance(&world->dice, world->groups != NULL ? PER_MILLE : BACK_PER_MILLE))) {
-        go_back(region);
+        go_back(region, copy);
     } else {
-        take_copy(region);
+        past_copy(region);
     }
     return true;
 }

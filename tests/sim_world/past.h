@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 struct past;
+struct region;
 struct sim_world;
 
 struct past *past_new(void);
@@ -19,6 +20,14 @@ void past_free(struct past *past);
 /* Now and then, instead of a fault between regions: a region is copied, or goes back. False: it was
  * neither. */
 bool past_fault(struct sim_world *world);
+
+void past_copy(struct region *region);
+/* Takes the region back to its last copy. Returns false if there is none. */
+bool past_restore(struct region *region);
+/* Copies a region that has not applied anything yet, for past_wipe. */
+void past_copy_blank(struct region *region);
+/* Replaces the region by a new one of the same name. */
+void past_wipe(struct region *region);
 
 /* The name is now this in the region's newest state, and was that. Nothing without a past. */
 void past_see(struct region *region, const struct view *view, unsigned name,

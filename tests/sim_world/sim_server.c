@@ -109,6 +109,9 @@ bool sim_server_readable(struct region *region, uint64_t id, enum errc code) {
 void __wrap_node_status(const struct node *node, struct node_status *ret) {
     ret->term = node->life->term;
     ret->n_members = 0;
+    ret->ready = __wrap_node_is_leader(node);
+    ret->is_disk_full = sim_node_is_full(&node->region->group, node->life);
+    ret->level = (uint16_t)fsm_level(node->life->fsm);
 }
 
 enum errc __wrap_node_propose(struct node *node, struct proposal *proposal) {
@@ -304,7 +307,7 @@ static void run_tick(struct region *region, struct sim_server *server) {
     }
 }
 
-/* The first two bytes are the HTTP status, 0 for none. */
+/* The first two bytes are the HTTP status, STATUS_LOST or STATUS_REFUSED. */
 static void take_answer(struct region *region, struct sim_node *node, const struct event *event) {
     struct peer_client *client = &region->servers[node->id].client;
     size_t at = 0;
@@ -315,7 +318,8 @@ static void take_answer(struct region *region, struct sim_node *node, const stru
     if (at == client->n_calls) {
         return; /* it has been answered already */
     }
-    if (!region->world->is_calm && dice_chance(&region->group.dice, BATCH_CRASH_PER_MILLE)) {
+    if (!region->world->is_calm && !client->calls[at].call->is_probe &&
+        dice_chance(&region->group.dice, BATCH_CRASH_PER_MILLE)) {
         region->world->counts.batch_crashes++;
         node->is_dying = true;
         return;
@@ -323,6 +327,8 @@ static void take_answer(struct region *region, struct sim_node *node, const stru
     struct peer_call *call = client->calls[at].call;
     client->calls[at] = client->calls[--client->n_calls];
     call->status = event->bytes[0] | event->bytes[1] << 8;
+    call->is_unsent = call->status == STATUS_REFUSED;
+    call->status = call->is_unsent ? 0 : call->status;
     call->code = call->status == 0 ? ERR_REGION_UNREACHABLE : OK;
     buf_append(&call->response, event->bytes + 2, event->len - 2);
     call->done_cb(call);

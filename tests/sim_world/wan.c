@@ -1,6 +1,7 @@
 #include "wan.h"
 
 #include "replication/compare.h"
+#include "replication/group_detector.h"
 #include "replication/inbound.h"
 #include "world.h"
 
@@ -85,9 +86,12 @@ static void tell_lost(struct sim_world *world, const struct delivery *delivery) 
         client->calls[i].is_lost =
             client->calls[i].is_lost || client->calls[i].id == delivery->call;
     }
+    if (world->wan.is_silent) {
+        return;
+    }
     tell(world, delivery,
-         hangs ? LIMIT_PEER_CALL_MS * (uint64_t)MS : dice_roll(&world->dice, MS, NOTICE_MS * MS), 0,
-         NULL);
+         hangs ? LIMIT_PEER_CALL_MS * (uint64_t)MS : dice_roll(&world->dice, MS, NOTICE_MS * MS),
+         STATUS_LOST, NULL);
 }
 
 void wan_heal(struct sim_world *world) {
@@ -178,13 +182,23 @@ void wan_call(struct sim_server *server, uint64_t id, unsigned to, const struct 
                                       .from_node = server->node.life->id,
                                       .from_epoch = server->node.life->epoch,
                                       .call = id,
+                                      .sent_us = world->now_us,
                                       .to = &world->regions[to],
-                                      .is_comparison = strcmp(call->path, COMPARE_PATH) == 0};
+                                      .is_comparison = strcmp(call->path, COMPARE_PATH) == 0,
+                                      .is_probe = strcmp(call->path, GROUP_PROBE_PATH) == 0};
     uint64_t after_us;
 
-    world->counts.batches++;
-    group_note(&region->group, server->node.life->id, "%s #%" PRIu64 " to %s",
-               delivery.is_comparison ? "comparison" : "batch", id, region_names[to]);
+    if (!delivery.is_probe) {
+        world->counts.batches++;
+        group_note(&region->group, server->node.life->id, "%s #%" PRIu64 " to %s",
+                   delivery.is_comparison ? "comparison" : "batch", id, region_names[to]);
+    }
+    /* The failure detector depends on the timeouts of its calls. */
+    if (world->majority != NULL) {
+        tell(world, &delivery,
+             (uint64_t)(call->timeout_ms != 0 ? call->timeout_ms : LIMIT_PEER_CALL_MS) * MS,
+             STATUS_LOST, NULL);
+    }
     if (way(world, region->id, to, &after_us)) {
         post(world, &delivery, &call->body, after_us);
     } else {
@@ -205,6 +219,10 @@ static void reply(struct delivery *delivery, unsigned status, const struct buf *
     uint64_t after_us;
 
     if (way(world, delivery->to->id, delivery->from->id, &after_us)) {
+        uint64_t *answered_us = &world->wan.answered_us[delivery->from->id][delivery->to->id];
+        if (status == STATUS_OK && !delivery->is_probe && delivery->sent_us > *answered_us) {
+            *answered_us = delivery->sent_us;
+        }
         tell(world, delivery, after_us, status, answer);
     } else {
         tell_lost(world, delivery);
@@ -316,6 +334,17 @@ static void answer_comparison(struct delivery *delivery) {
     buf_fini(&answer);
 }
 
+static void answer_probe(struct delivery *delivery, const struct sim_node *node) {
+    struct buf answer;
+
+    buf_init(&answer, LIMIT_PEER_BODY);
+    const int status = shipper_answer_probe(delivery->to->servers[node->id].shipper,
+                                            delivery->from->group.name, &answer);
+
+    reply(delivery, (unsigned)status, &answer);
+    buf_fini(&answer);
+}
+
 void wan_readable(struct region *region, struct sim_node *node, uint64_t id) {
     struct delivery *delivery = delivery_at(region->world, id);
 
@@ -341,7 +370,8 @@ static void hand_on(struct region *region, struct sim_node *node, struct deliver
                     bool is_handed_on) {
     unsigned leader = (unsigned)core_leader_id(node->core);
 
-    if (is_handed_on || leader == 0 || leader == node->id) {
+    if (is_handed_on || leader == 0 || leader == node->id ||
+        (delivery->is_probe && !sim_stream_is_open(&region->group, node->id, leader))) {
         reply(delivery, STATUS_BUSY, NULL);
     } else if (sim_stream_is_open(&region->group, node->id, leader)) {
         arrive_at(region->world, delivery, node->id, leader,
@@ -358,11 +388,15 @@ void wan_arrive(struct region *region, struct sim_node *node, const struct event
     if (delivery == NULL) {
         return;
     }
-    if (!node->is_up) {
+    if (!node->is_up && delivery->is_probe && !region->world->wan.is_silent) {
+        reply(delivery, event->from != 0 ? STATUS_BUSY : STATUS_REFUSED, NULL);
+    } else if (!node->is_up) {
         tell_lost(region->world, delivery);
         delivery_end(region->world, delivery->id);
     } else if (core_role(node->core) != CORE_LEADER && !delivery->is_comparison) {
         hand_on(region, node, delivery, event->from != 0);
+    } else if (delivery->is_probe) {
+        answer_probe(delivery, node);
     } else {
         delivery->node = node->id;
         sim_node_read(&region->group, node, delivery->id);

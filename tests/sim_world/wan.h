@@ -20,7 +20,10 @@ struct sim_node;
 struct event;
 struct sim_server;
 
-enum { WAN_REGIONS = 4 };
+enum { WAN_REGIONS = 5 };
+
+/* These take the place of an HTTP status when a call fails. */
+enum { STATUS_LOST = 0, STATUS_REFUSED = 1 };
 
 struct wire {
     bool is_cut;
@@ -35,8 +38,10 @@ struct delivery {
     unsigned from_node;
     uint64_t from_epoch;
     uint64_t call; /* the sender's */
+    uint64_t sent_us;
     struct region *to;
     bool is_comparison; /* any node answers it */
+    bool is_probe;      /* of the failure detector; the leader answers it from memory */
     unsigned node;      /* that has taken it; 0: none yet */
     struct buf body;
     struct proposal *proposal; /* owned unless `is_proposed` */
@@ -48,6 +53,9 @@ struct wan {
     struct wire wires[WAN_REGIONS][WAN_REGIONS]; /* [from][to] */
     unsigned loss_per_mille;
     unsigned double_per_mille;
+    bool is_silent; /* only its timeout ends a call that was lost */
+    /* [from][to]: when the latest call was sent for which a response has got through. */
+    uint64_t answered_us[WAN_REGIONS][WAN_REGIONS];
     struct delivery **deliveries; /* owned */
     size_t n;
     size_t room;

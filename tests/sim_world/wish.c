@@ -117,7 +117,7 @@ static struct proposal *finish(struct desk *desk, enum command_type type,
 /* ---- links ---- */
 
 static const char *any_key(struct desk *desk) {
-    return dice_chance(desk->dice, 250) ? OTHER_ALIAS : NULL;
+    return dice_chance(desk->dice, 250) ? desk->region->world->other_alias : NULL;
 }
 
 /* Now and then one that nobody knows; now and then the own one, which is refused. */
@@ -326,7 +326,7 @@ static struct proposal *change_key(struct desk *desk) {
     Redoubt__SecretUpdate update = REDOUBT__SECRET_UPDATE__INIT;
     Redoubt__Reseal reseals[RESEALS];
     Redoubt__Reseal *list[RESEALS];
-    const char *key = dice_chance(desk->dice, 500) ? OTHER_ALIAS : "";
+    const char *key = dice_chance(desk->dice, 500) ? desk->region->world->other_alias : "";
     struct proposal *proposal = NULL;
     bool has_key = desk->secret != NULL && key_exists(desk, key);
 
@@ -605,7 +605,7 @@ static struct proposal *prepare(struct desk *desk, enum wish_kind kind, unsigned
     case WISH_KINDS:
         break;
     }
-    return new_key(desk, OTHER_ALIAS);
+    return new_key(desk, desk->region->world->other_alias);
 }
 
 struct proposal *wish_prepare(struct region *region, struct sim_node *node, enum wish_kind kind,

@@ -15,8 +15,9 @@ enum { LULL_MAX = 3 };
 enum { FAULT_MIN_MS = 15, FAULT_MOST_MS = 320, CLOUD_EVERY = 3, CLOUD_FAULT_PER_MILLE = 120 };
 static const int64_t week_ms = 7LL * 24 * 60 * 60 * 1000;
 
-const char *const region_names[WORLD_REGIONS + 2] = {"us-east-1", "eu-west-1",  "ap-south-1",
-                                                     "sa-east-1", "af-south-1", "eu-north-1"};
+const char *const region_names[WORLD_REGIONS + 2] = {"us-east-1", "eu-west-1",    "ap-south-1",
+                                                     "sa-east-1", "ca-central-1", "af-south-1",
+                                                     "eu-north-1"};
 
 unsigned region_of_name(const char *name) {
     for (unsigned i = 0; i < WORLD_REGIONS; i++) {
@@ -71,7 +72,8 @@ static void region_begin(struct sim_world *world, unsigned id) {
     group->size = group->voters;
     group->entry_commands = 1; /* every state in between is one that somebody can see */
     group->compare_every = 1;
-    group->fault_every_ms = 1600 * world->lull;
+    /* A region that restarts counts for no majority until it has heard from all others. */
+    group->fault_every_ms = (world->majority != NULL ? 4000 : 1600) * world->lull;
     group->max_inflight = 32;
     group->loss_per_mille = (unsigned)dice_roll(&world->dice, 0, 10);
     for (size_t i = 0; i < sizeof(root); i++) {
@@ -89,23 +91,28 @@ static void region_begin(struct sim_world *world, unsigned id) {
     fault_schedule(group);
 }
 
-static void fault_later(struct sim_world *world) {
-    queue_push(&world->queue,
-               (struct event){.time_us = world->now_us +
-                                         dice_roll(&world->dice, FAULT_MIN_MS * MS,
-                                                   (uint64_t)world->lull * FAULT_MOST_MS * MS),
-                              .kind = EVENT_FAULT});
+static void fault_after(struct sim_world *world, uint64_t us) {
+    queue_push(&world->queue, (struct event){.time_us = world->now_us + us, .kind = EVENT_FAULT});
 }
 
-void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_groups) {
+static void fault_later(struct sim_world *world) {
+    fault_after(world, dice_roll(&world->dice, FAULT_MIN_MS * MS,
+                                 (uint64_t)world->lull * FAULT_MOST_MS * MS));
+}
+
+void world_init(struct sim_world *world, uint64_t seed, enum world_kind kind) {
     static const unsigned regions[] = {3, 2, 3, 2, 3, 4};
     static const unsigned paces_ms[] = {30, 50, 100, 200};
+    const bool has_groups = kind == WORLD_GROUPS || kind == WORLD_MAJORITY;
+    bool has_past = kind == WORLD_PAST;
 
     memset(world, 0, sizeof(*world));
     world->seed = seed;
     world->now_us = MS;
+    world->other_alias = "alias/other";
+    world->majority = kind == WORLD_MAJORITY ? majority_new(seed) : NULL;
     if (has_groups) {
-        world->groups = group_watch_new(seed);
+        world->groups = group_watch_new(seed, kind == WORLD_MAJORITY);
         has_past = group_watch_run(world->groups) == RUN_RESTORES;
     }
     world->past = has_past ? past_new() : NULL;
@@ -113,6 +120,7 @@ void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_
     trace_init(&world->trace);
     world->n_regions = regions[dice_roll(&world->dice, 0, ARRAY_LEN(regions) - 1)];
     world->pace_ms = paces_ms[dice_roll(&world->dice, 0, ARRAY_LEN(paces_ms) - 1)];
+    world->n_regions = kind == WORLD_MAJORITY ? majority_regions(seed) : world->n_regions;
     world->lull = 1;
     if (has_groups) {
         /* A switchover needs a few undisturbed exchanges, and busy clients to meet its fence. */
@@ -127,6 +135,9 @@ void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_
         seed % CLOUD_EVERY == CLOUD_EVERY - 1 && !has_groups ? cloud_side_new(world) : NULL;
     for (unsigned i = 0; i < world->n_regions; i++) {
         region_begin(world, i);
+        if (kind == WORLD_MAJORITY && has_past) {
+            past_copy_blank(&world->regions[i]);
+        }
     }
     fault_later(world);
 }
@@ -154,6 +165,7 @@ void world_fini(struct sim_world *world) {
     wan_fini(&world->wan);
     past_free(world->past);
     group_watch_free(world->groups);
+    majority_free(world->majority);
     cloud_side_free(world->cloud);
     queue_fini(&world->queue);
 }
@@ -165,7 +177,7 @@ static void note(struct sim_world *world, const char *what, unsigned from, unsig
                region_names[to]);
 }
 
-static void cut(struct sim_world *world, unsigned from, unsigned to) {
+void world_cut(struct sim_world *world, unsigned from, unsigned to) {
     bool is_one_way = dice_chance(&world->dice, 400);
 
     note(world, is_one_way ? "cut one way" : "cut", from, to);
@@ -175,7 +187,7 @@ static void cut(struct sim_world *world, unsigned from, unsigned to) {
     world->wan.wires[to][from].is_cut |= !is_one_way;
 }
 
-static void isolate(struct sim_world *world, unsigned region) {
+void world_isolate(struct sim_world *world, unsigned region) {
     note(world, "alone", region, region);
     world->counts.cuts++;
     for (unsigned i = 0; i < world->n_regions; i++) {
@@ -184,7 +196,7 @@ static void isolate(struct sim_world *world, unsigned region) {
     }
 }
 
-static void mend(struct sim_world *world) {
+void world_mend(struct sim_world *world) {
     note(world, "mended", 0, 0);
     for (unsigned i = 0; i < world->n_regions; i++) {
         for (unsigned k = 0; k < world->n_regions; k++) {
@@ -223,8 +235,8 @@ void world_ambush(struct region *target, struct region *former) {
     struct sim_world *world = target->world;
 
     world->counts.ambushes++;
-    mend(world);
-    isolate(world, target->id);
+    world_mend(world);
+    world_isolate(world, target->id);
     world->ambush_end_us = world->now_us + (uint64_t)AMBUSH_MS * MS;
     world->ambushed = former;
 }
@@ -242,25 +254,25 @@ static void world_fault(struct sim_world *world) {
         return;
     }
     if (world->groups != NULL && dice_chance(&world->dice, 600)) {
-        mend(world); /* otherwise some link is nearly always cut */
+        world_mend(world); /* otherwise some link is nearly always cut */
     }
     switch (dice_roll(&world->dice, 0, 11)) {
     case 0:
     case 1:
     case 2:
-        cut(world, from, to);
+        world_cut(world, from, to);
         break;
     case 3:
-        isolate(world, from);
+        world_isolate(world, from);
         break;
     case 4:
     case 5:
     case 6:
-        mend(world);
+        world_mend(world);
         break;
     case 7:
         if (dice_chance(&world->dice, 400)) {
-            isolate(world, from);
+            world_isolate(world, from);
             pass_week(world);
         }
         break;
@@ -271,6 +283,19 @@ static void world_fault(struct sim_world *world) {
         slow_down(world, from, to);
         break;
     }
+}
+
+static void next_fault(struct sim_world *world) {
+    const uint64_t plotted_us = world->majority != NULL ? majority_fault(world) : 0;
+
+    if (plotted_us != 0) {
+        fault_after(world, plotted_us);
+        return;
+    }
+    if (world->majority != NULL || !past_fault(world)) {
+        world_fault(world);
+    }
+    fault_later(world);
 }
 
 void world_heal(struct sim_world *world) {
@@ -331,10 +356,7 @@ static bool step(struct sim_world *world, uint64_t end_us) {
     } else if (event.kind == EVENT_CLIENT) {
         cloud_side_others(world);
     } else {
-        if (!past_fault(world)) {
-            world_fault(world);
-        }
-        fault_later(world);
+        next_fault(world);
     }
     return true;
 }
@@ -407,6 +429,9 @@ void host_result(struct sim_group *group, struct sim_node *node, uint64_t index,
 
 void host_applied(struct sim_group *group, struct sim_node *node, uint64_t index) {
     ledger_applied(region_of(group), node, index);
+    if (region_of(group)->world->majority != NULL) {
+        majority_applied(region_of(group), node);
+    }
 }
 
 /* As cluster/raft/node does: only a leader ships. */
@@ -423,6 +448,9 @@ void host_opened(struct sim_group *group, struct sim_node *node) {
 void host_closing(struct sim_group *group, struct sim_node *node) {
     sim_server_close(region_of(group), node);
     wan_close(region_of(group), node->id);
+    if (region_of(group)->world->majority != NULL) {
+        majority_closed(region_of(group), node);
+    }
 }
 
 void host_tick(struct sim_group *group, struct sim_node *node, const struct event *event) {

@@ -10,6 +10,7 @@
 #include "cloud_calls.h"
 #include "groups.h"
 #include "ledger.h"
+#include "majority.h"
 #include "sim_server.h"
 #include "tests/sim_kit/group.h"
 #include "wan.h"
@@ -18,7 +19,7 @@
 #include <stdint.h>
 
 enum {
-    WORLD_REGIONS = 4, /* at most; the number behind the last one means a region that nobody knows,
+    WORLD_REGIONS = 5, /* at most; the number behind the last one means a region that nobody knows,
                           the next one the service that is a peer (cloud_calls.h) */
     WORLD_COLUMNS = 8, /* of the trace, a region */
     VERDICTS = 19,
@@ -66,6 +67,8 @@ struct world_counts {
     WORLD_COUNTS(X)
     CLOUD_COUNTS(X)
     GROUP_COUNTS(X)
+    MAJORITY_COUNTS(X)
+    MAJORITY_RARE_COUNTS(X)
 #undef X
     uint64_t returns;            /* of regions to a copy, in runs that have a past */
     uint64_t sure;               /* states with a link in sync after one */
@@ -99,6 +102,8 @@ struct sim_world {
     struct past *past;          /* owned; NULL: no region goes back in time */
     struct cloud_side *cloud;   /* owned; NULL: no peer is AWS's service */
     struct group_watch *groups; /* owned; NULL: there is no failover group */
+    struct majority *majority;  /* owned; NULL: the group needs no majority */
+    const char *other_alias;    /* of the key that some secrets use instead of the default key */
     uint64_t next_id;           /* of proposals, calls and deliveries */
     uint64_t next_token;
     unsigned pace_ms;        /* clients rest so long at most */
@@ -116,13 +121,19 @@ extern const char *const region_names[WORLD_REGIONS + 2];
 unsigned region_of_name(const char *name);
 struct region *region_of(struct sim_group *group);
 
-/* `has_past`: regions go back in time, too. With `has_groups` the seed decides that. */
-void world_init(struct sim_world *world, uint64_t seed, bool has_past, bool has_groups);
+/* In the last two kinds of run the seed decides whether regions go back in time. */
+enum world_kind { WORLD_PLAIN, WORLD_PAST, WORLD_GROUPS, WORLD_MAJORITY, WORLD_KINDS };
+
+void world_init(struct sim_world *world, uint64_t seed, enum world_kind kind);
 void world_fini(struct sim_world *world);
 /* The lines of the trace from this number on, to stderr. */
 void world_tell(const struct sim_world *world, uint64_t from);
 /* What happens until then. */
 void world_run(struct sim_world *world, uint64_t end_us);
+/* Cuts the link in this direction, and in most cases also in the other one. */
+void world_cut(struct sim_world *world, unsigned from, unsigned to);
+void world_isolate(struct sim_world *world, unsigned region);
+void world_mend(struct sim_world *world);
 /* Cuts off a region that has just taken a switchover's offer. The former primary restarts before
  * the response arrives, and so does not know the outcome. */
 void world_ambush(struct region *target, struct region *former);

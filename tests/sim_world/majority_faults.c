@@ -1,0 +1,230 @@
+/* The faults of a run with majorities. Random faults seldom leave an acknowledged write in a bare
+ * majority and then remove its primary, so about half of the time follows a plot:
+ *
+ * 1. A minority of the members falls behind.
+ * 2. The primary is cut off and goes on writing. It, or another member, may lose its disks.
+ * 3. Another member becomes a candidate, by an order or by itself.
+ * 4. The new primary reaches only some members for a moment. The plot then repeats from step 2, or
+ *    the former primary meets a member that has promised and was restored. */
+#include "majority.h"
+
+#include "past.h"
+#include "storage/group_quorum.h"
+#include "world.h"
+
+#include <stdlib.h>
+
+enum {
+    PLOT_PER_MILLE = 300, /* of the faults outside a plot */
+    COPY_PER_MILLE = 150,
+    RESTORE_PER_MILLE = 60,
+    WIPE_PER_MILLE = 200,     /* of the restores */
+    DETECTOR_PER_MILLE = 300, /* an automatic group gets no order in step 3 */
+    ORDER_WAIT_MS = 700,
+    DETECTOR_WAIT_MS = 4500,
+    POLL_MS = 3,
+};
+
+enum act { ACT_NONE, ACT_LOSE_PRIMARY, ACT_ORDER, ACT_AWAIT_TAKEOVER };
+
+struct plot {
+    enum act next;
+    unsigned primary;
+    unsigned successor; /* WORLD_REGIONS until a takeover */
+    uint64_t deadline_us;
+    bool is_damaged[WORLD_REGIONS]; /* it has lost its disks, and has not recovered yet */
+};
+
+struct plot *plot_new(void) {
+    struct plot *plot = calloc(1, sizeof(*plot));
+
+    CHECK(plot != NULL);
+    return plot;
+}
+
+void majority_took_over(struct region *region) {
+    region->world->majority->plot->successor = region->id;
+}
+
+static uint64_t some_ms(struct sim_world *world, uint64_t least, uint64_t most) {
+    return dice_roll(&world->dice, least * MS, most * MS);
+}
+
+static unsigned other_than(struct sim_world *world, unsigned id) {
+    return (id + (unsigned)dice_roll(&world->dice, 1, world->n_regions - 1)) % world->n_regions;
+}
+
+/* --- restores --- */
+
+static bool takes_part(const struct sim_world *world, unsigned id) {
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        const Redoubt__Group *group = group_watch_group(&world->regions[i]);
+        if (group != NULL && group_find_member(group->config, region_names[id]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* No protocol keeps a write if all regions that have stored it lose their disks. Fewer regions
+ * than the smallest majority may therefore be damaged at a time. */
+static bool may_damage(struct sim_world *world, unsigned id) {
+    struct plot *plot = world->majority->plot;
+    size_t majority = WORLD_REGIONS;
+    size_t damaged = 1;
+
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        const struct region *region = &world->regions[i];
+        const Redoubt__Group *group = group_watch_group(region);
+        if (group_watch_has_recovered(region) || !takes_part(world, i)) {
+            plot->is_damaged[i] = false;
+        }
+        damaged += plot->is_damaged[i] && i != id ? 1 : 0;
+        if (group != NULL && group_majority(group->config) < majority) {
+            majority = group_majority(group->config);
+        }
+    }
+    return world->past != NULL && world->majority->is_armed && damaged < majority;
+}
+
+static void copy_region(struct sim_world *world, unsigned id) {
+    const Redoubt__Group *group = group_watch_group(&world->regions[id]);
+
+    if (world->past != NULL && world->majority->is_armed && group != NULL) {
+        past_copy(&world->regions[id]);
+    }
+}
+
+static bool damage(struct sim_world *world, unsigned id) {
+    struct region *region = &world->regions[id];
+
+    if (!may_damage(world, id)) {
+        return false;
+    }
+    if (dice_chance(&world->dice, WIPE_PER_MILLE)) {
+        world->counts.wipes++;
+        past_wipe(region);
+    } else if (!past_restore(region)) {
+        return false;
+    }
+    world->majority->plot->is_damaged[id] = true;
+    return true;
+}
+
+/* --- the plot --- */
+
+static uint64_t let_minority_lag(struct sim_world *world, struct plot *plot) {
+    world_mend(world);
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        if (dice_chance(&world->dice, 700)) {
+            copy_region(world, i);
+        }
+    }
+    for (unsigned i = 0; i < (world->n_regions - 1) / 2; i++) {
+        world_cut(world, plot->primary, other_than(world, plot->primary));
+    }
+    plot->next = ACT_LOSE_PRIMARY;
+    return some_ms(world, 100, 600);
+}
+
+static uint64_t lose_primary(struct sim_world *world, struct plot *plot) {
+    if (dice_chance(&world->dice, 800)) {
+        world_mend(world);
+    }
+    world_isolate(world, plot->primary);
+    if (dice_chance(&world->dice, 400)) {
+        (void)damage(world, (unsigned)dice_roll(&world->dice, 0, world->n_regions - 1));
+    }
+    plot->next = ACT_ORDER;
+    return some_ms(world, 1, 200);
+}
+
+static uint64_t order_failover(struct sim_world *world, struct plot *plot) {
+    struct region *region = &world->regions[other_than(world, plot->primary)];
+    struct sim_node *node = group_usable_leader(region);
+    uint64_t wait_ms = ORDER_WAIT_MS;
+
+    if (world->majority->is_automatic && dice_chance(&world->dice, DETECTOR_PER_MILLE)) {
+        wait_ms = DETECTOR_WAIT_MS;
+    } else if (node != NULL && group_watch_group(region) != NULL) {
+        group_order_failover(region, node);
+    }
+    plot->next = ACT_AWAIT_TAKEOVER;
+    plot->successor = WORLD_REGIONS;
+    plot->deadline_us = world->now_us + wait_ms * MS;
+    return (uint64_t)POLL_MS * MS;
+}
+
+/* The member may have promised the successor, and has forgotten that. */
+static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) {
+    const unsigned member = other_than(world, plot->successor);
+
+    plot->next = ACT_NONE;
+    if (member == plot->primary || !damage(world, member)) {
+        return some_ms(world, 1, 100);
+    }
+    world_mend(world);
+    world_isolate(world, plot->successor);
+    return some_ms(world, 1000, 3500);
+}
+
+static uint64_t await_takeover(struct sim_world *world, struct plot *plot) {
+    if (plot->successor == WORLD_REGIONS) {
+        if (world->now_us >= plot->deadline_us) {
+            plot->next = ACT_NONE;
+            world_mend(world);
+        }
+        return (uint64_t)POLL_MS * MS;
+    }
+    if (dice_chance(&world->dice, 350)) {
+        return meet_former_primary(world, plot);
+    }
+    world_mend(world);
+    plot->primary = plot->successor;
+    plot->next = dice_chance(&world->dice, 750) ? ACT_LOSE_PRIMARY : ACT_NONE;
+    world_cut(world, plot->primary, other_than(world, plot->primary));
+    return dice_chance(&world->dice, 700) ? some_ms(world, 1, 30) : some_ms(world, 30, 400);
+}
+
+static void arm(struct sim_world *world) {
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        const Redoubt__Group *group = group_watch_group(&world->regions[i]);
+        if (group == NULL || !group->config->acks_majority) {
+            return;
+        }
+    }
+    world->majority->is_armed = true;
+}
+
+static uint64_t outside_plot(struct sim_world *world, struct plot *plot) {
+    const unsigned id = (unsigned)dice_roll(&world->dice, 0, world->n_regions - 1);
+    const struct region *primary = group_watch_primary(world);
+
+    arm(world);
+    if (world->majority->is_armed && primary != NULL && dice_chance(&world->dice, PLOT_PER_MILLE)) {
+        plot->primary = primary->id;
+        return let_minority_lag(world, plot);
+    }
+    if (dice_chance(&world->dice, COPY_PER_MILLE)) {
+        copy_region(world, id);
+    } else if (dice_chance(&world->dice, RESTORE_PER_MILLE)) {
+        (void)damage(world, id);
+    }
+    return 0;
+}
+
+uint64_t majority_fault(struct sim_world *world) {
+    struct plot *plot = world->majority->plot;
+
+    switch (plot->next) {
+    case ACT_LOSE_PRIMARY:
+        return lose_primary(world, plot);
+    case ACT_ORDER:
+        return order_failover(world, plot);
+    case ACT_AWAIT_TAKEOVER:
+        return await_takeover(world, plot);
+    case ACT_NONE:
+        break;
+    }
+    return outside_plot(world, plot);
+}
