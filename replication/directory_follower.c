@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/metrics.h"
+#include "replication/directory_losses.h"
 #include "replication/directory_news.h"
 #include "replication/directory_page.h"
 
@@ -499,6 +500,7 @@ static void take_answer_in_view(struct directory_follower *follower, struct node
         rest(follower, IDLE_MS);
     } else if (follower->level >= LEVEL_OF_HOME_MOVES &&
                directory_news_has_move(&follower->options, head, answer.page)) {
+        directory_log_losses(eyes->view, follower->options.region, head, answer.page);
         propose(follower, node,
                 directory_follow_new(answer.page->move, follower->options.home, false));
     } else if (is_own(follower, head->home)) {

@@ -1,6 +1,8 @@
 #include "replication/directory_news.h"
 
 #include "base/log.h"
+#include "replication/directory_losses.h"
+#include "replication/directory_takeover.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -27,8 +29,10 @@ struct directory_news {
     uint64_t due_ms;
     struct proposal *proposal; /* not NULL while the node has a command */
     struct mailbox *recorded;
-    bool is_move;   /* `proposal` follows a move */
-    bool has_moved; /* see directory_news_take_move */
+    struct directory_takeover *takeover;
+    bool is_takeover; /* `proposal` is an automatic move that this region has decided */
+    bool is_move;     /* `proposal` follows a move */
+    bool has_moved;   /* see directory_news_take_move */
 };
 
 bool directory_is_shared_with(struct peer_regions *regions, const char *own, const char *region) {
@@ -88,6 +92,14 @@ static void propose(struct directory_news *news, struct node *node, struct propo
 
 static void take_recorded(struct directory_news *news) {
     if (news->proposal != NULL && mailbox_drain(news->recorded) != NULL) {
+        const struct proposal *proposal = news->proposal;
+
+        /* If the leadership was lost, the next leader may still commit the move. */
+        if (news->is_takeover && (proposal->code == OK ? proposal->result->code == OK
+                                                       : proposal->code == ERR_OUTCOME_UNKNOWN)) {
+            directory_takeover_report(news->takeover);
+        }
+        news->is_takeover = false;
         news->has_moved = news->has_moved || news->is_move;
         proposal_free(news->proposal);
         news->proposal = NULL;
@@ -134,6 +146,12 @@ static void take_answer(struct source *source, struct node *node, const struct v
                          directory_answer_read(&answer, source->region, call->response.data,
                                                call->response.len) == OK;
 
+    if (call->code == OK && call->status < 500) {
+        directory_takeover_note(news->takeover, source->region,
+                                is_read && directory_page_level(answer.page) >= LEVEL_OF_HOME_MOVES
+                                    ? answer.page
+                                    : NULL);
+    }
     if (is_read ? directory_page_level(answer.page) < LEVEL_OF_HOME_MOVES
                 : call->code == OK && call->status < 500) {
         source->due_ms = world_mono_ms(news->options->world) + IDLE_MS;
@@ -142,6 +160,7 @@ static void take_answer(struct source *source, struct node *node, const struct v
 
         news->is_move = directory_news_has_move(news->options, head, answer.page);
         if (news->is_move) {
+            directory_log_losses(view, news->options->region, head, answer.page);
             propose(news, node,
                     directory_follow_new(answer.page->move, news->options->home, false));
         } else if (directory_merge_new(view, answer.page->deactivations, &merge) == OK) {
@@ -213,6 +232,16 @@ static bool has_answer(const struct directory_news *news) {
     return false;
 }
 
+static void poll_takeover(struct directory_news *news, struct node *node, const struct view *view,
+                          const Redoubt__Directory *head) {
+    Redoubt__DirectoryMove move;
+
+    if (news->proposal == NULL && directory_takeover_poll(news->takeover, view, head, &move)) {
+        propose(news, node, directory_follow_new(&move, news->options->home, false));
+        news->is_move = news->is_takeover = news->proposal != NULL;
+    }
+}
+
 static void look(struct directory_news *news, struct node *node, uint64_t now_ms) {
     struct view *view = view_new(news->options->engine);
     Redoubt__Directory *head = NULL;
@@ -233,6 +262,7 @@ static void look(struct directory_news *news, struct node *node, uint64_t now_ms
         news->due_ms = now_ms + LIMIT_DIRECTORY_ASK_MS;
         if (is_ready) {
             ask_all(news, head, level, now_ms);
+            poll_takeover(news, node, view, head);
         }
     }
     redoubt__directory__free_unpacked(head, NULL);
@@ -244,6 +274,7 @@ uint64_t directory_news_tick(struct directory_news *news, struct node *node) {
 
     take_recorded(news);
     if (node == NULL || news->options->home == NULL || news->options->regions == NULL) {
+        directory_takeover_reset(news->takeover);
         return news->proposal != NULL ? WAIT_MS : UINT64_MAX;
     }
     if (news->proposal == NULL && (now_ms >= news->due_ms || has_answer(news))) {
@@ -270,7 +301,10 @@ struct directory_news *directory_news_new(const struct directory_follower_option
         news->sources[i].news = news;
     }
     news->recorded = mailbox_new(1);
-    if (news->recorded == NULL) {
+    news->takeover = directory_takeover_new(options);
+    if (news->recorded == NULL || news->takeover == NULL) {
+        directory_takeover_free(news->takeover);
+        mailbox_free(news->recorded);
         free(news);
         return NULL;
     }
@@ -289,6 +323,7 @@ void directory_news_free(struct directory_news *news) {
     for (size_t i = 0; i < ARRAY_LEN(news->sources); i++) {
         end_call(&news->sources[i]);
     }
+    directory_takeover_free(news->takeover);
     mailbox_free(news->recorded);
     free(news);
 }

@@ -349,6 +349,7 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     end.has_revision = true;
     end.revision = is_of_former_store(head, ask->place) ? 0 : head->revision;
     end.move = directory_move(head) != NULL ? head->move : NULL;
+    end.before_move = end.move != NULL ? head->reached : NULL;
     if (ask->wants_no_entries) {
         answer_news(eyes, head, end, out);
     } else if (strcmp(head->home, region) == 0 || head->handed_over) {

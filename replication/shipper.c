@@ -472,7 +472,8 @@ static struct directory_follower *make_follower(struct shipper *shipper) {
                                                        .keyring = shipper->options.keyring,
                                                        .client = shipper->options.client,
                                                        .regions = shipper->options.regions,
-                                                       .world = shipper->options.world};
+                                                       .world = shipper->options.world,
+                                                       .auditor = shipper->options.auditor};
 
     return directory_follower_new(&options);
 }

@@ -7,6 +7,7 @@
 #include "model/json_text.h"
 #include "model/secret_id.h"
 #include "replication/directory_news.h"
+#include "replication/directory_survey.h"
 
 #include <stdio.h>
 
@@ -89,16 +90,6 @@ static bool is_followed_here(struct task *task, const Redoubt__DirectoryMove *mo
     return own != NULL && own->epoch == move->epoch && strcmp(own->home, move->home) == 0;
 }
 
-static Redoubt__DirectoryMove move_of(const char *home, uint64_t epoch, const char *source) {
-    Redoubt__DirectoryMove move = REDOUBT__DIRECTORY_MOVE__INIT;
-
-    move.home = op_lend(home);
-    move.source = op_lend(source);
-    move.has_epoch = true;
-    move.epoch = epoch;
-    return move;
-}
-
 static bool is_member(const struct service *service, const char *region) {
     return directory_is_shared_with(service->regions, service->region, region);
 }
@@ -125,7 +116,7 @@ static enum errc follow_identity_home(struct task *task) {
                        "regions peers of each other with `redoubt region add`.",
                        task->service->region);
     }
-    *move = move_of(in->home, (uint64_t)in->epoch.value, in->source);
+    *move = directory_move_of(in->home, (uint64_t)in->epoch.value, in->source);
     return follow_here(task, move, in->only_at_home.value, reply_followed);
 }
 
@@ -155,20 +146,10 @@ const struct op op_admin_follow_identity_home = {
 
 /* --- The survey --- */
 
-/* A region that has answered the survey. */
-struct site {
-    const char *name;
-    const char *home;
-    uint64_t epoch;
-    unsigned level;
-    Redoubt__DirectoryMove move;     /* its epoch is 0 if the region follows no move */
-    Redoubt__DirectoryPlace reached; /* its epoch is 0 if the region has had no complete copy */
-};
-
 struct work {
     struct peer_call *calls[LIMIT_PEERS];
     size_t n_calls;
-    struct site sites[LIMIT_PEERS + 1]; /* the first is this region */
+    struct directory_site sites[LIMIT_PEERS + 1]; /* the first is this region */
     size_t n_sites;
     unsigned surveys;
     Redoubt__DirectoryMove move;
@@ -193,27 +174,19 @@ static struct peer_call *query_new(struct task *task, const char *region, unsign
     return task_call_new(task, &spec);
 }
 
-static bool read_site(struct task *task, const struct peer_call *call, struct site *ret) {
+static bool read_site(struct task *task, const struct peer_call *call, struct directory_site *ret) {
     struct directory_answer answer = {.page = NULL};
     const bool is_read =
         call->code == OK && call->status == 200 &&
         directory_answer_read(&answer, call->region, call->response.data, call->response.len) == OK;
 
     if (is_read) {
-        const Redoubt__DirectoryPage *page = answer.page;
-        const Redoubt__DirectoryMove *move = page->move;
-
-        *ret = (struct site){.name = call->region,
-                             .home = arena_strdup(task->arena, page->home),
-                             .epoch = page->epoch,
-                             .level = directory_page_level(page)};
-        if (move != NULL && move->home != NULL && move->source != NULL) {
-            ret->move = move_of(arena_strdup(task->arena, move->home), move->epoch,
-                                arena_strdup(task->arena, move->source));
-        }
-        if (page->reached != NULL) {
-            ret->reached.epoch = page->reached->epoch;
-            ret->reached.revision = page->reached->revision;
+        *ret = directory_site_of_page(answer.page);
+        ret->name = call->region;
+        ret->home = arena_strdup(task->arena, ret->home);
+        if (ret->move.home != NULL) {
+            ret->move.home = arena_strdup(task->arena, ret->move.home);
+            ret->move.source = arena_strdup(task->arena, ret->move.source);
         }
     }
     directory_answer_fini(&answer);
@@ -228,28 +201,17 @@ static enum errc read_sites(struct task *task) {
     struct work *work = task->work;
     struct out *out = task->out;
     const Redoubt__Directory *head = read_head(task);
-    struct site *own = &work->sites[0];
 
     if (head == NULL) {
         return ERR_NO_MEMORY;
     }
-    *own = (struct site){.name = task->service->region,
-                         .home = head->home,
-                         .epoch = head->epoch,
-                         .level = task_status(task)->level};
-    if (directory_move(head) != NULL) {
-        own->move = *head->move;
-    }
-    if (directory_awaits_setting(head, own->name, task->service->identity_home)) {
-        own->home = task->service->identity_home;
-    } else if (!directory_reached(head, own->name, &own->reached)) {
-        own->reached.epoch = 0;
-    }
+    work->sites[0] = directory_site_of_head(head, task->service->region,
+                                            task->service->identity_home, task_status(task)->level);
     work->n_sites = 1;
     out->unreachable = out->left_behind = NULL;
     for (size_t i = 0; i < work->n_calls; i++) {
         const struct peer_call *call = work->calls[i];
-        struct site *site = &work->sites[work->n_sites];
+        struct directory_site *site = &work->sites[work->n_sites];
 
         if (read_site(task, call, site)) {
             work->n_sites++;
@@ -263,20 +225,13 @@ static enum errc read_sites(struct task *task) {
     return op_done(task->context);
 }
 
-static const struct site *find_site(const struct work *work, const char *name) {
-    for (size_t i = 0; i < work->n_sites; i++) {
-        if (strcmp(work->sites[i].name, name) == 0) {
-            return &work->sites[i];
-        }
-    }
-    return NULL;
-}
-
 /* The regions answer at different times. Returns true if a region has copied from a new home whose
  * own answer predates its takeover. */
 static bool is_inconsistent(const struct work *work) {
+    const struct directory_survey found = directory_survey_of(work->sites, work->n_sites);
+
     for (size_t i = 0; i < work->n_sites; i++) {
-        const struct site *home = find_site(work, work->sites[i].home);
+        const struct directory_site *home = directory_survey_find(&found, work->sites[i].home);
 
         if (home != NULL && home->epoch < work->sites[i].epoch) {
             return true;
@@ -287,39 +242,22 @@ static bool is_inconsistent(const struct work *work) {
 
 /* --- The decision --- */
 
-/* Returns the region with the newest complete copy that `target` can take, or NULL. */
-static const struct site *find_newest(const struct work *work, const struct site *target) {
-    const struct site *best = target;
-
-    for (size_t i = 0; i < work->n_sites; i++) {
-        const struct site *site = &work->sites[i];
-
-        if (site->epoch >= target->epoch && (site->reached.epoch > best->reached.epoch ||
-                                             (site->reached.epoch == best->reached.epoch &&
-                                              site->reached.revision > best->reached.revision))) {
-            best = site;
-        }
-    }
-    return best->reached.epoch > 0 ? best : NULL;
-}
-
-static enum errc plan_forced(struct task *task, const struct site *target, uint64_t epoch) {
+static enum errc plan_forced(struct task *task, const struct directory_survey *found,
+                             const struct directory_site *target) {
     struct work *work = task->work;
     struct out *out = task->out;
-    const struct site *source = find_newest(work, target);
 
-    if (source == NULL) {
+    if (!directory_survey_force(found, target, &work->move)) {
         return err_set(task->err, ERR_INVALID_REQUEST,
                        "No region that answers has a complete copy of the identities. Start a "
                        "region that has one, and try again.");
     }
-    work->move = move_of(target->name, epoch, source->name);
     out->may_lose_changes = op_bool(true);
     out->missing = arena_printf(task->arena,
                                 "Changes of identities that %s had not copied from %s are lost. "
                                 "Deactivations of access keys take effect when their region "
                                 "returns.",
-                                source->name, out->former_home);
+                                work->move.source, out->former_home);
     return asks(task, "force")
                ? OK
                : err_set(task->err, ERR_UNAVAILABLE,
@@ -328,20 +266,17 @@ static enum errc plan_forced(struct task *task, const struct site *target, uint6
                          out->former_home);
 }
 
-static enum errc check_sites(struct task *task, const struct site *target, const struct site *top) {
-    const struct work *work = task->work;
+static enum errc check_sites(struct task *task, const struct directory_survey *found,
+                             const struct directory_site *target) {
     const struct out *out = task->out;
-    const struct site *home = find_site(work, top->home);
+    const struct directory_site *home = directory_survey_find(found, found->top->home);
+    const struct directory_site *rival = directory_survey_find_rival(found);
 
-    for (size_t i = 0; top->epoch == 1 && i < work->n_sites; i++) {
-        const struct site *site = &work->sites[i];
-
-        if (strcmp(site->home, site->name) == 0 && site != home && top->move.epoch == 0) {
-            return err_set(task->err, ERR_INVALID_REQUEST,
-                           "%s has identities of its own, which the move would replace. Set "
-                           "[identity] home to the same region everywhere first.",
-                           site->name);
-        }
+    if (rival != NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s has identities of its own, which the move would replace. Set "
+                       "[identity] home to the same region everywhere first.",
+                       rival->name);
     }
     if (out->left_behind != NULL && (!asks(task, "force") || target->level < LEVEL_OF_HOME_MOVES ||
                                      (home != NULL && home->level < LEVEL_OF_HOME_MOVES))) {
@@ -358,25 +293,17 @@ static enum errc plan(struct task *task) {
     const struct in *in = task->in;
     struct work *work = task->work;
     struct out *out = task->out;
-    const struct site *target = find_site(work, in->region);
-    const struct site *top = &work->sites[0];
-    const Redoubt__DirectoryMove *last = &top->move;
-
-    for (size_t i = 1; i < work->n_sites; i++) {
-        const struct site *site = &work->sites[i];
-
-        top = site->epoch > top->epoch ? site : top;
-        if (site->move.epoch > last->epoch || (site->move.epoch == last->epoch && last->epoch > 0 &&
-                                               strcmp(site->move.home, last->home) < 0)) {
-            last = &site->move;
-        }
-    }
-    const bool is_unfinished = last->epoch > top->epoch;
-    const struct site *home = is_unfinished ? NULL : find_site(work, top->home);
+    const struct directory_survey found = directory_survey_of(work->sites, work->n_sites);
+    const struct directory_site *target = directory_survey_find(&found, in->region);
+    const struct directory_site *top = found.top;
+    const Redoubt__DirectoryMove *last = found.last;
+    const bool is_unfinished = found.is_unfinished;
+    const struct directory_site *home =
+        is_unfinished ? NULL : directory_survey_find(&found, top->home);
     const bool has_home =
         home != NULL && home->epoch == top->epoch && strcmp(home->home, home->name) == 0;
 
-    work->move = move_of(NULL, 0, NULL);
+    work->move = directory_move_of(NULL, 0, NULL);
     work->only_at_home = has_home;
     work->may_abandon = false;
     out->home = is_unfinished ? last->home : top->home;
@@ -392,19 +319,18 @@ static enum errc plan(struct task *task) {
         return OK;
     }
     if (is_unfinished && last->epoch != work->abandoned_epoch &&
-        find_site(work, last->home) != NULL && find_site(work, last->source) != NULL) {
+        directory_survey_find(&found, last->home) != NULL &&
+        directory_survey_find(&found, last->source) != NULL) {
         work->move = *last;
         work->may_abandon = asks(task, "force");
         out->former_home = last->source;
         return OK;
     }
-    const enum errc code = check_sites(task, target, top);
+    const enum errc code = check_sites(task, &found, target);
     if (code == OK && has_home) {
-        work->move = move_of(target->name, top->epoch + 1, home->name);
+        work->move = directory_move_of(target->name, top->epoch + 1, home->name);
     }
-    return code != OK || has_home
-               ? code
-               : plan_forced(task, target, (is_unfinished ? last->epoch : top->epoch) + 1);
+    return code != OK || has_home ? code : plan_forced(task, &found, target);
 }
 
 /* --- The move --- */
@@ -438,7 +364,7 @@ static enum errc take_position(struct task *task, const char *home, uint64_t epo
 }
 
 static enum errc target_answered(struct task *task) {
-    struct site site = {.home = ""};
+    struct directory_site site = {.home = ""};
 
     return read_site(task, task->call, &site) ? take_position(task, site.home, site.epoch)
                                               : take_position(task, "", 0);
@@ -478,7 +404,7 @@ static enum errc tell_others(struct task *task) {
         world_mono_ms(task->service->world) + (work->may_abandon ? ABANDON_MS : TAKEOVER_MS);
     work->n_calls = 0;
     for (size_t i = 1; i < work->n_sites; i++) {
-        const struct site *site = &work->sites[i];
+        const struct directory_site *site = &work->sites[i];
 
         if (site->level >= LEVEL_OF_HOME_MOVES && strcmp(site->name, work->move.source) != 0) {
             work->calls[work->n_calls++] = order_new(task, site->name, false);

@@ -4,6 +4,7 @@
 #include "api/status/overview.h"
 #include "replication/failover_pages.h"
 #include "replication/wire.h"
+#include "replication/witness.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,13 +24,8 @@ enum {
     QUESTIONS_MAX = 4 * LIMIT_PEERS,
 };
 
-#define HOW_QUICK    "quick"
-#define STATE_ALIVE  "alive"
-#define STATE_UNSURE "unsure"
-#define STATE_SILENT "silent"
-
-#define IN(X)        IN_REGION(X, F_NONE) IN_HOW(X, F_NONE)
-#define OUT(X)       OUT_MEMBER(X, STR, state)
+#define IN(X)  IN_REGION(X, F_NONE) IN_HOW(X, F_NONE)
+#define OUT(X) OUT_MEMBER(X, STR, state)
 OP_IN(IN)
 OP_OUT(OUT)
 
@@ -121,7 +117,7 @@ enum errc witnesses_ask_about_silent(struct task *task, const struct overview *o
 
         for (size_t k = 0; can_testify && k < overview->n_regions; k++) {
             if (!overview->regions[k].answers) {
-                witnesses->question = (struct in){overview->regions[k].region, HOW_QUICK};
+                witnesses->question = (struct in){overview->regions[k].region, WITNESS_QUICK};
                 add_question(witnesses, witness->region);
             }
         }
@@ -138,12 +134,12 @@ static void take_answer(const struct peer_call *call, struct testimony *ret) {
         !admin_text_read(&call->response, "state", state, sizeof(state))) {
         state[0] = '\0';
     }
-    if (strcmp(state, STATE_SILENT) == 0) {
+    if (strcmp(state, WITNESS_SILENT) == 0) {
         return;
     }
-    if (strcmp(state, STATE_ALIVE) == 0) {
+    if (strcmp(state, WITNESS_ALIVE) == 0) {
         name = ret->reached_by;
-    } else if (strcmp(state, STATE_UNSURE) == 0) {
+    } else if (strcmp(state, WITNESS_UNSURE) == 0) {
         name = ret->unsure;
     } else {
         ret->n_unknown++;
@@ -169,16 +165,16 @@ static enum errc testify(struct task *task) {
     struct out *out = task->out;
     unsigned *probes = task->work;
 
-    if (probe_has_hung(task->call) && strcmp(in->how, HOW_QUICK) != 0 && ++*probes < PROBES) {
+    if (probe_has_hung(task->call) && strcmp(in->how, WITNESS_QUICK) != 0 && ++*probes < PROBES) {
         return probe_region(task, in->region, PROBE_MS, testify);
     }
     if (probe_says_alive(task->call)) {
-        out->state = STATE_ALIVE;
+        out->state = WITNESS_ALIVE;
     } else if (!probe_was_not_made(task->call)) {
         struct failover_page *page = arena_alloc(task->arena, sizeof(*page));
 
         if (page != NULL && failover_heard_load(task->view, in->region, page) == OK) {
-            out->state = probe_is_unsure(task, page->heard_ms) ? STATE_UNSURE : STATE_SILENT;
+            out->state = probe_is_unsure(task, page->heard_ms) ? WITNESS_UNSURE : WITNESS_SILENT;
         }
     }
     return OK;
@@ -193,12 +189,13 @@ static enum errc probe_for_peer(struct task *task) {
     }
     return peer_regions_know(task->service->regions, in->region)
                ? probe_region(task, in->region,
-                              strcmp(in->how, HOW_QUICK) == 0 ? QUICK_PROBE_MS : PROBE_MS, testify)
+                              strcmp(in->how, WITNESS_QUICK) == 0 ? QUICK_PROBE_MS : PROBE_MS,
+                              testify)
                : OK;
 }
 
 const struct op op_admin_probe_region = {
-    ADMIN_OP(READ, "ProbeRegion", "POST /v1/promotions/witness", VIA_PEER),
+    ADMIN_OP(READ, "ProbeRegion", "POST " WITNESS_PATH, VIA_PEER),
     .summary = "Probe a region for a peer, and answer alive, unsure, silent or unknown",
     .in = &in_shape,
     .out = &out_shape,
