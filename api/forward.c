@@ -105,22 +105,33 @@ static bool is_to_leader(const struct request *request) {
     return request->region[0] == '\0';
 }
 
-/* Runs periodically during a forwarded call, and cancels it if its target has lost the leadership.
- * An unsent request then goes to the new leader. A request that was sent may have been executed, so
- * it fails with ERR_OUTCOME_UNKNOWN; only a client with a ClientRequestToken can retry safely. */
+/* Returns true if this node can see that the call's target has been replaced. */
+static bool is_watched(const struct request *request) {
+    return is_to_leader(request) || request->is_to_primary;
+}
+
+/* A linearizable read can simply be repeated at the new primary. */
+static uint64_t grace_ms(const struct request *request) {
+    return request->is_to_primary && request->op->class == OP_READ ? 0 : DEPOSED_MS;
+}
+
+/* Runs periodically during a forwarded call, and cancels it if its target is no longer the leader,
+ * or no longer the group's primary. An unsent request then goes to the successor. A request that
+ * was sent may have been executed, so it fails with ERR_OUTCOME_UNKNOWN; only a client with a
+ * ClientRequestToken can retry safely. */
 static void look_again(struct waiter *waiter) {
     struct request *request = CONTAINER_OF(waiter, struct request, waiter);
-    uint64_t leader = node_leader(request->service->node);
     uint64_t now_ms = world_mono_ms(request->service->world);
 
     CHECK(request->step == AT_AWAIT_PEER);
-    if (leader == request->leader) {
+    if (request->is_to_primary ? !request_primary_is_lost(request)
+                               : node_leader(request->service->node) == request->leader) {
         request->deposed_ms = 0;
     } else if (request->deposed_ms == 0) {
         request->deposed_ms = now_ms;
     }
-    if (!is_to_leader(request) ||
-        (request->deposed_ms != 0 && now_ms - request->deposed_ms >= DEPOSED_MS) ||
+    if (!is_watched(request) ||
+        (request->deposed_ms != 0 && now_ms - request->deposed_ms >= grace_ms(request)) ||
         (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS)) {
         peer_client_cancel(request->service->peers, request->call); /* this completes the wait */
     } else {
@@ -287,7 +298,7 @@ enum step_result step_forward(struct request *request) {
                        : request->has_fallback    ? FALLBACK_MS
                                                   : REGION_MS;
     request->deposed_ms = 0;
-    waiter_timer(&request->waiter, is_to_leader(request) ? LOOK_MS : REGION_MS + LOOK_MS,
+    waiter_timer(&request->waiter, is_watched(request) ? LOOK_MS : REGION_MS + LOOK_MS,
                  look_again); /* replaces the deadline; the call has its own timeout */
     waiter_call(&request->waiter, call);
     return request_wait(request, AT_AWAIT_PEER);
@@ -308,7 +319,8 @@ static enum step_result leader_failed(struct request *request) {
     if (call->code == OK && call->status < 500) {
         return request_unavailable(request); /* the leader's listener refused this node */
     }
-    return request_fail(request, ERR_OUTCOME_UNKNOWN);
+    return request->reach == REACH_GROUP ? request_next(request, AT_FIND_LEADER)
+                                         : request_fail(request, ERR_OUTCOME_UNKNOWN);
 }
 
 /* The leader runs a forwarded read again, and may refuse it, for example under a rate limit. */

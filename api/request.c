@@ -6,7 +6,9 @@
 #include "api/peer_status.h"
 #include "api/protocol/error_body.h"
 #include "api/protocol/xml_reply.h"
+#include "api/request_current.h"
 #include "api/request_groups.h"
+#include "api/request_majority.h"
 #include "api/request_metrics.h"
 #include "api/request_state.h"
 #include "api/response.h"
@@ -60,7 +62,9 @@ static void request_run(struct waiter *waiter) {
 static void request_overdue(struct waiter *waiter) {
     struct request *request = request_of(waiter);
 
-    if (request_is_administration(request)) {
+    if (request->step == AT_AWAIT_BARRIER || request->step == AT_AWAIT_MAJORITY) {
+        (void)request_majority_overdue(request);
+    } else if (request_is_administration(request)) {
         const bool is_change = request->op->class == OP_WRITE;
 
         (void)request_fail(
@@ -171,6 +175,7 @@ static void send_error(struct request *request, struct exchange *exchange) {
     struct response response = {.status = errc_http_status(code),
                                 .request_id = request->id,
                                 .region = answering_region(request),
+                                .consistency = request_consistency_header(request),
                                 .group_outcome = request_group_outcome(request, outcome)};
 
     check_declared(request, code);
@@ -209,6 +214,7 @@ static void send_success(const struct request *request, struct exchange *exchang
                                       .request_id = request->id,
                                       .region = answering_region(request),
                                       .group_outcome = request_group_outcome(request, outcome),
+                                      .consistency = request_consistency_header(request),
                                       .is_stale = request->is_stale,
                                       .applied = request->applied,
                                       .age_ms = request->age_ms,

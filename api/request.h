@@ -17,7 +17,9 @@
  *
  * Failover groups add PLACE after AUTHENTICATE, for a request that is signed for another member,
  * and PREPARE -> FORWARD -> AWAIT_PEER -> AWAIT_COPY for a write in a member that is not the
- * primary (api/request_groups.h).
+ * primary (api/request_groups.h). A linearizable read is forwarded from BARRIER in the same way
+ * (api/request_current.h). If the group needs a majority, the outcome of RUN, PREPARE, AWAIT_COMMIT
+ * or TASK passes CONFIRM -> [AWAIT_BARRIER ->] AWAIT_MAJORITY (api/request_majority.h).
  *
  * A long read continues in RUN_ON, taking turns with the worker's other requests. The first read of
  * a secret on each day stores LastAccessedDate: NOTE_READ -> AWAIT_NOTE, or FORWARD on a follower.
@@ -52,6 +54,7 @@
 struct event_hook;
 struct first_reads;
 struct functions;
+struct group_watch;
 struct backup_manager;
 struct console_links;
 struct shipper;
@@ -92,6 +95,7 @@ struct service {
     struct throttle *_Atomic throttle; /* NULL: no rate limits */
     struct policy_cache *policies;     /* caches compiled policies; may be NULL */
     struct first_reads *first_reads;   /* deduplicates LastAccessedDate writes; may be NULL */
+    struct group_watch *group_watch;   /* NULL only if no group needs a majority */
     struct functions *functions;       /* the rotation functions; NULL: none can be called */
     struct mailbox *rotations; /* wakes the rotation runner (rotation/runner.h); may be NULL */
     struct event_hook *rotation_events;        /* receives rotation events; may be NULL */

@@ -7,6 +7,7 @@
 #include "api/audit_shape.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_groups.h"
+#include "api/request_majority.h"
 #include "api/response.h"
 #include "api/service_event.h"
 #include "api/watched_reads.h"
@@ -17,8 +18,6 @@
 
 #include <inttypes.h>
 #include <string.h>
-
-#define ADMIN_SOURCE "admin.redoubt"
 
 enum { KEY_ID_MAX = 32, EVENT_ROOM = 2048 };
 
@@ -322,6 +321,37 @@ static const char *error_name(const struct request *request, enum errc code) {
     return aws_service_speaks_xml(request->wire.service) ? xml_error_name(code) : errc_name(code);
 }
 
+/* Returns the ARN of the secret that a committed write has changed. */
+static const char *changed_arn(const struct request *request, char room[ARN_MAX]) {
+    const Redoubt__Result *result = request->proposal->result;
+
+    if (result->name == NULL || result->suffix == NULL) {
+        return request->context.target;
+    }
+    secret_arn(room, ARN_MAX, request->service->region, request->context.account, result->name,
+               result->suffix);
+    return room;
+}
+
+/* Ends the event of a write that this region has applied, but that no majority of its failover
+ * group has confirmed. The change is in effect in this region, and so are its consequences. */
+static void write_unacknowledged(struct buf *out, const struct request *request) {
+    char room[ARN_MAX];
+    const char *arn = changed_arn(request, room);
+
+    audit_resource_write(out, arn);
+    write_parameters(out, request);
+    buf_append_str(out, ",\"additionalEventData\":{\"mayHaveTakenEffect\":true");
+    audit_member_write(out, ",\"versionId\":", request->proposal->result->version_id);
+    buf_append_str(out, "},\"responseElements\":null}\n");
+    for (const struct op_key_use *use = request->context.key_uses; use != NULL; use = use->before) {
+        write_key_use(out, request, use);
+    }
+    if (arn != NULL) {
+        write_rotations(out, request, arn);
+    }
+}
+
 static void write_failure(struct buf *out, const struct request *request) {
     const char *message;
     enum errc code = request_public_error(request, &message);
@@ -339,6 +369,10 @@ static void write_failure(struct buf *out, const struct request *request) {
      * (crypto/sigv4/sigv4_explain.h). */
     audit_text_write(out, message, strcspn(message, "\n"), ERR_MESSAGE_MAX);
     write_ids(out, request, &act);
+    if (request_is_unacknowledged(request)) {
+        write_unacknowledged(out, request);
+        return;
+    }
     if (request->op->resource != RESOURCE_NAME) { /* a secret that was not created has no ARN */
         audit_resource_write(out, request->context.target);
     }
@@ -346,7 +380,7 @@ static void write_failure(struct buf *out, const struct request *request) {
     buf_append_str(out, ",\"responseElements\":null}\n");
 }
 
-/* Records a write that the primary of a failover group has answered. The primary's record has the
+/* Records a request that the primary of a failover group has answered. The primary's record has the
  * same request id, and the members of the reply. */
 static void write_forwarded(struct buf *out, const struct request *request) {
     const struct act act = act_of(request);
@@ -452,6 +486,8 @@ static void write_admin_events(struct buf *out, struct request *request) {
                             .caller = admin_caller(request),
                             .is_service_event = is_service_event};
     const char *results = (const char *)record->results.data;
+    /* A change that no majority has confirmed is in effect in this region. */
+    const bool has_results = request->code == OK || request_is_unacknowledged(request);
     size_t at = 0;
 
     if (act.caller == NULL) {
@@ -460,7 +496,7 @@ static void write_admin_events(struct buf *out, struct request *request) {
     }
     /* Use the task's end time: a task can take a minute, and searches need times in order. */
     request->origin.taken_ms = world_wall_ms(request->service->world);
-    while (request->code == OK && at < record->results.len) {
+    while (has_results && at < record->results.len) {
         const char *end = memchr(results + at, '\n', record->results.len - at);
 
         if (end == NULL) {
@@ -472,7 +508,7 @@ static void write_admin_events(struct buf *out, struct request *request) {
     if (at == 0) {
         write_admin_event(out, request, &act, "null", strlen("null"));
     }
-    if (request->code == OK) {
+    if (has_results) {
         buf_append(out, record->events.data, record->events.len);
     }
 }
@@ -512,7 +548,7 @@ bool request_needs_record(const struct request *request) {
 }
 
 /* Returns true if this node audits the request: it knows the operation and has not forwarded it. A
- * write that goes to the primary of a failover group is audited in both regions. */
+ * request that goes to the primary of a failover group is audited in both regions. */
 static bool is_judged_here(const struct request *request) {
     bool is_passed_on = request->code == OK && request->call != NULL && !request->is_to_primary;
     bool is_misdirected = (request->code == ERR_NOT_LEADER && request->from == FROM_NODE) ||

@@ -64,11 +64,15 @@ enum errc request_group_of_write(struct request *request, const struct view *vie
     struct secret_id id;
 
     *ret = (struct group_lookup){.role = GROUP_OUTSIDE};
-    if (secret_id == NULL || is_local_write(request)) {
+    if (secret_id == NULL) {
         return OK;
     }
     const enum errc code = find_group(request, view, secret_id, &id, ret);
-    if (code != OK || ret->role != GROUP_FOLLOWER) {
+    if (ret->role != GROUP_PRIMARY && is_local_write(request)) {
+        ret->role = GROUP_OUTSIDE;
+        ret->group = NULL;
+    }
+    if (code != OK || ret->role == GROUP_OUTSIDE) {
         return code;
     }
     *ret_name = arena_strdup(&request->arena, id.name);
@@ -79,7 +83,8 @@ enum errc request_group_of_write(struct request *request, const struct view *vie
 
 static bool is_shared(const struct request *request, const Redoubt__Group *group) {
     return group != NULL && !group->is_leaving &&
-           group_find_member(group->config, request->signed_region) != NULL;
+           (request->signed_region == NULL ||
+            group_find_member(group->config, request->signed_region) != NULL);
 }
 
 /* If this region has neither the secret nor its deletion, the signed region may have received the
@@ -129,13 +134,10 @@ static bool covers_prefix(const struct request *request, const Redoubt__Groups *
     return is_shared(request, groups_find_secret(groups, request->caller->account, prefix));
 }
 
-/* The signed region is asked first even for a covered list, because a NextToken is valid only in
- * the region that issued it. */
-static enum errc cover_list(const struct request *request, const struct view *view,
-                            const struct shape_list *list, enum coverage *ret) {
-    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+/* Returns true if the filters select only names that are in groups. */
+static bool covers_list(const struct request *request, const Redoubt__Groups *groups,
+                        const struct shape_list *list) {
     const struct list_filter *filters = list->items;
-    const enum errc code = view_groups(view, &groups);
     bool is_covered = covers_prefix(request, groups, "");
 
     for (size_t i = 0; !is_covered && i < list->n; i++) {
@@ -144,7 +146,17 @@ static enum errc cover_list(const struct request *request, const struct view *vi
             is_covered = covers_prefix(request, groups, filters[i].values.items[k]);
         }
     }
-    *ret = is_covered ? COVERAGE_FALLBACK : COVERAGE_NONE;
+    return is_covered;
+}
+
+/* The signed region is asked first even for a covered list, because a NextToken is valid only in
+ * the region that issued it. */
+static enum errc cover_list(const struct request *request, const struct view *view,
+                            const struct shape_list *list, enum coverage *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(view, &groups);
+
+    *ret = covers_list(request, groups, list) ? COVERAGE_FALLBACK : COVERAGE_NONE;
     return code;
 }
 
@@ -194,6 +206,12 @@ static bool may_list(const struct shape_list *list, const char *name, bool is_pr
         }
     }
     return may;
+}
+
+static bool may_list_group(const struct request *request, const struct shape_list *filters,
+                           const Redoubt__Group *group) {
+    return !group->is_leaving && strcmp(group->config->account, request->caller->account) == 0 &&
+           may_list(filters, group->config->prefix, true);
 }
 
 struct gap_search {
@@ -250,11 +268,53 @@ enum errc request_check_list(struct request *request, const struct view *view) {
     for (size_t i = 0; code == OK && groups != NULL && i < groups->n_items; i++) {
         const Redoubt__Group *group = groups->items[i];
 
-        if (!group->is_leaving && strcmp(group->config->account, request->caller->account) == 0 &&
-            may_list(filters, group->config->prefix, true)) {
+        if (may_list_group(request, filters, group)) {
             request->is_in_group = true;
             code = check_group(request, view, filters, group);
         }
+    }
+    return code;
+}
+
+/* --- the groups that a read touches --- */
+
+static enum errc visit_secret(const struct request *request, const struct view *view,
+                              const Redoubt__Groups *groups, const char *secret_id,
+                              group_read_fn *visit, void *arg) {
+    struct group_lookup lookup;
+    struct secret_id id;
+
+    if (secret_id_parse(secret_id, &id, NULL) != OK || strlen(id.name) > LIMIT_NAME) {
+        return OK; /* the operation refuses the id */
+    }
+    const enum errc code = view_group_in(
+        view, groups, id.is_arn ? id.account : request->caller->account, id.name, &lookup);
+    if (code == OK) {
+        visit(arg, lookup.group, id.name);
+    }
+    return code;
+}
+
+enum errc request_each_group_read(const struct request *request, const struct view *view,
+                                  const Redoubt__Groups *groups, group_read_fn *visit, void *arg) {
+    const char *secret_id = secret_id_of(request);
+    const struct shape_list *filters = filters_of(request);
+    const struct str_list *ids = member_named(request, "SecretIdList");
+    enum errc code = OK;
+
+    if (secret_id != NULL) {
+        return visit_secret(request, view, groups, secret_id, visit, arg);
+    }
+    for (size_t i = 0; code == OK && ids != NULL && i < ids->n; i++) {
+        code = visit_secret(request, view, groups, ids->items[i], visit, arg);
+    }
+    for (size_t i = 0; filters != NULL && i < groups->n_items; i++) {
+        if (may_list_group(request, filters, groups->items[i])) {
+            visit(arg, groups->items[i], NULL);
+        }
+    }
+    if (filters != NULL && !covers_list(request, groups, filters)) {
+        visit(arg, NULL, NULL);
     }
     return code;
 }

@@ -19,9 +19,18 @@ MUSTCHECK enum errc request_coverage(const struct request *request, const struct
                                      enum coverage *ret);
 
 /* Finds the group of the secret that a write changes. The role is GROUP_OUTSIDE for a write that is
- * local to a region. *ret_name is in the arena. The caller ends *ret, also after an error. */
+ * local to a region, unless that region is the primary. *ret_name is in the arena. The caller ends
+ * *ret, also after an error. */
 MUSTCHECK enum errc request_group_of_write(struct request *request, const struct view *view,
                                            struct group_lookup *ret, const char **ret_name);
+
+/* Visits the secrets that a read can show. The callback gets each secret that the request names,
+ * with its group or NULL. For a list, `name` is NULL: the callback gets each group that the filters
+ * reach, and NULL if they reach beyond the groups. */
+typedef void group_read_fn(void *arg, const Redoubt__Group *group, const char *name);
+MUSTCHECK enum errc request_each_group_read(const struct request *request, const struct view *view,
+                                            const Redoubt__Groups *groups, group_read_fn *visit,
+                                            void *arg);
 
 /* Returns an error with status 503 if the request lists secrets, and the list could omit a group's
  * secret that this region has not received. */

@@ -2,6 +2,8 @@
 
 #include "api/access/authenticate.h"
 #include "api/request_coverage.h"
+#include "api/request_current.h"
+#include "api/request_majority.h"
 #include "api/response.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -16,6 +18,9 @@ enum {
     /* A write waits this long for a primary. A change of the primary can include an election, and
      * the wait must end before a node that has forwarded the write gives up. */
     PRIMARY_WAIT_MS = LIMIT_ELECTION_WAIT_MS + 3000,
+    /* An automatic failover can take 10 s. Only the node that has the client's connection can wait
+     * so long. The longest wait and a commit end before the 30 s after which SDKs give up. */
+    FAILOVER_WAIT_MS = 15000,
     /* A member waits this long for its copy of a write. The time includes one lost page, which the
      * primary sends again with its next heartbeat. */
     COPY_WAIT_MS = LIMIT_GROUP_HEARTBEAT_MS + 2000,
@@ -127,6 +132,9 @@ enum step_result step_place(struct request *request) {
     if (coverage == COVERAGE_NONE) {
         return not_covered(request);
     }
+    if (coverage != COVERAGE_FULL && request_is_current(request)) {
+        coverage = COVERAGE_FULL; /* the primary answers, so the signed region is not needed */
+    }
     /* A node that lags may lack a secret that a client has just written through this region. The
      * signed region could then answer with an older state. */
     if (coverage == COVERAGE_LACKING && may_ask_member(request) && !is_current) {
@@ -172,7 +180,10 @@ enum step_result request_stand_in(struct request *request) {
 enum step_result request_await_primary(struct request *request) {
     forget_attempt(request);
     if (request->primary_until_ms == 0) {
-        request->primary_until_ms = mono_ms(request) + PRIMARY_WAIT_MS;
+        const bool waits_longer = request->has_automatic_failover && request->from == FROM_CLIENT;
+
+        request->primary_until_ms =
+            mono_ms(request) + (waits_longer ? FAILOVER_WAIT_MS : PRIMARY_WAIT_MS);
     }
     if (request->origin.is_for_primary || mono_ms(request) >= request->primary_until_ms ||
         !exchange_is_connected(request->waiter.exchange)) {
@@ -181,18 +192,19 @@ enum step_result request_await_primary(struct request *request) {
     request->search_until_ms = 0;
     request->is_confirmed = false;
     waiter_stop_timer(&request->waiter); /* each attempt gets the full time for its commit */
-    return request_pause(request, AT_PREPARE);
+    return request_pause(request, request->op->class == OP_WRITE ? AT_PREPARE : AT_BARRIER);
 }
 
-static enum step_result leave_region(struct request *request, const struct group_lookup *lookup) {
-    if (lookup->role == GROUP_FOLLOWER && !request->origin.is_for_primary) {
+enum step_result request_leave_region(struct request *request, const Redoubt__Group *group,
+                                      enum group_role role) {
+    if (role == GROUP_FOLLOWER && !request->origin.is_for_primary) {
         request->is_to_primary = true;
-        request->group_id = lookup->group->id;
-        return forward_to(request, lookup->group->promised->region);
+        request->group_id = group->id;
+        return forward_to(request, group->promised->region);
     }
     /* A secret that has just left its group belongs to the signed region again. */
-    return lookup->role == GROUP_OUTSIDE ? request_fail(request, ERR_NOT_PRIMARY)
-                                         : request_await_primary(request);
+    return role == GROUP_OUTSIDE ? request_fail(request, ERR_NOT_PRIMARY)
+                                 : request_await_primary(request);
 }
 
 bool request_is_written_here(struct request *request, enum step_result *ret) {
@@ -201,9 +213,14 @@ bool request_is_written_here(struct request *request, enum step_result *ret) {
     }
     struct view *view = view_new(request->service->engine);
     struct group_lookup lookup = {.role = GROUP_OUTSIDE};
-    const enum errc code =
-        view != NULL ? request_group_of_write(request, view, &lookup, &request->secret_name)
-                     : ERR_NO_MEMORY;
+    enum errc code = view != NULL
+                         ? request_group_of_write(request, view, &lookup, &request->secret_name)
+                         : ERR_NO_MEMORY;
+
+    request->dependencies = NULL;
+    if (code == OK && lookup.role == GROUP_PRIMARY) {
+        code = request_depend_on(request, lookup.group, request->secret_name);
+    }
     const bool needs_group = request->signed_region != NULL || request->origin.is_for_primary;
     const bool is_here = code == OK && (lookup.role == GROUP_PRIMARY ||
                                         (lookup.role == GROUP_OUTSIDE && !needs_group));
@@ -212,11 +229,33 @@ bool request_is_written_here(struct request *request, enum step_result *ret) {
         view_free(view);
     }
     request->is_in_group = request->is_in_group || lookup.group != NULL;
+    request->has_automatic_failover = lookup.group != NULL && lookup.group->config->is_automatic;
     if (!is_here) {
-        *ret = code != OK ? request_fail(request, code) : leave_region(request, &lookup);
+        *ret = code != OK ? request_fail(request, code)
+                          : request_leave_region(request, lookup.group, lookup.role);
     }
     group_lookup_fini(&lookup);
     return is_here;
+}
+
+bool request_primary_is_lost(const struct request *request) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
+    struct view *view = view_new(request->service->engine);
+
+    if (view == NULL) {
+        return false;
+    }
+    const Redoubt__Group *group =
+        view_groups(view, &groups) == OK ? groups_find_id(groups, request->group_id) : NULL;
+    const bool is_replaced = group != NULL &&
+                             strcmp(group->promised->region, request->region) != 0 &&
+                             view_group_log(view, group->id, &log) == OK && log != NULL;
+    const Redoubt__GroupPeer *former = is_replaced ? group_peer(log, request->region) : NULL;
+
+    view_free(view);
+    return is_replaced &&
+           (former == NULL || group_epoch_compare(former->promised, group->promised) < 0);
 }
 
 /* --- the primary's answer --- */
@@ -253,7 +292,8 @@ enum step_result request_primary_answered(struct request *request) {
         return request_fail(request, ERR_BUSY);
     }
     if (call->code != OK || call->status != 200) {
-        const bool is_undone = call->code == OK ? call->status < 500 : call->is_unsent;
+        const bool is_undone = request->op->class == OP_READ ||
+                               (call->code == OK ? call->status < 500 : call->is_unsent);
 
         return is_undone ? request_await_primary(request)
                          : request_fail(request, ERR_OUTCOME_UNKNOWN);

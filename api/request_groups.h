@@ -5,11 +5,13 @@
  *
  * A member that is not the primary forwards the client's signed write to the primary, and waits in
  * AWAIT_COPY until its own state has the write. The receiver of such a write never forwards it to
- * a third region. If the receiver cannot take the write, the sender tries again. */
+ * a third region. If the receiver cannot take the write, the sender tries again. A linearizable
+ * read takes the same way (api/request_current.h). */
 #ifndef API_REQUEST_GROUPS_H
 #define API_REQUEST_GROUPS_H
 
 #include "api/request_state.h"
+#include "storage/group_role.h"
 
 /* Sets request->signed_region if this region may have to answer for the secrets of `region`. */
 MUSTCHECK enum errc request_find_member(struct request *request, const char *region);
@@ -21,8 +23,14 @@ enum step_result request_stand_in(struct request *request);
 
 /* Returns true if this region may prepare the write. Otherwise *ret is the step's result. */
 bool request_is_written_here(struct request *request, enum step_result *ret);
-/* Tries a write again after a pause. The write must have had no effect. */
+/* Forwards the request to the group's primary, or waits for one. `role` is not GROUP_PRIMARY. */
+enum step_result request_leave_region(struct request *request, const Redoubt__Group *group,
+                                      enum group_role role);
+/* Tries a write or a linearizable read again after a pause. It must have had no effect. */
 enum step_result request_await_primary(struct request *request);
+/* Returns true if another member has replaced the primary that the request is forwarded to, and the
+ * former primary has not reported that it knows of the change. */
+bool request_primary_is_lost(const struct request *request);
 /* Handles the outcome of the call to the primary. */
 enum step_result request_primary_answered(struct request *request);
 

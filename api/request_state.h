@@ -29,6 +29,22 @@ enum step_result {
  * and its leader. At the peer listener, the certificate shows which hop this is. */
 enum request_from { FROM_CLIENT, FROM_REGION, FROM_NODE };
 
+/* The request's header x-redoubt-consistency. */
+enum consistency {
+    CONSISTENCY_DEFAULT,
+    CONSISTENCY_LINEARIZABLE,
+    CONSISTENCY_LOCAL,
+    CONSISTENCY_STALE,
+};
+
+/* The writes that a read is certain to see (api/request_current.h). */
+enum read_reach {
+    REACH_REGION,     /* this region's state answers, and no group promises more */
+    REACH_GROUP,      /* the read is linearizable across the members of its groups */
+    REACH_LOCAL_LIST, /* this region's state answers a list, although a group promises more */
+    REACH_REFUSED,    /* the read has to be linearizable, but no single region can answer it */
+};
+
 enum {
     /* A finished read waits this long for LastAccessedDate to be stored. An unresponsive leader
      * must not block all readers. */
@@ -54,6 +70,7 @@ struct request {
     const struct caller *caller; /* in the arena; NULL until it is known */
     struct arena arena;
     void *in;                /* in the arena */
+    bool is_authorized;      /* the caller has passed the latest authorization */
     bool is_decoded;         /* `in` was decoded and validated */
     void *out;               /* a read's reply, in the arena */
     struct op_origin sender; /* built from `origin` and the headers, for policy conditions */
@@ -100,7 +117,11 @@ struct request {
     uint64_t primary_until_ms; /* the deadline for finding a primary; 0 before the search */
     const char *secret_name;   /* in the arena; the secret that a forwarded write changes */
     uint64_t group_id;
-    uint64_t group_stamp; /* the position of that write in the group's change log */
+    uint64_t group_stamp;        /* the position of that write in the group's change log */
+    bool has_automatic_failover; /* the group of the request's secret fails over by itself */
+    enum consistency consistency;
+    enum read_reach reach;
+    struct dependencies *dependencies; /* in the arena, or NULL; see request_majority.h */
 
     enum errc code; /* the outcome; if OK, the reply is `body` or the response of `call` */
     struct err err;
@@ -132,6 +153,16 @@ enum step_result request_unanswered(struct request *request);
 /* Fails the request with ERR_UNAVAILABLE. The request must have had no effect. */
 enum step_result request_unavailable(struct request *request);
 
+/* Waits for a read barrier, and continues in AWAIT_READ. */
+enum step_result request_ask_to_read(struct request *request);
+/* These two functions continue a read or a task that has succeeded. */
+enum step_result request_end_read(struct request *request);
+enum step_result request_end_task(struct request *request);
+
+/* Returns zeroed memory for the operation's reply, or NULL if memory runs out. */
+void *request_new_out(struct request *request);
+/* Writes the reply into request->body, and its audit events into the request's record. */
+MUSTCHECK enum errc request_encode_reply(struct request *request, const void *out);
 /* Decodes and validates the request, unless that has been done. */
 MUSTCHECK enum errc request_decode(struct request *request);
 /* Fills the context, and authorizes the caller against `view`. */

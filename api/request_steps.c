@@ -1,16 +1,16 @@
-/* The main steps of a request, from ROUTE to WORD. Each step does one thing and names the next. */
+/* The steps that all requests share, from ROUTE to AWAIT_READ, and the steps of a read. Each step
+ * does one thing and names the next. */
 #include "api/access/authenticate.h"
 #include "api/access/authorize.h"
-#include "api/access/copy_access.h"
 #include "api/access/group_access.h"
-#include "api/identity_home.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
 #include "api/request_coverage.h"
+#include "api/request_current.h"
 #include "api/request_groups.h"
+#include "api/request_majority.h"
 #include "api/request_regions.h"
 #include "api/request_state.h"
-#include "base/log.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -260,16 +260,21 @@ static enum errc decode_consistency(struct request *request) {
     size_t len;
     const char *text = http_header(request->http, "x-redoubt-consistency", &len);
 
-    if (text != NULL && !text_is(text, len, "linearizable") && !text_is(text, len, "stale")) {
+    request->consistency = text == NULL                         ? CONSISTENCY_DEFAULT
+                           : text_is(text, len, "linearizable") ? CONSISTENCY_LINEARIZABLE
+                           : text_is(text, len, "local")        ? CONSISTENCY_LOCAL
+                           : text_is(text, len, "stale")        ? CONSISTENCY_STALE
+                                                                : CONSISTENCY_DEFAULT;
+    if (text != NULL && request->consistency == CONSISTENCY_DEFAULT) {
         return err_set(&request->err, ERR_VALIDATION,
                        "1 validation error detected: Value at 'x-redoubt-consistency' failed to "
                        "satisfy constraint: Member must satisfy enum value set: [linearizable, "
-                       "stale]");
+                       "local, stale]");
     }
     /* Never issue credentials from stale state, in which a revoked permission may still exist. */
     request->context.stale =
         !request->op->gives_credentials &&
-        (text != NULL ? text_is(text, len, "stale") : request->service->stale_reads);
+        (text != NULL ? request->consistency == CONSISTENCY_STALE : request->service->stale_reads);
     return OK;
 }
 
@@ -330,7 +335,16 @@ enum step_result step_decode(struct request *request) {
 
 /* --- BARRIER, AWAIT_READ --- */
 
+/* A primary without a quorum is about to be replaced in a group that fails over by itself. The
+ * member that has forwarded the request then goes on to the next primary. */
+static bool awaits_failover(const struct request *request) {
+    return request->origin.is_for_primary && request->has_automatic_failover;
+}
+
 enum step_result request_unavailable(struct request *request) {
+    if (awaits_failover(request)) {
+        return request_fail(request, ERR_NOT_PRIMARY);
+    }
     if (request->task != NULL) {
         (void)err_set(&request->err, ERR_UNAVAILABLE,
                       "This node cannot reach the leader of %s. Try again.",
@@ -350,12 +364,13 @@ enum step_result request_unanswered(struct request *request) {
     enum errc code = request->waiter.ticket.code;
     const bool needs_leader =
         request->task != NULL ? request->step == AT_AWAIT_LEADER : request->op->class == OP_WRITE;
-    bool is_plain = code == ERR_BUSY || (code == ERR_NO_QUORUM && needs_leader);
+    bool is_plain =
+        code == ERR_BUSY || (code == ERR_NO_QUORUM && needs_leader && !awaits_failover(request));
 
     return is_plain ? request_fail(request, code) : request_unavailable(request);
 }
 
-static enum step_result ask_to_read(struct request *request) {
+enum step_result request_ask_to_read(struct request *request) {
     waiter_read(&request->waiter);
     return request_wait(request, AT_AWAIT_READ);
 }
@@ -369,23 +384,28 @@ static enum step_result admin_barrier(struct request *request) {
     if (!request->task->is_admitted) {
         return request_is_plain(request) || (op->admin.skips_barrier && op->class == OP_READ)
                    ? request_next(request, AT_ADMIT)
-                   : ask_to_read(request);
+                   : request_ask_to_read(request);
     }
     if (request_needs_record(request) && trail != NULL && !trail_is_working(trail)) {
         return request_fail(request, ERR_UNRECORDED);
     }
-    return op->admin.skips_barrier ? request_next(request, AT_TASK) : ask_to_read(request);
+    return op->admin.skips_barrier ? request_next(request, AT_TASK) : request_ask_to_read(request);
 }
 
 /* A write needs no read barrier, because the state machine validates its command. If PREPARE
  * refuses the write, not_prepared() passes a barrier and tries again before it reports the
  * error. */
 enum step_result step_barrier(struct request *request) {
+    enum step_result result;
+
     if (request->task != NULL) {
         return admin_barrier(request);
     }
     if (request->op->class == OP_WRITE) {
         return request_next(request, AT_PREPARE);
+    }
+    if (request_may_be_current(request) && !request_is_read_here(request, &result)) {
+        return result;
     }
     if (request->context.stale || request->op->stateless ||
         node_read_barrier(request->service->node) == OK) {
@@ -395,7 +415,7 @@ enum step_result step_barrier(struct request *request) {
         !node_is_leader(request->service->node)) {
         return request_next(request, AT_FIND_LEADER); /* a follower with a full disk falls behind */
     }
-    return ask_to_read(request);
+    return request_ask_to_read(request);
 }
 
 enum step_result step_await_read(struct request *request) {
@@ -446,7 +466,7 @@ void request_context_fill(struct request *request, const struct view *view) {
     };
 }
 
-static enum errc encode_reply(struct request *request, const void *out) {
+enum errc request_encode_reply(struct request *request, const void *out) {
     const struct wire *wire = &request->wire;
 
     request_audit_reply(request, out);
@@ -467,21 +487,22 @@ static enum errc encode_reply(struct request *request, const void *out) {
 enum errc request_admit(struct request *request, const struct view *view) {
     enum errc code = authenticate_again(request, view);
 
-    if (code != OK) {
-        return code;
+    if (code == OK) {
+        request_context_fill(request, view);
+        code = authorize_operation(&request->context, request->op, request->in);
     }
-    request_context_fill(request, view);
-    return authorize_operation(&request->context, request->op, request->in);
+    request->is_authorized = code == OK;
+    return code;
 }
 
-static void *new_out(struct request *request) {
+void *request_new_out(struct request *request) {
     return arena_alloc(&request->arena, request->op->out != NULL ? request->op->out->size : 1);
 }
 
 static enum errc run_in_view(struct request *request, const struct view *view) {
     enum errc code;
 
-    request->out = new_out(request);
+    request->out = request_new_out(request);
     if (request->out == NULL) {
         return ERR_NO_MEMORY;
     }
@@ -495,6 +516,7 @@ static enum errc run_in_view(struct request *request, const struct view *view) {
     if (request->context.secret != NULL && request->context.secret->group != NULL) {
         request->is_in_group = true;
     }
+    code = code == OK && request->reach == REACH_REFUSED ? request_refuse_read(request) : code;
     code = code == OK ? request_check_list(request, view) : code;
     code = code == OK ? request->op->read(&request->context, request->in, request->out) : code;
     return code == ERR_RESOURCE_NOT_FOUND ? group_access_not_found(&request->context) : code;
@@ -517,15 +539,23 @@ static bool waits_for_regions(const struct request *request) {
                                  service->world);
 }
 
+enum step_result request_end_read(struct request *request) {
+    return request_next(request, is_to_be_noted(request) ? AT_NOTE_READ : AT_RECORD);
+}
+
 /* Ends a turn of a read that has returned `code`, and frees its view. */
 static enum step_result end_turn(struct request *request, struct view *view, enum errc code) {
     const bool goes_on = request->context.next_turn.run != NULL;
 
     if (code == OK && !goes_on) {
-        code = encode_reply(request, request->out);
+        code = request->dependencies != NULL ? request_depend_on_batch(request, view) : OK;
+        code = code == OK ? request_encode_reply(request, request->out) : code;
     }
     view_free(view);
     request->context.view = NULL;
+    if ((code != OK || !goes_on) && request_needs_majority(request, code)) {
+        return request_confirm(request, code);
+    }
     if (code != OK) {
         return request_fail(request, code);
     }
@@ -534,14 +564,21 @@ static enum step_result end_turn(struct request *request, struct view *view, enu
         waiter_pause(&request->waiter, 0);
         return request_wait(request, AT_RUN_ON);
     }
-    return request_next(request, is_to_be_noted(request) ? AT_NOTE_READ : AT_RECORD);
+    return request_end_read(request);
 }
 
 enum step_result step_run(struct request *request) {
+    enum step_result result;
     struct view *view;
 
     if (waits_for_regions(request)) {
         return request_pause(request, AT_RUN);
+    }
+    /* The groups may have changed while the request has waited for its read barrier. */
+    if (request->is_confirmed &&
+        (request->reach != REACH_REGION || request_may_be_current(request)) &&
+        !request_is_read_here(request, &result)) {
+        return result;
     }
     request->is_stale = request->context.stale && !request->op->stateless;
     if (request->is_stale) {
@@ -574,227 +611,4 @@ enum step_result step_run_on(struct request *request) {
     context->is_last_turn =
         now_ms >= request->last_turn_ms || !exchange_is_connected(request->waiter.exchange);
     return end_turn(request, view, turn.run(context, turn.arg));
-}
-
-/* --- PREPARE, AWAIT_PROBE, AWAIT_COMMIT, WORD --- */
-
-/* A second probe means that the rotation function has changed. LIMIT_OUTDATED bounds the probes. */
-static enum errc name_probe(struct request *request, const char *function) {
-    if (request->probe.name.arn != NULL && ++request->outdated > LIMIT_OUTDATED) {
-        return ERR_OUTDATED;
-    }
-    request->probe = (struct function_probe){.name = {.arn = function,
-                                                      .region = request->service->region,
-                                                      .account = request->context.account}};
-    return OK;
-}
-
-/* During a rolling upgrade, the region refuses commands that the former release cannot apply. */
-static enum errc check_level(struct request *request, const struct view *view,
-                             enum command_type type) {
-    const unsigned needed = command_kind_find((uint16_t)type)->level;
-    unsigned level = command_levels.oldest; /* the region has at least this level */
-    enum errc code = needed > level ? view_level(view, &level) : OK;
-
-    if (code != OK || level >= needed) {
-        return code;
-    }
-    return err_set(&request->err, ERR_UNAVAILABLE,
-                   "The region is at level %u, but this operation needs level %u. Upgrade all "
-                   "nodes of the region, then run: redoubt node raise-level",
-                   level, needed);
-}
-
-/* Sets request->proposal, or request->probe if a rotation function must be checked first. */
-static enum errc prepare_proposal(struct request *request) {
-    struct op_command command = {.message = NULL};
-    struct view *view = view_new(request->service->engine);
-    enum errc code;
-
-    if (view == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    code = request_admit(request, view);
-    if (code == OK) {
-        code = request->op->prepare(&request->context, request->in, &command);
-    }
-    if (code == OK && command.message != NULL) {
-        code = check_level(request, view, command.type);
-    }
-    if (code == OK) {
-        code = copy_access_note(&request->context, &command);
-    }
-    view_free(view);
-    request->context.view = NULL; /* the reply function uses the rest of the context */
-    request->context.secret = NULL;
-    if (code != OK) {
-        return code;
-    }
-    if (command.probe != NULL) {
-        return name_probe(request, command.probe);
-    }
-    request->is_prerequisite = command.prerequisite;
-    request->context.made = command.made;
-    request->begins = command.begins;
-    if (command.prerequisite && request->prerequisites == LIMIT_PREREQUISITES) {
-        return err_set(&request->err, ERR_INTERNAL_SERVICE, "prerequisites without end");
-    }
-    request->proposal = proposal_new(command.type, command.message);
-    return request->proposal != NULL ? OK : ERR_NO_MEMORY;
-}
-
-/* The operation decides whether a failed probe fails the request. */
-enum step_result step_await_probe(struct request *request) {
-    return request->probe.code == ERR_BUSY ? request_fail(request, ERR_BUSY)
-                                           : request_next(request, AT_PREPARE);
-}
-
-/* The client may just have created the missing principal in the identities' home region. The leader
- * polls that region every LIMIT_DIRECTORY_ASK_MS, so the request waits for two polls. */
-static bool waits_for_home(struct request *request) {
-    uint64_t now_ms = world_mono_ms(request->service->world);
-    char home[LIMIT_REGION_NAME + 1];
-
-    if (!request->context.lacks_principal ||
-        identity_home_elsewhere(request->service, home, sizeof(home)) != OK || home[0] == '\0') {
-        return false;
-    }
-    if (request->copy_until_ms == 0) {
-        request->copy_until_ms = now_ms + 2 * LIMIT_DIRECTORY_ASK_MS;
-    }
-    return now_ms < request->copy_until_ms;
-}
-
-/* A deposed leader may refuse a request because its state is old. Unless the state was known to be
- * current, pass a read barrier and prepare again. */
-static enum step_result not_prepared(struct request *request, enum errc code, bool was_current) {
-    if (code == ERR_NOT_PRIMARY) {
-        return request_await_primary(request);
-    }
-    if (errc_http_status(code) < 500 && waits_for_home(request)) {
-        return request_pause(request, AT_PREPARE);
-    }
-    return was_current || errc_http_status(code) >= 500 ? request_fail(request, code)
-                                                        : ask_to_read(request);
-}
-
-enum step_result step_prepare(struct request *request) {
-    struct node *node = request->service->node;
-    bool is_current = request->is_confirmed || node_read_barrier(node) == OK;
-    enum step_result result;
-    enum errc code;
-
-    if (!request_is_written_here(request, &result)) {
-        return result;
-    }
-    /* A new leader may not have applied all acknowledged writes yet, such as a policy that forbids
-     * this request. */
-    if (!node_is_current_leader(node)) {
-        return request_next(request, AT_FIND_LEADER);
-    }
-    code = prepare_proposal(request);
-    if (code != OK) {
-        return not_prepared(request, code, is_current);
-    }
-    if (request->proposal == NULL) {
-        waiter_probe(&request->waiter, &request->probe);
-        return request_wait(request, AT_AWAIT_PROBE);
-    }
-    waiter_propose(&request->waiter, &request->proposal, 1);
-    return request_wait(request, AT_AWAIT_COMMIT);
-}
-
-enum errc request_refusal(struct request *request, const Redoubt__Result *result) {
-    enum errc code =
-        errc_is_known((int)result->code) ? (enum errc)result->code : ERR_INTERNAL_SERVICE;
-
-    if (result->message != NULL && result->message[0] != '\0') {
-        return err_set(&request->err, code, "%s", result->message);
-    }
-    return err_default(&request->err, code);
-}
-
-/* Returns true if the write itself has not happened, and can be retried at the current leader. */
-static bool is_elsewhere(const struct request *request, enum errc code) {
-    if (code == ERR_OUTCOME_UNKNOWN) {
-        return request->is_prerequisite; /* a prerequisite is safe to repeat */
-    }
-    return code == ERR_NOT_LEADER || code == ERR_UNAVAILABLE; /* deposed, or stopping */
-}
-
-static enum step_result not_committed(struct request *request, enum errc code) {
-    if (is_elsewhere(request, code)) {
-        return request_next(request, AT_FIND_LEADER);
-    }
-    request->err.code = OK;
-    return request_fail(request, code);
-}
-
-static enum step_result prepare_again(struct request *request) {
-    proposal_free(request->proposal);
-    request->proposal = NULL;
-    return request_next(request, AT_PREPARE);
-}
-
-static enum step_result prerequisite_applied(struct request *request, enum errc code) {
-    if (code != OK) {
-        /* The caller is not at fault, and the operation does not declare this error. */
-        (void)err_set(&request->err, ERR_INTERNAL_SERVICE, "a prerequisite was refused: %s",
-                      errc_name(code));
-        return request_fail(request, ERR_INTERNAL_SERVICE);
-    }
-    request->prerequisites++;
-    return prepare_again(request);
-}
-
-enum step_result step_await_commit(struct request *request) {
-    const struct proposal *proposal = request->proposal;
-
-    if (proposal->code != OK) {
-        return not_committed(request, proposal->code);
-    }
-    if (proposal->result->code == ERR_NOT_PRIMARY) {
-        request->has_passed_checks = !request->is_prerequisite;
-        return request_await_primary(request);
-    }
-    if (proposal->result->code == ERR_OUTDATED && request->outdated < LIMIT_OUTDATED) {
-        request->outdated++;
-        return prepare_again(request);
-    }
-    if (request->is_prerequisite) {
-        return prerequisite_applied(request, (enum errc)proposal->result->code);
-    }
-    if (proposal->result->code != OK) {
-        return request_fail(request, request_refusal(request, proposal->result));
-    }
-    return request_next(request, AT_WORD);
-}
-
-static enum errc word_reply(struct request *request) {
-    void *out = new_out(request);
-    enum errc code;
-
-    if (out == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    request->err.code = OK;
-    code = request->op->reply != NULL
-               ? request->op->reply(&request->context, request->in, request->proposal->result, out)
-               : OK;
-    return code == OK ? encode_reply(request, out) : code;
-}
-
-/* Builds the reply. The write is committed, so a failure here must not look like a refusal. */
-enum step_result step_word(struct request *request) {
-    enum errc code = word_reply(request);
-
-    if (request->begins != NULL && request->service->rotations != NULL) {
-        mailbox_wake(request->service->rotations);
-    }
-    if (code != OK) {
-        LOG_WARN("request.unworded", F_STR("request", request->id),
-                 F_STR("op", request->wire.op_name), F_STR("error", errc_name(code)));
-        return request_fail(request, ERR_OUTCOME_UNKNOWN);
-    }
-    return request_next(request, AT_RECORD);
 }

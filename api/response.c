@@ -32,6 +32,9 @@ static void headers_write(char out[HEADERS_MAX], const struct response *response
         len += response->age_ms == UINT64_MAX
                    ? format_text(out + len, HEADERS_MAX - len, "unknown\r\n")
                    : format_text(out + len, HEADERS_MAX - len, "%" PRIu64 "\r\n", response->age_ms);
+    } else if (response->consistency != NULL) {
+        len += format_text(out + len, HEADERS_MAX - len, "x-redoubt-consistency: %s\r\n",
+                           response->consistency);
     }
     CHECK(len < HEADERS_MAX); /* a UUID, a name of err.def, a region and three numbers */
 }

@@ -23,6 +23,7 @@ struct response {
     uint64_t age_ms;           /* UINT64_MAX: not known */
     const char *region;        /* x-redoubt-region, or NULL */
     const char *group_outcome; /* RESPONSE_GROUP_HEADER, or NULL */
+    const char *consistency;   /* x-redoubt-consistency unless `is_stale`, or NULL */
     bool is_xml;
     bool is_plain_json;  /* instead of XML */
     const uint8_t *body; /* JSON, or XML */

@@ -1,5 +1,6 @@
 #include "api/task.h"
 
+#include "api/request_majority.h"
 #include "api/request_state.h"
 #include "model/json_struct.h"
 #include "model/json_text.h"
@@ -41,6 +42,21 @@ enum errc task_require_level(struct task *task, unsigned level, const char *feat
                          feature, level, task->service->region, current);
 }
 
+enum errc task_depend_on(struct task *task, const struct view *view, const char *account,
+                         const char *name) {
+    struct group_lookup lookup;
+
+    if (task->request->op->class != OP_WRITE || task->record.is_skipped) {
+        return OK;
+    }
+    enum errc code = view_group_of(view, account, name, &lookup);
+    if (code == OK && lookup.role == GROUP_PRIMARY) {
+        code = request_depend_on(task->request, lookup.group, name);
+    }
+    group_lookup_fini(&lookup);
+    return code;
+}
+
 /* --- Waits --- */
 
 static struct waiter *wait_for(struct task *task, task_fn *back, task_fn *then) {
@@ -72,13 +88,20 @@ enum errc task_pause(struct task *task, unsigned ms, task_fn *then) {
     return OK;
 }
 
+static enum errc note_committed(struct task *task, const Redoubt__Result *result) {
+    task->is_committed = true;
+    return request_depend_on_result(task->request, result);
+}
+
 static enum errc proposals_back(struct task *task) {
-    for (size_t i = 0; i < task->n_proposals; i++) {
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < task->n_proposals; i++) {
         if (task->proposals[i]->code == OK && task->proposals[i]->result->code == OK) {
-            task->is_committed = true;
+            code = note_committed(task, task->proposals[i]->result);
         }
     }
-    return OK;
+    return code;
 }
 
 enum errc task_submit_all(struct task *task, struct proposal **proposals, size_t n, task_fn *then) {
@@ -99,8 +122,8 @@ static enum errc proposal_back(struct task *task) {
         return proposal->code;
     }
     task->result = proposal->result;
-    task->is_committed = task->is_committed || task->result->code == OK;
-    return task->result->code == OK ? OK : request_refusal(task->request, task->result);
+    return task->result->code == OK ? note_committed(task, task->result)
+                                    : request_refusal(task->request, task->result);
 }
 
 enum errc task_submit(struct task *task, struct proposal *proposal, task_fn *then) {
@@ -295,6 +318,12 @@ static enum errc encode_answer(struct task *task) {
     return task->body->failed || task->arena->failed ? ERR_NO_MEMORY : OK;
 }
 
+enum step_result request_end_task(struct request *request) {
+    const enum errc code = encode_answer(request->task);
+
+    return code == OK ? request_next(request, AT_RECORD) : request_fail(request, code);
+}
+
 enum step_result step_task(struct request *request) {
     struct task *task = request->task;
     const bool has_waited = task->is_waiting;
@@ -307,7 +336,6 @@ enum step_result step_task(struct request *request) {
         request_context_fill(request, view);
         task->view = view;
         code = has_waited ? resume(task) : start(task);
-        code = code == OK && !task->is_waiting ? encode_answer(task) : code;
         request->context.view = task->view = NULL;
     }
     view_free(view);
@@ -321,5 +349,9 @@ enum step_result step_task(struct request *request) {
     if (code == ERR_OUTDATED && ++request->outdated < LIMIT_OUTDATED) {
         return request_next(request, AT_BARRIER);
     }
-    return code == OK ? request_next(request, AT_RECORD) : request_fail(request, code);
+    request->is_authorized = true; /* a task runs only for a caller that ADMIT has let in */
+    if (request_needs_majority(request, code)) {
+        return request_confirm(request, code);
+    }
+    return code == OK ? request_end_task(request) : request_fail(request, code);
 }

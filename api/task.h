@@ -8,7 +8,10 @@
  * - It returns OK without a wait. The answer is then `out`, or `body` if the task has written one.
  *
  * A task starts again from its first function if this node loses the leadership before a command is
- * accepted, or if a command was built from outdated state. Tasks run on the request's worker. */
+ * accepted, or if a command was built from outdated state. Tasks run on the request's worker.
+ *
+ * If a command has changed a secret of a failover group that needs a majority, the pipeline holds
+ * the task's answer back until a majority has the change (api/request_majority.h). */
 #ifndef API_TASK_H
 #define API_TASK_H
 
@@ -44,6 +47,9 @@ struct task {
     void *work;       /* for the task's own use; NULL at its start */
     struct task_record record;
     bool is_committed; /* a change was made, so later errors must not imply otherwise */
+    /* If set, a secret that no majority can store does not fail the task. This function then puts
+     * `reason` into the reply, after the task has ended. */
+    void (*on_unstorable)(struct task *task, const char *name, const char *reason);
 
     enum op_via via;
     enum op_site site;       /* which node runs the task; the operation's `check` may change it */
@@ -83,6 +89,11 @@ const struct node_status *task_status(struct task *task);
 MUSTCHECK enum errc task_require_level(struct task *task, unsigned level, const char *feature);
 /* Refuses a request that another node has passed on, unless that node has the root key. */
 MUSTCHECK enum errc task_require_unsealed_sender(struct task *task);
+
+/* Notes that the answer of a changing operation depends on a secret's state in `view`, even if the
+ * task refuses or changes nothing. In a failover group, a majority then confirms that state. */
+MUSTCHECK enum errc task_depend_on(struct task *task, const struct view *view, const char *account,
+                                   const char *name);
 
 /* --- Waits --- */
 

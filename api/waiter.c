@@ -1,6 +1,7 @@
 #include "api/waiter.h"
 
 #include "api/first_reads.h"
+#include "api/group_watch.h"
 #include "api/peer_status.h"
 #include "api/request.h"
 #include "api/response.h"
@@ -275,6 +276,19 @@ void waiter_root(struct waiter *waiter, struct root_ask *ask) {
     ask->arg = waiter;
     begin(waiter, 1);
     given(waiter, root_key_manager_ask(waiter->service->manager, ask), &ask->code);
+}
+
+static void on_majority(struct majority_wait *wait) {
+    come_back(wait->arg);
+}
+
+void waiter_majority(struct waiter *waiter, struct majority_wait *wait, unsigned ms) {
+    wait->done_cb = on_majority;
+    wait->arg = waiter;
+    begin(waiter, 1);
+    if (group_watch_wait(waiter->service->group_watch, waiter->worker, wait, ms) != OK) {
+        end_here(waiter);
+    }
 }
 
 static void pause_over(void *arg) {

@@ -20,6 +20,7 @@
 
 #include <stdatomic.h>
 
+struct majority_wait;
 struct service;
 struct waiter;
 typedef void waiter_fn(struct waiter *waiter);
@@ -87,6 +88,9 @@ void waiter_call(struct waiter *waiter, struct peer_call *call);
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n);
 void waiter_probe(struct waiter *waiter, struct function_probe *probe);
 void waiter_root(struct waiter *waiter, struct root_ask *ask);
+/* Waits for a majority of a failover group's members (api/group_watch.h). An item that is still
+ * GROUP_ACK_WAITING afterwards has not been confirmed within `ms` milliseconds. */
+void waiter_majority(struct waiter *waiter, struct majority_wait *wait, unsigned ms);
 /* Resumes the owner after `ms` milliseconds. With 0, the owner resumes as soon as the worker has
  * served its other pending requests, which lets a long job yield. */
 void waiter_pause(struct waiter *waiter, unsigned ms);

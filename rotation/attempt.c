@@ -6,6 +6,7 @@
 #include "cluster/raft/decide.h"
 #include "model/secret_id.h"
 #include "rotation/group_rules.h"
+#include "rotation/majority.h"
 #include "rotation/managed.h"
 #include "rotation/step.h"
 #include "rotation/token.h"
@@ -300,14 +301,47 @@ static enum errc call_function(const struct run *run, enum rotation_step step, s
  * A built-in rotation can ask the database about that. A function cannot be asked, because its
  * testSecret may do nothing, and finishSecret would then publish a password that was never set. */
 static enum errc lack_second_region(struct run *run, struct err *err) {
+    const Redoubt__GroupConfig *config = run->lookup.group->config;
+
     if (managed_is(run->secret->rotation->function_arn)) {
         const struct managed_context context = managed_context_of(run);
         run->has_caught_up = managed_catch_up(&context);
     }
     return err_set(err, ERR_UNAVAILABLE,
-                   "not called, because no second region has confirmed the AWSPENDING "
-                   "version. Run: redoubt failover-group show %s",
-                   run->lookup.group->config->name);
+                   "not called, because no %s has confirmed the AWSPENDING version. Run: redoubt "
+                   "failover-group show %s",
+                   config->acks_majority ? "majority of the members" : "second region",
+                   config->name);
+}
+
+static bool needs_majority(const struct run *run) {
+    return !run->is_test && run->lookup.group != NULL && run->lookup.group->config->acks_majority;
+}
+
+/* Returns true if a majority has the secret as it was last read, and still accepts this region as
+ * the primary. An earlier confirmation is not enough, because the region may have been cut off and
+ * replaced since. */
+static bool majority_confirms(const struct run *run) {
+    const struct rotation_tools *tools = run->tools;
+    const struct rotation_majority majority = {.engine = tools->engine,
+                                               .node = tools->node,
+                                               .world = tools->world,
+                                               .is_cancelled = run->attempt->is_cancelled};
+    const int64_t now_ms = region_clock_date_ms(tools->clock);
+
+    return rotation_majority_confirm(&majority, run->lookup.group, run->secret->name, now_ms,
+                                     group_majority_is_silent(run->lookup.group, run->log, now_ms)
+                                         ? SECOND_REGION_SILENT_WAIT_MS
+                                         : SECOND_REGION_WAIT_MS);
+}
+
+static enum errc await_majority(struct run *run, struct err *err) {
+    if (majority_confirms(run)) {
+        return OK;
+    }
+    return is_cancelled(run) || !is_under_way(run) || run->lookup.group == NULL
+               ? err_set(err, ERR_UNAVAILABLE, "not called, because the attempt was interrupted")
+               : lack_second_region(run, err);
 }
 
 /* Waits until a second member of the secret's failover group has the new version, so that the loss
@@ -340,10 +374,12 @@ static enum errc await_second_region(struct run *run, struct err *err) {
 }
 
 /* The secret is as it was read before the step. The steps after setSecret wait for a second region
- * only if the function has stored the value later than in createSecret. */
+ * only if the function has stored the value later than in createSecret. A majority is asked before
+ * each step. */
 static enum errc call_step(struct run *run, enum rotation_step step, struct err *err) {
-    const enum errc code =
-        step == ROTATION_CREATE || run->is_test ? OK : await_second_region(run, err);
+    const enum errc code = step == ROTATION_CREATE || run->is_test ? OK
+                           : needs_majority(run)                   ? await_majority(run, err)
+                                                                   : await_second_region(run, err);
 
     if (code != OK) {
         return code;
@@ -382,6 +418,11 @@ static bool run_steps(struct run *run) {
     if (!run->is_test && !is_current(run)) {
         return fail(run, ROTATION_FINISH,
                     "the rotation function did not move AWSCURRENT to the new version");
+    }
+    if (needs_majority(run) && !majority_confirms(run)) {
+        return !is_cancelled(run) && fail(run, ROTATION_FINISH,
+                                          "no majority of the failover group's members has "
+                                          "confirmed the new AWSCURRENT version");
     }
     return succeed(run);
 }

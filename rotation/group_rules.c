@@ -1,6 +1,7 @@
 #include "rotation/group_rules.h"
 
 #include "state/commands/secret_ops.h"
+#include "storage/group_quorum.h"
 
 #include <string.h>
 
@@ -71,4 +72,17 @@ enum second_region group_second_region(const Redoubt__Group *group, const Redoub
         ret = SECOND_REGION_AWAITED;
     }
     return ret;
+}
+
+bool group_majority_is_silent(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                              int64_t now_ms) {
+    size_t heard = 1;
+
+    for (size_t i = 0; i < log->n_peers; i++) {
+        if (group_peer_is_voter(group, log->peers[i]) &&
+            !group_has_waited(log->peers[i]->heard_ms, now_ms, LIMIT_GROUP_SILENCE_MS)) {
+            heard++;
+        }
+    }
+    return heard < group_majority(group->config);
 }

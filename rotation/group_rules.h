@@ -26,5 +26,9 @@ enum second_region {
 enum second_region group_second_region(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                                        const char *self, const Redoubt__Secret *secret,
                                        const char *version_id, int64_t now_ms);
+/* Returns true if so many members have been silent for LIMIT_GROUP_SILENCE_MS that the primary and
+ * the remaining members are no majority. */
+bool group_majority_is_silent(const Redoubt__Group *group, const Redoubt__GroupLog *log,
+                              int64_t now_ms);
 
 #endif

@@ -8,6 +8,7 @@
 #include "model/stages.h"
 #include "net/outbound.h"
 #include "rotation/database/database_password.h"
+#include "rotation/majority.h"
 #include "rotation/managed_values.h"
 #include "state/commands/secret_ops.h"
 #include "storage/vault.h"
@@ -43,7 +44,19 @@ bool managed_is(const char *arn) {
 
 /* --- commands --- */
 
-/* Takes the proposal (NULL: there was no memory for it) and waits until it is decided. */
+static bool majority_has(const struct managed_context *context,
+                         const Redoubt__GroupTicket *ticket) {
+    const struct rotation_majority majority = {.engine = context->engine,
+                                               .node = context->node,
+                                               .world = context->world,
+                                               .is_cancelled = context->is_cancelled};
+
+    return rotation_majority_await(&majority, ticket, LIMIT_ELECTION_WAIT_MS);
+}
+
+/* Takes the proposal (NULL: there was no memory for it) and waits until it is decided. In a
+ * failover group that needs a majority, also waits for that majority, because the next action may
+ * end the former password. */
 static enum errc decide(const struct managed_context *context, struct proposal *proposal,
                         struct err *err) {
     enum errc code;
@@ -58,6 +71,11 @@ static enum errc decide(const struct managed_context *context, struct proposal *
             "the change to the secret was not confirmed, possibly because the leader changed");
     } else if (proposal->result->code != OK) {
         code = err_set(err, ERR_INVALID_REQUEST, "%s", proposal->result->message);
+    } else if (proposal->result->group_ticket != NULL &&
+               !majority_has(context, proposal->result->group_ticket)) {
+        code = err_set(
+            err, ERR_UNAVAILABLE,
+            "no majority of the failover group's members has confirmed the change to the secret");
     }
     proposal_free(proposal);
     return code;

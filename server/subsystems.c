@@ -2,6 +2,7 @@
 
 #include "api/copies/copier.h"
 #include "api/first_reads.h"
+#include "api/group_watch.h"
 #include "api/http/http_server.h"
 #include "api/listeners/admin_listener.h"
 #include "api/listeners/console_page.h"
@@ -164,8 +165,9 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->signing_cache = signing_cache_new();
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
+    service->group_watch = group_watch_new(service->engine);
     if (service->signing_cache == NULL || service->policies == NULL ||
-        service->first_reads == NULL) {
+        service->first_reads == NULL || service->group_watch == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
@@ -191,6 +193,7 @@ static void free_service(struct parts *parts) {
     region_clock_free(service->clock);
     peer_client_stop(service->peers);
     administrators_close(service);
+    group_watch_free(service->group_watch);
     first_reads_free(service->first_reads);
     policy_cache_free(service->policies);
     signing_cache_free(service->signing_cache);
@@ -321,6 +324,12 @@ static void on_due(void *arg, const char *region, const struct outbox_key *key) 
     }
 }
 
+static void on_groups(void *arg) {
+    const struct parts *parts = arg;
+
+    group_watch_notify(parts->service.group_watch);
+}
+
 static enum errc run_node(struct parts *parts, struct err *err) {
     const struct config *config = parts->config;
     static struct member_list places; /* too large for the stack; main thread only */
@@ -344,6 +353,7 @@ static enum errc run_node(struct parts *parts, struct err *err) {
         .disk_reserve = (uint64_t)config->disk_reserve_mib << 20,
         .dirty_cb = on_dirty,
         .due_cb = on_due,
+        .groups_cb = on_groups,
         .dirty_arg = parts,
         .may_lead_cb = may_lead,
         .may_lead_arg = &parts->service,

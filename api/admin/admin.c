@@ -112,7 +112,8 @@ enum errc admin_find_secret(struct task *task, const char *secret_id, const char
         return err_set(task->err, ERR_INVALID_PARAMETER,
                        "This node has no default account. Name the account, or the secret's ARN.");
     }
-    const enum errc code = view_secret(task->view, *account, id.name, &secret);
+    enum errc code = task_depend_on(task, task->view, *account, id.name);
+    code = code == OK ? view_secret(task->view, *account, id.name, &secret) : code;
     if (code != OK || (secret != NULL && !op_keep(task->arena, secret))) {
         return code != OK ? code : ERR_NO_MEMORY;
     }

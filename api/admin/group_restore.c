@@ -85,6 +85,7 @@ static enum errc find_destination(struct task *task, Redoubt__Secret **ret, cons
     enum errc code = group_read_all(task, &groups);
     const Redoubt__Group *group = groups_find_secret(groups, work->account, work->kept.name);
 
+    code = code == OK ? task_depend_on(task, task->view, work->account, work->kept.name) : code;
     code =
         code == OK ? view_secret_labelled(task->view, work->account, work->kept.name, ret) : code;
     if (code != OK || (*ret != NULL && !op_keep(task->arena, *ret))) {

@@ -145,6 +145,20 @@ static void finish_row(struct task *task, size_t i) {
     }
 }
 
+/* The other secrets of the request are not affected. */
+static void refuse_unstorable(struct task *task, const char *name, const char *reason) {
+    struct restore_page *page = task->out;
+
+    for (size_t i = 0; i < page->n; i++) {
+        struct restore_row *row = &page->rows[i];
+
+        if (row->outcome != RESTORE_REFUSED && strcmp(row->name, name) == 0) {
+            row->outcome = RESTORE_REFUSED;
+            (void)snprintf(row->note, sizeof(row->note), "%s", reason);
+        }
+    }
+}
+
 static enum errc finish(struct task *task) {
     const struct work *work = task->work;
     const struct restore_page *page = task->out;
@@ -161,6 +175,7 @@ static enum errc finish(struct task *task) {
     for (size_t i = 0; i < page->n; i++) {
         finish_row(task, i);
     }
+    task->on_unstorable = refuse_unstorable;
     task->record.parameters = NULL;
     task->record.is_skipped = task->record.results.len == 0;
     return OK;
@@ -247,6 +262,9 @@ static enum errc plan_turn(struct task *task) {
 
         code = (is_import(task) ? import_plan : restore_plan)(
             &context, work->past->secrets[at], &work->commands, &page->rows[at], task->err);
+        if (code == OK) { /* "unchanged" must not rest on a change that a failover can lose */
+            code = task_depend_on(task, work->view, in->account, page->rows[at].name);
+        }
         work->starts[at + 1] = work->commands.n;
     }
     lockout_checker_fini(&lockouts);

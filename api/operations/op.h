@@ -110,6 +110,9 @@ struct op_context {
     /* A READ sets this to the versions that had not been read yet today, or leaves it NULL. The
      * pipeline updates their LastAccessedDate before it replies. */
     Redoubt__SecretsTouch *first_reads;
+    /* A READ of several secrets sets this to the ids of those that the caller may read. */
+    const char *const *read_ids;
+    size_t n_read_ids;
     /* A READ sets `next_turn` if it returns OK before its reply is complete. It must not do so in
      * the last turn, which comes when the time is up or the client has disconnected. */
     struct op_turn next_turn;

@@ -48,6 +48,7 @@ struct batch {
     struct out *out;
     const char *ids[LIMIT_BATCH_GET]; /* of the secrets to read, in order */
     size_t n_ids;
+    const char *allowed[LIMIT_BATCH_GET]; /* the ids that have passed authorization */
     struct secret_value values[LIMIT_BATCH_GET];
     size_t n_values;
     struct part failures[LIMIT_BATCH_GET];
@@ -86,6 +87,7 @@ static enum errc read_value(struct batch *batch, const char *secret_id) {
     enum errc rc = authorize_secret(context, "secretsmanager:GetSecretValue", secret_id);
 
     if (rc == OK) {
+        batch->allowed[context->n_read_ids++] = secret_id;
         rc = op_find_secret(context, secret_id, &secret);
     }
     if (rc == OK) {
@@ -178,6 +180,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     }
     batch->context = context;
     batch->out = out;
+    context->read_ids = batch->allowed;
+    context->n_read_ids = 0;
     for (size_t i = 0; i < in->secret_ids.n; i++) {
         batch->ids[batch->n_ids++] = in->secret_ids.items[i];
     }

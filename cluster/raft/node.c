@@ -10,6 +10,7 @@
 #include "cluster/raft/core/core_message.h"
 #include "cluster/raft/node_internal.h"
 #include "storage/engine/log_store.h"
+#include "storage/groups.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -41,6 +42,9 @@ static void on_result(void *arg, uint64_t index, unsigned place, Redoubt__Result
 static void on_dirty(void *arg, const char *region) {
     struct node *node = arg;
 
+    if (node->options.groups_cb != NULL && region != NULL && strcmp(region, GROUPS_CHANGED) == 0) {
+        node->options.groups_cb(node->options.dirty_arg);
+    }
     if (node->options.dirty_cb != NULL && atomic_load(&node->leader)) {
         node->options.dirty_cb(node->options.dirty_arg, region);
     }

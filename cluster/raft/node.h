@@ -54,7 +54,10 @@ struct node_options {
     void (*dirty_cb)(void *arg, const char *region);
     /* May be NULL. An entry that is due; where they are few, each is told here instead. */
     void (*due_cb)(void *arg, const char *region, const struct outbox_key *key);
-    void *dirty_arg; /* of both */
+    /* May be NULL. A failover group's record or GroupLog has changed. Unlike the two callbacks
+     * above, this one also runs on a follower. Raft thread; must not block. */
+    void (*groups_cb)(void *arg);
+    void *dirty_arg; /* of all three */
     /* May be NULL. False: requests are refused here, for a reason of its own, and another node
      * shall lead if it can. Raft thread; must not block. */
     bool (*may_lead_cb)(void *arg);

@@ -23,11 +23,13 @@
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
+#include "api/peer/probe_endpoint.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "base/limits.h"
 #include "replication/inbound.h"
 #include "rotation/functions.h"
+#include "state/commands/link_message.h"
 #include "storage/directory.h"
 #include "storage/vault.h"
 #include "tests/unit/api/state_fakes.h"
@@ -275,6 +277,12 @@ void directory_handle(struct exchange *exchange, const struct service *at) {
 void primaries_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
+void probe_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+void probe_for_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
 enum errc admin_effects_check(struct op_context *context, const struct service *at, void *in) {
     fail();
     return ERR_ACCESS_DENIED;
@@ -329,6 +337,9 @@ enum errc vault_resolve_key(const struct view *view, const char *account, const 
 }
 bool vault_account_of(const char *arn, char ret[LIMIT_ACCOUNT + 1]) {
     return false;
+}
+void link_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]) {
+    (void)snprintf(out, LINK_MESSAGE + 1, "Verdict %u for %s.", (unsigned)link->failure, name);
 }
 enum errc copy_access_note(struct op_context *context, struct op_command *command) {
     return OK;
