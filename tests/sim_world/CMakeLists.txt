@@ -34,6 +34,7 @@ endif()
 suite_test(sim/world COMMAND sim_world RELEASE quick COST 60)
 suite_test(sim/world_past COMMAND sim_world --past RELEASE quick COST 20)
 suite_test(sim/world_groups COMMAND sim_world --groups RELEASE quick COST 20)
+suite_test(sim/world_majority COMMAND sim_world --majority RELEASE quick COST 10)
 
 # Bugs on purpose, each a program with one source changed: what defines the same as a member of a library takes its place.
 set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/mutants.py)

@@ -15,12 +15,12 @@
 #include <stdlib.h>
 
 enum {
-    PLOT_PER_MILLE = 300, /* of the faults outside a plot */
+    PLOT_PER_MILLE = 450, /* of the faults outside a plot */
     COPY_PER_MILLE = 150,
     RESTORE_PER_MILLE = 60,
     WIPE_PER_MILLE = 200,     /* of the restores */
     DETECTOR_PER_MILLE = 300, /* an automatic group gets no order in step 3 */
-    ORDER_WAIT_MS = 700,
+    ORDER_WAIT_MS = 900,
     DETECTOR_WAIT_MS = 4500,
     POLL_MS = 3,
 };
@@ -30,6 +30,7 @@ enum act { ACT_NONE, ACT_LOSE_PRIMARY, ACT_ORDER, ACT_AWAIT_TAKEOVER };
 struct plot {
     enum act next;
     unsigned primary;
+    unsigned laggard;
     unsigned successor; /* WORLD_REGIONS until a takeover */
     uint64_t deadline_us;
     bool is_damaged[WORLD_REGIONS]; /* it has lost its disks, and has not recovered yet */
@@ -52,6 +53,16 @@ static uint64_t some_ms(struct sim_world *world, uint64_t least, uint64_t most) 
 
 static unsigned other_than(struct sim_world *world, unsigned id) {
     return (id + (unsigned)dice_roll(&world->dice, 1, world->n_regions - 1)) % world->n_regions;
+}
+
+/* Returns a region other than `a` and `b`, or `b` if there is none. */
+static unsigned third_of(struct sim_world *world, unsigned a, unsigned b) {
+    unsigned id = other_than(world, a);
+
+    while (id == b && world->n_regions > 2) {
+        id = other_than(world, a);
+    }
+    return id;
 }
 
 /* --- restores --- */
@@ -108,6 +119,10 @@ static bool damage(struct sim_world *world, unsigned id) {
         return false;
     }
     world->majority->plot->is_damaged[id] = true;
+    /* The region is dangerous only if it is back before the plot ends. */
+    for (unsigned i = 1; i <= region->group.size && dice_chance(&world->dice, 900); i++) {
+        sim_node_start(&region->group, &region->group.nodes[i]);
+    }
     return true;
 }
 
@@ -121,7 +136,8 @@ static uint64_t let_minority_lag(struct sim_world *world, struct plot *plot) {
         }
     }
     for (unsigned i = 0; i < (world->n_regions - 1) / 2; i++) {
-        world_cut(world, plot->primary, other_than(world, plot->primary));
+        plot->laggard = other_than(world, plot->primary);
+        world_cut(world, plot->primary, plot->laggard);
     }
     plot->next = ACT_LOSE_PRIMARY;
     return some_ms(world, 100, 600);
@@ -132,15 +148,19 @@ static uint64_t lose_primary(struct sim_world *world, struct plot *plot) {
         world_mend(world);
     }
     world_isolate(world, plot->primary);
-    if (dice_chance(&world->dice, 400)) {
-        (void)damage(world, (unsigned)dice_roll(&world->dice, 0, world->n_regions - 1));
+    if (dice_chance(&world->dice, 350)) {
+        (void)damage(world, dice_chance(&world->dice, 600)
+                                ? third_of(world, plot->primary, plot->laggard)
+                                : (unsigned)dice_roll(&world->dice, 0, world->n_regions - 1));
     }
     plot->next = ACT_ORDER;
     return some_ms(world, 1, 200);
 }
 
 static uint64_t order_failover(struct sim_world *world, struct plot *plot) {
-    struct region *region = &world->regions[other_than(world, plot->primary)];
+    const bool is_laggard = plot->laggard != plot->primary && dice_chance(&world->dice, 400);
+    struct region *region =
+        &world->regions[is_laggard ? plot->laggard : other_than(world, plot->primary)];
     struct sim_node *node = group_usable_leader(region);
     uint64_t wait_ms = ORDER_WAIT_MS;
 
@@ -157,7 +177,7 @@ static uint64_t order_failover(struct sim_world *world, struct plot *plot) {
 
 /* The member may have promised the successor, and has forgotten that. */
 static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) {
-    const unsigned member = other_than(world, plot->successor);
+    const unsigned member = third_of(world, plot->successor, plot->primary);
 
     plot->next = ACT_NONE;
     if (member == plot->primary || !damage(world, member)) {
@@ -165,7 +185,7 @@ static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) 
     }
     world_mend(world);
     world_isolate(world, plot->successor);
-    return some_ms(world, 1000, 3500);
+    return some_ms(world, 800, 2200);
 }
 
 static uint64_t await_takeover(struct sim_world *world, struct plot *plot) {
@@ -182,7 +202,8 @@ static uint64_t await_takeover(struct sim_world *world, struct plot *plot) {
     world_mend(world);
     plot->primary = plot->successor;
     plot->next = dice_chance(&world->dice, 750) ? ACT_LOSE_PRIMARY : ACT_NONE;
-    world_cut(world, plot->primary, other_than(world, plot->primary));
+    plot->laggard = other_than(world, plot->primary);
+    world_cut(world, plot->primary, plot->laggard);
     return dice_chance(&world->dice, 700) ? some_ms(world, 1, 30) : some_ms(world, 30, 400);
 }
 

@@ -17,6 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEEDS = 60  # as many as the fixed list of main.c begins with
 FIRST = {"blind_trust": 193, "lagging_value": 83}  # these are rare: earlier seeds do not find them
 MORE_SEEDS = {"group_restart_lifts_fence": 240}  # about one seed in 25 finds it, and every change of the protocol moves those seeds
+LOST_WRITE = "without the acknowledged state"
 
 # name: (source, lines as they are, lines as they must not be, what the simulation says of it, its options)
 MUTANTS = {
@@ -134,6 +135,46 @@ MUTANTS = {
         "if (group->handover != NULL && !group->handover->is_fenced) {",
         "if (group->handover != NULL) {",
         "without its latest write|latest write of .* is lost|a switchover has caused a conflict", "--groups"),
+    "majority_early_ack": (
+        "storage/group_quorum.c",
+        "if (receipt->through < ticket->stamp) {",
+        "if (receipt->through + 1 < ticket->stamp) {",
+        "although no majority has", "--majority"),
+    "majority_counts_failed": (
+        "storage/group_quorum.c",
+        "if (ticket->n_names == 0 || ticket->lowest > receipt->doubted) {",
+        "if (true) {",
+        "although no majority has stored it", "--majority"),
+    "majority_stale_read": (
+        "state/commands/group_majority.c",
+        "FIELD_SET(ticket, stamp, state_group_head(txn, group->id) + 1);",
+        "FIELD_SET(ticket, stamp, state_group_head(txn, group->id));",
+        "although no majority has answered it", "--majority"),
+    "majority_no_pull": (
+        "state/commands/group_epochs.c",
+        "votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;",
+        "votes += group_peer_agrees(group, peer) && group_peer_counts(group, peer) ? 1 : 0;",
+        LOST_WRITE, "--majority"),
+    "majority_forgotten_write": (
+        "storage/group_quorum.c",
+        "peer->has_is_recovering && !peer->is_recovering;",
+        "peer->has_is_recovering;",
+        LOST_WRITE, "--majority"),
+    "majority_forgotten_promise": (
+        "storage/group_quorum.c",
+        "group_peer_is_voter(group, peer) && peer->knows_promises;",
+        "group_peer_is_voter(group, peer);",
+        LOST_WRITE, "--majority"),
+    "majority_no_suspects": (
+        "replication/group_page.c",
+        "if (pending->ballot != NULL) {",
+        "if (pending->ballot != NULL && false) {",
+        LOST_WRITE, "--majority"),
+    "majority_no_pre_vote": (
+        "replication/group_health.c",
+        "return votes >= group_majority(scene->group->config);",
+        "return votes >= 1;",
+        "has caused a failover", "--majority"),
     "lagging_value": (
         "transfer/aws/service_secret.c",
         """    if (version->n_labels == 0 ||

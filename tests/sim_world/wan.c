@@ -182,7 +182,6 @@ void wan_call(struct sim_server *server, uint64_t id, unsigned to, const struct 
                                       .from_node = server->node.life->id,
                                       .from_epoch = server->node.life->epoch,
                                       .call = id,
-                                      .sent_us = world->now_us,
                                       .to = &world->regions[to],
                                       .is_comparison = strcmp(call->path, COMPARE_PATH) == 0,
                                       .is_probe = strcmp(call->path, GROUP_PROBE_PATH) == 0};
@@ -219,9 +218,8 @@ static void reply(struct delivery *delivery, unsigned status, const struct buf *
     uint64_t after_us;
 
     if (way(world, delivery->to->id, delivery->from->id, &after_us)) {
-        uint64_t *answered_us = &world->wan.answered_us[delivery->from->id][delivery->to->id];
-        if (status == STATUS_OK && !delivery->is_probe && delivery->sent_us > *answered_us) {
-            *answered_us = delivery->sent_us;
+        if (status == STATUS_OK && !delivery->is_probe) {
+            world->wan.answered_us[delivery->from->id][delivery->to->id] = world->now_us;
         }
         tell(world, delivery, after_us, status, answer);
     } else {

@@ -38,7 +38,6 @@ struct delivery {
     unsigned from_node;
     uint64_t from_epoch;
     uint64_t call; /* the sender's */
-    uint64_t sent_us;
     struct region *to;
     bool is_comparison; /* any node answers it */
     bool is_probe;      /* of the failure detector; the leader answers it from memory */
@@ -54,7 +53,7 @@ struct wan {
     unsigned loss_per_mille;
     unsigned double_per_mille;
     bool is_silent; /* only its timeout ends a call that was lost */
-    /* [from][to]: when the latest call was sent for which a response has got through. */
+    /* [from][to]: when `to` made its latest response to `from` that was not lost. */
     uint64_t answered_us[WAN_REGIONS][WAN_REGIONS];
     struct delivery **deliveries; /* owned */
     size_t n;

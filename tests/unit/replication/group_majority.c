@@ -200,6 +200,27 @@ static void a_new_group_acknowledges_nothing_alone(void **state) {
     assert_int_equal(ack(t, t->east), GROUP_ACK_STORED);
 }
 
+/* Europe has its copy, but East has not heard of that. */
+static void a_primary_that_is_listed_as_joining_has_no_vote(void **state) {
+    struct trio *t = *state;
+
+    assert_int_equal(configure(t, MEMBERS, true, false), OK);
+    connect_pair(t->east, t->west);
+    talk(t->east, t->europe, false);
+    redoubt__wire_verdicts__free_unpacked(send_message(t->east, t->europe, true), NULL);
+    elect(t->europe, t->east);
+    connect_pair(t->europe, t->west);
+    assert_true(leads(t->europe));
+    (void)write_secret(t, t->europe, "g/a", "first");
+    connect_pair(t->europe, t->west);
+    assert_int_equal(ack(t, t->europe), GROUP_ACK_WAITING);
+    connect_pair(t->europe, t->east);
+    assert_int_equal(ack(t, t->europe), GROUP_ACK_STORED);
+    (void)write_secret(t, t->europe, "g/b", "second");
+    connect_pair(t->europe, t->west);
+    assert_int_equal(ack(t, t->europe), GROUP_ACK_STORED);
+}
+
 static void options_that_do_not_fit_are_refused(void **state) {
     struct trio *t = *state;
 
@@ -433,6 +454,8 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_new_group_acknowledges_nothing_alone, set_up_regions,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_primary_that_is_listed_as_joining_has_no_vote,
+                                        set_up_regions, tear_down),
         cmocka_unit_test_setup_teardown(options_that_do_not_fit_are_refused, set_up_regions,
                                         tear_down),
         CASE(a_write_waits_for_one_other_member),
