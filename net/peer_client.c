@@ -11,6 +11,7 @@
 #include "net/curl_library.h"
 #include "net/link_faults.h"
 #include "net/peer_identity.h"
+#include "net/peer_pools.h"
 #include "net/peer_route.h"
 #include "net/peer_transfer.h"
 #include "net/resolver.h"
@@ -53,7 +54,7 @@ struct peer_client {
     bool started, closed;
     /* The client's thread. */
     CURLM *multi;
-    CURLSH *probe_connections;      /* a second cache, with its own LIMIT_PEER_CONNECTIONS */
+    struct peer_pools pools;
     struct peer_identity *identity; /* owned */
     unsigned identity_number;       /* it changes with it */
     uint64_t tick_due_ms;
@@ -335,8 +336,7 @@ static void call_start(struct peer_client *client, struct peer_call *call) {
         return;
     }
     if (!transfer_set_call(transfer, call) ||
-        curl_easy_setopt(transfer->easy, CURLOPT_SHARE,
-                         call->is_probe ? client->probe_connections : NULL) != CURLE_OK) {
+        !peer_pools_assign(&client->pools, transfer, client->active, client->n_active)) {
         transfer_give_back(client, transfer);
         call_complete(client, call, ERR_BUSY, true, 0, "the transfer cannot be set up");
         return;
@@ -558,6 +558,7 @@ static void *run(void *arg) {
         /* The ticker before the mailbox: what it sends leaves in this round. */
         run_ticker(client);
         start_calls(client);
+        peer_pools_adjust(&client->pools, client->active, client->n_active);
         code = curl_multi_perform(client->multi, &running);
         if (code != CURLM_OK) {
             LOG_ERROR("peer_client.perform", F_STR("error", curl_multi_strerror(code)));
@@ -591,14 +592,8 @@ static enum errc client_init(struct peer_client *client, const struct peer_clien
     client->own_node = options->own_node;
     client->box = mailbox_new(LIMIT_PEER_CALLS);
     client->multi = curl_multi_init();
-    client->probe_connections = curl_share_init();
-    if (client->box == NULL || client->multi == NULL || client->probe_connections == NULL ||
-        curl_share_setopt(client->probe_connections, CURLSHOPT_SHARE, CURL_LOCK_DATA_CONNECT) !=
-            CURLSHE_OK ||
-        curl_multi_setopt(client->multi, CURLMOPT_MAX_HOST_CONNECTIONS,
-                          (long)LIMIT_PEER_CONNECTIONS) != CURLM_OK ||
-        curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, (long)LIMIT_PEER_CALLS) !=
-            CURLM_OK ||
+    if (client->box == NULL || client->multi == NULL ||
+        !peer_pools_init(&client->pools, client->multi) ||
         curl_multi_setopt(client->multi, CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING) != CURLM_OK) {
         return err_default(err, ERR_NO_MEMORY);
     }
@@ -618,9 +613,7 @@ static void client_free(struct peer_client *client) {
     if (client->multi != NULL) {
         CHECK(curl_multi_cleanup(client->multi) == CURLM_OK);
     }
-    if (client->probe_connections != NULL) {
-        CHECK(curl_share_cleanup(client->probe_connections) == CURLSHE_OK);
-    }
+    peer_pools_fini(&client->pools);
     routes_fini(&client->routes);
     peer_regions_free(client->regions);
     mailbox_free(client->box);

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/open_files.h"
+#include "net/peer_pools.h"
 
 enum {
     API_MIN = 16,   /* the fewest useful API connections per worker */
@@ -44,7 +45,7 @@ enum errc connections_share(size_t workers, size_t regions, struct connections *
     const size_t others = between(OTHERS_MIN, limit / OTHERS_SHARE / workers, OTHERS_MAX);
     const size_t own = open_files_of_store() + open_files_of_node() +
                        (regions > REGIONS_MIN ? regions : REGIONS_MIN) * LIMIT_PEER_CONNECTIONS +
-                       2 * others * workers;
+                       peer_pools_growth_max() + 2 * others * workers;
     const size_t needed = own + workers * API_MIN * PEER_SHARE / (PEER_SHARE - 1) + workers;
     size_t each, peer;
 

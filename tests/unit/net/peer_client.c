@@ -3,6 +3,7 @@
 #include "net/peer_client.h"
 
 #include "base/limits.h"
+#include "base/open_files.h"
 #include "base/world.h"
 #include "tests/unit/support/peer_server.h"
 #include "tests/unit/support/timing.h"
@@ -505,6 +506,18 @@ static void test_stop_ends_every_call(void **state) {
     server_stop(server);
 }
 
+/* Begins a call, and waits until the server has `requests`. Many handshakes at once could take
+ * longer than a connection is given. */
+static void occupy(struct peer_client *client, struct server *server, struct peer_call *call,
+                   int requests) {
+    call->timeout_ms = 10 * LIMIT_PEER_CALL_MS; /* longer than the test waits */
+    assert_int_equal(peer_client_call(client, call), OK);
+    for (int k = 0; atomic_load(&server->n_requests) < requests; k++) {
+        assert_true(k < 30000);
+        (void)usleep(1000);
+    }
+}
+
 /* What was cancelled ends soon, and says whether the other side may have it. */
 static void test_cancelled_calls(void **state) {
     enum { N = LIMIT_PEER_CONNECTIONS + 1 };
@@ -516,14 +529,8 @@ static void test_cancelled_calls(void **state) {
 
     for (int i = 0; i < N; i++) { /* the last one finds no connection */
         calls[i] = call_new("/slow", &times[i]);
-        calls[i]->timeout_ms = 10 * LIMIT_PEER_CALL_MS; /* longer than wait_for waits */
         buf_append_str(&calls[i]->body, "wait");
-        assert_int_equal(peer_client_call(client, calls[i]), OK);
-        /* One by one: so many handshakes at once may take longer than a connection is given. */
-        for (int k = 0; i + 1 < N && atomic_load(&server->n_requests) <= i; k++) {
-            assert_true(k < 30000);
-            (void)usleep(1000);
-        }
+        occupy(client, server, calls[i], i + 1 < N ? i + 1 : 0);
     }
     peer_client_cancel(client, calls[N - 1]);
     wait_for(1);
@@ -579,26 +586,30 @@ static void test_waiting_calls_end_in_time(void **state) {
     server_stop(server);
 }
 
-static void test_a_probe_does_not_wait_for_a_connection(void **state) {
-    enum { N = LIMIT_PEER_CONNECTIONS };
-    struct server *server = start(WEST, WEST_KEY, TLS1_3_VERSION);
-    struct peer_client *client = client_start(paths[CA], server->port);
-    struct peer_call *calls[N + 1];
-    unsigned times[N + 1];
+/* A forwarded write in a majority group keeps its connection for a round trip between regions. */
+static void test_slow_calls_hold_up_no_call_of_another_kind(void **state) {
+    enum { N = LIMIT_PEER_CONNECTIONS + 8 };
 
-    for (unsigned i = 0; i <= N; i++) {
-        calls[i] = call_new(i < N ? "/slow" : "/echo", &times[i]);
-        calls[i]->is_probe = i == N;
-        assert_int_equal(peer_client_call(client, calls[i]), OK);
+    assert_int_equal(open_files_raise(&(struct err){.code = OK}), OK);
+    for (int is_forward = 0; is_forward <= 1; is_forward++) {
+        struct server *server = start(WEST, WEST_KEY, TLS1_3_VERSION);
+        struct peer_client *client = client_start(paths[CA], server->port);
+        const int n = is_forward ? N : LIMIT_PEER_CONNECTIONS;
+        struct peer_call *calls[N + 1];
+        unsigned times[N + 1];
+        for (int i = 0; i <= n; i++) {
+            calls[i] = call_new("/slow", &times[i]);
+            calls[i]->is_forward = is_forward && i < n;
+            calls[i]->is_probe = !is_forward && i == n;
+            occupy(client, server, calls[i], i + 1);
+            (void)usleep(i == LIMIT_PEER_CONNECTIONS - 1 ? 50 * 1000 : 0); /* they become slow */
+        }
+        peer_client_stop(client);
+        for (int i = 0; i <= n; i++) {
+            peer_call_free(calls[i]);
+        }
+        server_stop(server);
     }
-    wait_for(1);
-    assert_int_equal(times[N], 1);
-    assert_int_equal(calls[N]->status, 200);
-    peer_client_stop(client);
-    for (unsigned i = 0; i <= N; i++) {
-        peer_call_free(calls[i]);
-    }
-    server_stop(server);
 }
 
 static void test_a_call_can_choose_its_address(void **state) {
@@ -776,7 +787,7 @@ int main(void) {
         cmocka_unit_test(test_stop_ends_every_call),
         cmocka_unit_test(test_cancelled_calls),
         cmocka_unit_test(test_waiting_calls_end_in_time),
-        cmocka_unit_test(test_a_probe_does_not_wait_for_a_connection),
+        cmocka_unit_test(test_slow_calls_hold_up_no_call_of_another_kind),
         cmocka_unit_test(test_a_call_can_choose_its_address),
         cmocka_unit_test(test_bounds),
         cmocka_unit_test(test_forwards_leave_room),

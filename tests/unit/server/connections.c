@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/open_files.h"
+#include "net/peer_pools.h"
 
 #include <sys/resource.h>
 
@@ -45,7 +46,7 @@ static void test_shares(void **state) {
         assert_true(connections.peer >= 5 && connections.admin >= 4 && connections.metrics >= 4);
         /* What all of them leave is the node's. */
         assert_true(all_of(&connections, workers) + open_files_of_store() + open_files_of_node() +
-                        3 * (size_t)LIMIT_PEER_CONNECTIONS <=
+                        3 * (size_t)LIMIT_PEER_CONNECTIONS + peer_pools_growth_max() <=
                     cases[i].files);
     }
 }
