@@ -4,8 +4,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* The alert RedoubtGroupFailedOver lasts as long. */
-enum { FAILOVER_NOTICE_MS = 15 * MINUTE_MS };
+enum { FAILOVER_NOTICE_MS = 15 * MINUTE_MS }; /* the alert RedoubtGroupFailedOver lasts as long */
+
+/* Returns true if a member has not heard of a candidate, although it has had the time. */
+static bool is_out_of_reach(const struct overview *overview, const struct group_summary *group,
+                            const struct group_summary *report) {
+    return group_summary_is(group, GROUP_IS_CANDIDATE) && report->began_ms != group->began_ms &&
+           overview->now_ms - group->began_ms > LIMIT_GROUP_SILENCE_MS;
+}
 
 /* The primary knows which members it reaches, but notices a lost region only after some seconds.
  * Without a primary, each region that reports counts. */
@@ -25,7 +31,7 @@ static struct group_votes count_votes(const struct overview *overview,
     for (size_t i = 0; i < overview->n_regions; i++) {
         const struct group_summary *report = judge_find_group(&overview->regions[i], group);
 
-        if (report != NULL && !report->is_joining &&
+        if (report != NULL && !report->is_joining && !is_out_of_reach(overview, group, report) &&
             !judge_is_out_of_service(&overview->regions[i])) {
             group_votes_add(&votes, (struct group_voter){.is_recovering = report->is_recovering,
                                                          .has_failures = report->failed > 0});

@@ -148,8 +148,8 @@ static const char *takeover_sentence(const json_t *group) {
     if (member_is(group, "takeover_cause", "automatic")) {
         return "{primary} took over from {former_primary} in an automatic failover.";
     }
-    return member_is(group, "takeover_cause", "restart")
-               ? "{primary} took over again after a restart."
+    return member_is(group, "former_primary", member_text(group, "primary"))
+               ? "{primary} took over again after a {takeover_cause}."
                : "{primary} took over from {former_primary} in a {takeover_cause}.";
 }
 

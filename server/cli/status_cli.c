@@ -78,6 +78,14 @@ static void print_nodes(const struct overview *overview, FILE *out) {
     text_table_end(&table, out);
 }
 
+/* Prints the table after an empty line, unless it has no rows. */
+static void end_table(struct text_table *table, size_t n_rows, FILE *out) {
+    if (n_rows > 0) {
+        print(out, "\n");
+    }
+    text_table_end(table, n_rows > 0 ? out : NULL);
+}
+
 static void print_links(const struct overview *overview, FILE *out) {
     struct text_table table;
     size_t n = 0;
@@ -97,10 +105,7 @@ static void print_links(const struct overview *overview, FILE *out) {
             text_table_add(&table, "%s", age_text(lag, to->lag_ms > 0 ? to->lag_ms : -1));
         }
     }
-    if (n > 0) {
-        print(out, "\n");
-    }
-    text_table_end(&table, n > 0 ? out : NULL);
+    end_table(&table, n, out);
 }
 
 static struct state state_of_member(const struct group_member_summary *member) {
@@ -169,10 +174,8 @@ static void print_groups(const struct overview *overview, FILE *out) {
             }
         }
     }
-    print(out, "%s", n > 0 ? "\n" : "");
-    text_table_end(&table, n > 0 ? out : NULL);
-    print(out, "%s", n_majorities > 0 ? "\n" : "");
-    text_table_end(&majorities, n_majorities > 0 ? out : NULL);
+    end_table(&table, n, out);
+    end_table(&majorities, n_majorities, out);
 }
 
 /* In a deployment of one region no secret can have a replica, so the figure is left out. */

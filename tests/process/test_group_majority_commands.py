@@ -4,6 +4,7 @@ import pathlib
 import re
 
 import pytest
+from botocore.exceptions import ClientError
 
 import groups
 from cluster import REGIONS, Cluster, eventually
@@ -55,7 +56,7 @@ def test_an_update_keeps_the_options_that_it_does_not_name(cluster):
 
 def majority_row(cluster, region):
     """Returns the cells of the group's row in the table of majorities, after its name."""
-    return re.split(r"  +", re.search(r"(?m)^apps +(majority.*)$", status(cluster, region).stdout)[1].strip())
+    return re.split(r"  +", re.search(r"\n\nFAILOVER GROUP +ACKS.*\napps +(.*)", status(cluster, region).stdout)[1].strip())
 
 
 def write(cluster, region, value):
@@ -120,6 +121,32 @@ def test_one_of_two_members_goes_on_as_the_status_says():
         cluster.kill(EAST)
         follow_advice(WEST, "group_no_majority")
         write(cluster, WEST, "alone again")
+
+
+def test_the_status_names_a_secret_that_is_not_acknowledged(cluster):
+    groups.create(cluster, "keyed", "keyed/", options=MAJORITY)
+    key = cluster.client(EAST, service="kms").create_key()["KeyMetadata"]["KeyId"]
+    with pytest.raises(ClientError):
+        cluster.client(EAST).create_secret(Name="keyed/db", SecretString="value", KmsKeyId=key)
+    expect(cluster, (EAST, "group_secrets_failed"))
+    assert "Writes to a secret that no majority can store are not acknowledged" in status(cluster, WEST).stdout
+    assert groups.show(cluster, WEST, "keyed")["spare_members"] == 0
+
+
+@pytest.mark.tier_all
+def test_a_candidate_that_reaches_no_majority_ends_the_command():
+    """The command reaches both surviving members, but they do not replicate to each other."""
+    with Cluster() as cluster:
+        groups.create(cluster.start(), options=MAJORITY)
+        for region, other in ((WEST, EUROPE), (EUROPE, WEST)):
+            assert run(cluster, region, "region", "pause", other).returncode == 0
+        cluster.kill(EAST)
+        failover = ("failover", "--to", WEST, "--group", "apps")
+        assert f"has not moved, and takes no writes. {WEST} gets no answer from a majority" in refusal(cluster, WEST, *failover)
+        assert majority_row(cluster, WEST)[:2] == ["majority", "no"]
+        assert "add --accept-data-loss" in refusal(cluster, WEST, *failover)
+        assert groups.failover(cluster, WEST)["may_lose_changes"]
+        assert "Writes need a majority" in run(cluster, WEST, *failover).stdout
 
 
 @pytest.mark.tier_all
