@@ -1,6 +1,7 @@
-# The load generators. They speak HTTP only; from the product they take the signer, so that every request carries a real signature.
+# The load generators, and the forwarder that delays packets. The generators speak HTTP only; from the product they take the signer, so that every
+# request carries a real signature.
 if(TARGET crypto)
-  foreach(generator load lag function)
+  foreach(generator load lag function wan)
     add_executable(${generator} ${generator}.c request.c)
     target_compile_options(${generator} PRIVATE ${REDOUBT_WARNINGS})
     target_link_libraries(${generator} PRIVATE crypto)
