@@ -4,7 +4,8 @@
 #include <string.h>
 
 enum {
-    BURST_GAP_MS = 1, /* writes that were committed together still share a page */
+    BURST_GAP_MS = 1,   /* writes that were committed together still share a page */
+    SPACING_MIN_MS = 4, /* on a short link, more pages would only cost commits and connections */
     UNKNOWN_ROUND_TRIP_MS = 250,
     OVERDUE_MARGIN_MS = 40,
     OVERDUE_BYTES_PER_MS = 256,
@@ -47,12 +48,17 @@ static uint64_t round_trip_ms(const struct group_window *window) {
 /* Even spacing keeps the window from filling early in a round trip and stalling for the rest. */
 uint64_t group_window_next_ms(const struct group_window *window, size_t awaited, size_t groups) {
     const uint64_t spacing_ms = round_trip_ms(window) * groups / GROUP_WINDOW_PAGES;
-    const bool is_spaced = awaited >= GROUP_WINDOW_BURST && spacing_ms > BURST_GAP_MS;
+    const bool is_full = awaited >= GROUP_WINDOW_PAGES + GROUP_WINDOW_BURST;
 
-    if (awaited >= GROUP_WINDOW_PAGES + GROUP_WINDOW_BURST && oldest_awaited(window) != NULL) {
+    if (awaited < GROUP_WINDOW_BURST) {
+        return window->latest.sent_ms + BURST_GAP_MS;
+    }
+    /* A member that is overdue may be overloaded, and each further page would cost it a handshake.
+     */
+    if ((is_full || window->repeats > 0) && oldest_awaited(window) != NULL) {
         return UINT64_MAX;
     }
-    return window->latest.sent_ms + (is_spaced ? spacing_ms : BURST_GAP_MS);
+    return window->latest.sent_ms + (spacing_ms > SPACING_MIN_MS ? spacing_ms : SPACING_MIN_MS);
 }
 
 uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_behind) {

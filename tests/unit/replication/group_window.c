@@ -122,6 +122,7 @@ static void repeats_slow_down_and_try_other_nodes(void **state) {
     assert_in_range(wait_ms, ROUND_TRIP_MS + 1, 3 * ROUND_TRIP_MS);
     assert_int_equal(group_window_repeat(window, at_ms), 0);
     assert_int_equal(group_window_after(window, 100, false), 100);
+    assert_int_equal(group_window_next_ms(window, GROUP_WINDOW_BURST, 1), UINT64_MAX);
     assert_int_equal(group_window_overdue_ms(window), at_ms + 2 * wait_ms);
     const unsigned address = group_window_repeat(window, at_ms + 2 * wait_ms);
 
