@@ -54,7 +54,7 @@ class Faults(Nemesis):
         self.primary = cluster.regions[0]
         self.deck, self.rounds, self.counts = [], [], collections.Counter()
         self.links, self.commands = {}, []
-        self.is_settled = True
+        self.is_settled, self.has_cuts = True, False
 
     def note(self, what):
         print(f"{self.history.clock():9.3f} {time.strftime('%H:%M:%S', time.gmtime())} {what}", flush=True)
@@ -89,7 +89,9 @@ class Faults(Nemesis):
 
     def end(self):
         cluster = self.cluster
-        cluster.network.heal()
+        if self.has_cuts:
+            cluster.network.heal()
+        self.has_cuts = False
         for clock in cluster.clocks.values():
             clock.move(0)
         for node in list(cluster.paused):
@@ -129,23 +131,24 @@ class Faults(Nemesis):
             printed, _ = command.communicate(timeout=COMMAND_SECONDS)
             self.counts["switchovers that succeeded"] += command.returncode == 0
             self.note(f"the switchover ended with {command.returncode}: {printed.strip()}")
-        self.wait_settled()
+        self.wait_settled("in-sync", "catching-up")  # a member is catching up whenever a write is on its way
         time.sleep(self.random.uniform(0.5, 2))
 
-    def wait_settled(self):
+    def wait_settled(self, *healthy):
+        """Waits until one member is the primary, and the others have one of these states."""
         try:
-            self.primary = eventually(self.settled_primary, STALL_SECONDS, 0.5, "all members are in sync")
+            self.primary = eventually(lambda: self.settled_primary(healthy), STALL_SECONDS, 0.5, "the group has settled")
         except AssertionError:
             self.note(self.describe_group())
             raise
         self.is_settled = True
 
-    def settled_primary(self):
+    def settled_primary(self, healthy):
         self.cluster.spoil(self.links)  # a busy node may have missed the table
         done = groups.run(self.cluster, self.primary, "failover-group", "show", groups.GROUP, "--json")
         group = json.loads(done.stdout or "{}")
-        states = sorted(member["state"] for member in group.get("members", []))
-        return states == ["in-sync", "in-sync", "primary"] and group["primary"]
+        states = [member["state"] for member in group.get("members", [])]
+        return states.count("primary") == 1 and set(states) <= {"primary", *healthy} and group["primary"]
 
     def describe_group(self):
         regions = [node for region in self.cluster.regions for node in self.running(region)[:1]]
@@ -170,6 +173,7 @@ class Faults(Nemesis):
 
     def cut(self, senders, receivers, both_ways=True):
         senders, receivers = ([node for name in names for node in self.cluster.nodes_of(name)] for names in (senders, receivers))
+        self.has_cuts = True
         self.cluster.cut(senders, receivers)
         if both_ways:
             self.cluster.cut(receivers, senders)

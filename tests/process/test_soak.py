@@ -226,7 +226,7 @@ def compare_regions(cluster, history, problems):
 def takeovers(cluster):
     """Counts the moves of the primary in the servers' logs by their cause. Two leaders of a region may log the same move."""
     lines = [line for node in cluster.nodes_of() for line in cluster.log_path(node).read_text(errors="replace").splitlines()]
-    events = [dict(re.findall(r"(\w+)=(\S+)", line)) for line in lines if "group.takeover" in line]
+    events = [dict(re.findall(r'(\w+)="?([^"\s]*)', line)) for line in lines if "group.takeover" in line]
     return collections.Counter(cause for _, _, cause in {(e["to"], e["epoch"], e["cause"]) for e in events if e["from"] != e["to"]})
 
 
@@ -318,7 +318,7 @@ def test_soak(network, tmp_path):
             report(history, nemesis, cluster, history.clock())
             moves = takeovers(cluster)
             read_everything(cluster, history, secrets.names, problems)
-            nemesis.wait_settled()
+            nemesis.wait_settled("in-sync")
             print(f"acknowledged writes that some region lacks: {compare_regions(cluster, history, problems)}")
         finally:
             for node in cluster.nodes_of():
