@@ -221,6 +221,7 @@ struct gap_search {
     const Redoubt__Group *group;
     size_t checked;
     bool has_gap;
+    bool has_failed; /* the name that leaves the gap cannot be stored */
     enum errc code;
 };
 
@@ -235,6 +236,7 @@ static bool check_pending(void *arg, const Redoubt__GroupPending *pending) {
                                             pending->name, &secret);
         search->has_gap = secret == NULL || group_suspects(search->group, secret) ||
                           (secret->group == NULL && search->request->signed_region != NULL);
+        search->has_failed = pending->failure != 0;
         redoubt__secret__free_unpacked(secret, NULL);
     }
     return search->code == OK && !search->has_gap;
@@ -254,6 +256,8 @@ static enum errc check_group(struct request *request, const struct view *view,
     if (code != OK || !search.has_gap) {
         return code;
     }
+    request->context.awaits_group =
+        group->config->acks_majority && group->has_copy && !search.has_failed;
     return err_set(&request->err, ERR_UNAVAILABLE,
                    "The list would be incomplete, because %s has not received all secrets of "
                    "failover group %s. Try again, or call another member region.",

@@ -175,6 +175,18 @@ enum step_result request_stand_in(struct request *request) {
     return request_next(request, AT_AUTHENTICATE);
 }
 
+/* After a failover, a member does not serve the secrets that changed last until the new primary has
+ * sent them again. That usually takes one round trip. A stale read never waits. */
+bool request_awaits_state(struct request *request, enum errc code) {
+    if (code != ERR_UNAVAILABLE || !request->context.awaits_group || request->context.stale) {
+        return false;
+    }
+    if (request->copy_until_ms == 0) {
+        request->copy_until_ms = mono_ms(request) + COPY_WAIT_MS;
+    }
+    return mono_ms(request) < request->copy_until_ms;
+}
+
 /* --- finding the primary --- */
 
 enum step_result request_await_primary(struct request *request) {

@@ -21,6 +21,10 @@ enum step_result request_member_authenticated(struct request *request, enum errc
 bool request_member_is_silent(const struct request *request);
 enum step_result request_stand_in(struct request *request);
 
+/* Returns true if a read that has failed with `code` should run again after a pause, because a
+ * state that it needs is on its way to this region. */
+bool request_awaits_state(struct request *request, enum errc code);
+
 /* Returns true if this region may prepare the write. Otherwise *ret is the step's result. */
 bool request_is_written_here(struct request *request, enum step_result *ret);
 /* Forwards the request to the group's primary, or waits for one. `role` is not GROUP_PRIMARY. */

@@ -557,7 +557,8 @@ static enum step_result end_turn(struct request *request, struct view *view, enu
         return request_confirm(request, code);
     }
     if (code != OK) {
-        return request_fail(request, code);
+        return request_awaits_state(request, code) ? request_pause(request, AT_RUN)
+                                                   : request_fail(request, code);
     }
     if (goes_on) {
         waiter_stop_timer(&request->waiter); /* last_turn_ms bounds the read instead */

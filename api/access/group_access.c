@@ -224,6 +224,7 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
 /* --- secrets that this region lacks --- */
 
 static enum errc not_here_yet(struct op_context *context, const Redoubt__Group *group) {
+    context->awaits_group = group->config->acks_majority && group->has_copy;
     return err_set(context->err, ERR_UNAVAILABLE,
                    "%s has not received the current state of this secret from %s, the primary "
                    "region of its failover group. Try again, or call another member region.",
@@ -239,9 +240,14 @@ static enum errc check_received(struct op_context *context, const Redoubt__Group
     if (code != OK) {
         return err_default(context->err, code);
     }
-    return pending != NULL || !group->has_copy || group->has_rewind_to
-               ? not_here_yet(context, group)
-               : OK;
+    if (pending == NULL && group->has_copy && !group->has_rewind_to) {
+        return OK;
+    }
+    const enum errc refusal = not_here_yet(context, group);
+    if (pending != NULL && pending->failure != 0) {
+        context->awaits_group = false; /* the state arrives only when an operator has acted */
+    }
+    return refusal;
 }
 
 static enum errc check_name(struct op_context *context, const char *account, const char *name,

@@ -110,6 +110,8 @@ struct op_context {
     /* A READ sets this to the versions that had not been read yet today, or leaves it NULL. The
      * pipeline updates their LastAccessedDate before it replies. */
     Redoubt__SecretsTouch *first_reads;
+    /* The request has failed only because a group that needs a majority has yet to send a state. */
+    bool awaits_group;
     /* A READ of several secrets sets this to the ids of those that the caller may read. */
     const char *const *read_ids;
     size_t n_read_ids;

@@ -111,7 +111,8 @@ def test_a_secret_that_no_majority_can_store_fails_alone(cluster):
     kms.create_alias(AliasName=key, TargetKeyId=kms.create_key()["KeyMetadata"]["KeyId"])
     failed = call(cluster, WEST, "CreateSecret", Name="app/KEYED", SecretString="x", KmsKeyId=key, ClientRequestToken=str(uuid.uuid4()))
     assert failed.status == 503 and "The primary us-east-1 has the change" in failed.json["message"] and "KMS key" in failed.json["message"]
-    assert call(cluster, WEST, "CreateSecret", Name="app/KEYED").status == 503  # a failover can lose the secret that exists
+    again = call(cluster, WEST, "CreateSecret", Name="app/KEYED", ClientRequestToken=str(uuid.uuid4()))
+    assert again.status == 503  # and not ResourceExistsException, because a failover can lose that secret
     assert call(cluster, WEST, "BatchGetSecretValue", "linearizable", Filters=by_name("app/KEYED")).status == 503
     assert put(cluster, WEST, "app/db", "other").status == 200
     for text in ("KEYED=x\nPLAIN=x\n", "KEYED=y\nPLAIN=y\n"):
@@ -135,13 +136,14 @@ def test_a_primary_that_is_cut_off_reports_nothing_as_done(cluster, functions):
         try:
             imported = pool.submit(import_env, cluster, "app/", "SAME=x\n")  # it changes nothing, and retries by itself
             calls = [pool.submit(put, cluster, EAST, "app/db", "unknown", token) for _ in range(2)] + [
-                pool.submit(call, cluster, EAST, "CreateSecret", Name="app/db"),
+                pool.submit(call, cluster, EAST, "CreateSecret", Name="app/db", ClientRequestToken=token),
                 pool.submit(put, cluster, EAST, "app/missing", "x"),
                 pool.submit(call, cluster, EAST, "GetSecretValue", SecretId="east/db")]
             assert [answer.result().status for answer in calls] == [503] * len(calls)
             assert "outcome of the request is not known" in calls[0].result().json["message"]
             assert call(cluster, EAST, "GetSecretValue", "local", SecretId="east/db").status == 200
-            eventually(lambda: "finishSecret: not called, because no majority" in groups.run(cluster, EAST, "rotation", "status", "app/rotated").stdout)
+            status = ("rotation", "status", "app/rotated")
+            eventually(lambda: "finishSecret: not called, because no majority" in groups.run(cluster, EAST, *status).stdout)
             assert "finishSecret" not in functions.steps(rotation) and not imported.done()
         finally:
             cluster.spoil({})

@@ -370,6 +370,29 @@ static void test_follower_of_the_primary_passes_the_read_to_its_leader(void **st
     assert_int_equal(fake.proposed, 0);
 }
 
+static void test_local_read_waits_for_a_state_that_is_on_its_way(void **state) {
+    fake_groups.pending = &pending;
+    ask("GetSecretValue");
+    pause_over();
+    assert_int_equal(exchange.replies, 0);
+    fake_groups.pending = NULL;
+    pause_over();
+    assert_int_equal(exchange.status, 200);
+
+    (void)member(state);
+    fake_groups.pending = &pending;
+    ask("GetSecretValue");
+    now_ms += LONGER_THAN_ANY_WAIT_MS;
+    pause_over();
+    failed_with("has not received the current state");
+
+    (void)member(state);
+    fake_groups.pending = &pending;
+    pending.failure = REDOUBT__VERDICT__VERDICT_KEY_UNUSABLE;
+    ask("GetSecretValue");
+    failed_with("has not received the current state");
+}
+
 #define MEMBER(function)  cmocka_unit_test_setup_teardown(function, member, teardown)
 #define PRIMARY(function) cmocka_unit_test_setup_teardown(function, primary, teardown)
 
@@ -396,6 +419,7 @@ int main(void) {
         PRIMARY(test_read_runs_again_if_its_barrier_is_refused),
         MEMBER(test_member_never_answers_a_linearizable_read_itself),
         MEMBER(test_header_and_settings_decide_where_a_read_runs),
+        MEMBER(test_local_read_waits_for_a_state_that_is_on_its_way),
         MEMBER(test_new_setting_applies_to_a_waiting_read),
         PRIMARY(test_follower_of_the_primary_passes_the_read_to_its_leader),
     };

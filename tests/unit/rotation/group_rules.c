@@ -156,6 +156,15 @@ static void a_handover_lets_steps_run_and_no_attempt_begin(void **state) {
     assert_false(group_lets_step(&lookup));
 }
 
+static void a_silent_or_joining_member_leaves_no_majority(void **state) {
+    given.peer.has_copy = true;
+    assert_false(group_majority_is_silent(&given.group, &given.log, NOW_MS));
+    assert_true(
+        group_majority_is_silent(&given.group, &given.log, NOW_MS + LIMIT_GROUP_SILENCE_MS));
+    given.peer.has_copy = false;
+    assert_true(group_majority_is_silent(&given.group, &given.log, NOW_MS));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_cursor_covers_only_the_latest_change, set_up),
@@ -163,6 +172,7 @@ int main(void) {
         cmocka_unit_test_setup(a_single_member_does_not_wait, set_up),
         cmocka_unit_test_setup(a_lost_former_primary_does_not_count, set_up),
         cmocka_unit_test_setup(a_confirmation_ends_when_its_member_falls_silent, set_up),
+        cmocka_unit_test_setup(a_silent_or_joining_member_leaves_no_majority, set_up),
         cmocka_unit_test_setup(each_member_calls_its_own_function, set_up),
         cmocka_unit_test_setup(a_handover_lets_steps_run_and_no_attempt_begin, set_up),
     };
