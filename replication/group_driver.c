@@ -286,7 +286,7 @@ static void drive_idle_lane(struct group_driver *driver, struct group_lane *lane
     }
     lane->backoff_ms = is_urgent && is_repeated ? 2 * lane->backoff_ms + GAP_MS : GAP_MS;
     lane->backoff_ms = lane->backoff_ms < BACKOFF_MAX_MS ? lane->backoff_ms : BACKOFF_MAX_MS;
-    group_window_restart(&lane->window);
+    group_window_give_up(&lane->window);
     if (send_message(driver, lane, message, 0) && !is_urgent && is_pipelined(message)) {
         keep_warm(driver, lane, message);
     }
@@ -322,7 +322,7 @@ static bool is_hurried(const struct group_lane *lane, const struct group_message
 static void drive_busy_lane(struct group_driver *driver, struct group_lane *lane,
                             struct group_message *message) {
     if (stance_of(message) != lane->stance) {
-        group_window_restart(&lane->window);
+        group_window_give_up(&lane->window);
         (void)send_message(driver, lane, message, 0);
     } else if (is_hurried(lane, message) &&
                driver->shared.now_ms >= group_window_overdue_ms(&lane->window)) {

@@ -69,9 +69,15 @@ uint64_t group_window_after(const struct group_window *window, uint64_t cursor, 
     return is_chained ? window->through - overlap : cursor;
 }
 
-void group_window_restart(struct group_window *window) {
+static void restart_chain(struct group_window *window, uint64_t through) {
     window->chain = window->latest.number;
-    window->through = 0;
+    window->through = through;
+}
+
+void group_window_give_up(struct group_window *window) {
+    window->overtaken = window->latest.number;
+    window->repeats = 0;
+    restart_chain(window, 0);
 }
 
 uint64_t group_window_overdue_ms(const struct group_window *window) {
@@ -93,7 +99,7 @@ unsigned group_window_repeat(struct group_window *window, uint64_t now_ms) {
 
     window->repeats++;
     window->repeated_ms = now_ms;
-    group_window_restart(window);
+    restart_chain(window, 0);
     return oldest != NULL && window->repeats > 1 && now_ms - oldest->sent_ms >= HUNG_MS
                ? window->repeats
                : 0;
@@ -201,8 +207,7 @@ bool group_window_answer(struct group_window *window, uint64_t number, uint64_t 
         measure(window, now_ms - flight.sent_ms);
     }
     if (number > window->chain && window->progress.cursor < flight.through) {
-        group_window_restart(window);
-        window->through = window->progress.cursor;
+        restart_chain(window, window->progress.cursor);
     }
     return is_accepted;
 }
@@ -212,8 +217,6 @@ bool group_window_fail(struct group_window *window, uint64_t number) {
     if (number <= window->overtaken) {
         return false;
     }
-    window->overtaken = window->latest.number;
-    window->repeats = 0;
-    group_window_restart(window);
+    group_window_give_up(window);
     return true;
 }

@@ -73,8 +73,9 @@ uint64_t group_window_next_ms(const struct group_window *window, size_t awaited,
 /* Returns the stamp after which the next page begins. `cursor` is the member's recorded cursor.
  * `is_behind` is true if the latest page did not reach the end of the log. */
 uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_behind);
-/* Makes the next page begin at the member's recorded cursor. */
-void group_window_restart(struct group_window *window);
+/* Stops waiting for the messages in flight. The next page begins at the member's recorded cursor.
+ */
+void group_window_give_up(struct group_window *window);
 
 /* Returns the time at which the awaited messages are presumed lost, or UINT64_MAX if there are
  * none. The wait doubles with each repeat. */
