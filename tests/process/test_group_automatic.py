@@ -217,7 +217,7 @@ def test_a_switchover_to_a_region_that_dies_does_not_stall(stage):
             cluster.kill(WEST)
             command.kill()
             with within(10, "the end of the stall"):
-                expect_failover(cluster, EAST, "fenced" if stage == "fenced" else "refused")
+                expect_failover(cluster, EAST, "fenced" if stage == "fenced" else WEST)
 
 
 # --- Faults that must not cause a failover ---
