@@ -150,9 +150,10 @@ static void watch_group(struct group_detector *detector, struct watched_group *w
                 &detector->probes, watched->id, config->members[i]->region, scene->now_ms);
         }
     }
-    const bool is_due =
-        group_health_evaluate(&watched->watch, scene, &bulletin->opinions[bulletin->n_opinions++]);
+    Redoubt__GroupOpinion *opinion = &bulletin->opinions[bulletin->n_opinions++];
+    const bool is_due = group_health_evaluate(&watched->watch, scene, opinion);
 
+    FIELD_SET(opinion, election_ms, detector->options->election_timeout_ms);
     for (size_t i = 0; watched->watch.suspicion != SUSPICION_NONE && i < scene->n_witnesses; i++) {
         group_probes_hurry(&detector->probes, scene->witnesses[i].region,
                            watched->watch.suspected_ms);
@@ -235,11 +236,12 @@ static void align_groups(struct group_detector *detector, const Redoubt__Groups 
 
 /* Takes ownership of bulletin->groups. */
 static void publish(struct group_detector *detector, const struct bulletin *bulletin) {
-    AUTO(groups_release) Redoubt__Groups *former = detector->bulletin.groups;
+    Redoubt__Groups *former = detector->bulletin.groups;
 
     CHECK(pthread_mutex_lock(&detector->lock) == 0);
     detector->bulletin = *bulletin;
     CHECK(pthread_mutex_unlock(&detector->lock) == 0);
+    groups_release(&former);
 }
 
 static bool can_serve(const struct group_detector *detector) {

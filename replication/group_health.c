@@ -153,6 +153,15 @@ static enum group_suspicion suspect_candidate(struct group_watch *watch,
                : SUSPICION_NONE;
 }
 
+/* A round of an election takes up to two timeouts, and the first round may have no winner. */
+static uint64_t unable_grace_ms(const struct group_witness *witness) {
+    const uint64_t election_ms =
+        witness->opinion != NULL ? 4 * (uint64_t)witness->opinion->election_ms : 0;
+
+    return election_ms < HEALTH_UNABLE_MAX_MS ? later(election_ms, HEALTH_UNABLE_MS)
+                                              : HEALTH_UNABLE_MAX_MS;
+}
+
 static enum group_suspicion suspect_other(struct group_watch *watch,
                                           const struct group_scene *scene) {
     const struct group_witness *witness = find_witness(scene, scene->group->promised->region);
@@ -179,7 +188,8 @@ static enum group_suspicion suspect_other(struct group_watch *watch,
         return scene->now_ms - watch->served_ms >= HEALTH_ABSENT_MS ? SUSPICION_ABSENT
                                                                     : SUSPICION_NONE;
     }
-    return scene->now_ms - watch->served_ms >= HEALTH_UNABLE_MS ? SUSPICION_UNABLE : SUSPICION_NONE;
+    return scene->now_ms - watch->served_ms >= unable_grace_ms(witness) ? SUSPICION_UNABLE
+                                                                        : SUSPICION_NONE;
 }
 
 /* ---- The pre-vote, and the order of the candidates ---- */

@@ -14,6 +14,7 @@ enum {
     HEALTH_REFUSED_MS = 1000,
     HEALTH_SILENT_MS = 2000,
     HEALTH_UNABLE_MS = 6000, /* covers several rounds of an election with the default timeout */
+    HEALTH_UNABLE_MAX_MS = 60 * 1000, /* for a region with a higher timeout */
     /* A member first needs the time to learn that the group was changed or deleted. */
     HEALTH_ABSENT_MS = 2 * LIMIT_GROUP_SILENCE_MS + 1000,
     HEALTH_STUCK_MS = 5000, /* doubles with each further candidate, up to HEALTH_STUCK_MAX_MS */

@@ -37,6 +37,7 @@ struct shipper_options {
     bool (*is_rotating)(void *arg, const char *account, const char *prefix);
     void *is_rotating_arg;
     struct region_auditor auditor;
+    unsigned election_timeout_ms; /* other regions wait longer for an election if it is high */
 };
 
 /* Returns owned; registers itself as the client's ticker. */

@@ -59,6 +59,7 @@ enum errc other_regions_open(struct service *service, const struct config *confi
             .is_rotating = is_rotating,
             .is_rotating_arg = runner,
             .auditor = service_event_auditor(service),
+            .election_timeout_ms = (unsigned)config->election_timeout_ms,
         };
         service->calls = &ret->client_calls;
         ret->shipper = shipper_new(&shipper);

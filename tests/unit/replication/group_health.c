@@ -207,6 +207,20 @@ static void test_each_kind_of_loss_has_its_grace(void **state) {
     }
 }
 
+static void test_slow_elections_get_a_longer_grace(void **state) {
+    static const struct {
+        uint32_t timeout_ms;
+        uint64_t grace_ms;
+    } cases[] = {{500, HEALTH_UNABLE_MS}, {5000, 20 * 1000}, {UINT32_MAX, HEALTH_UNABLE_MAX_MS}};
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(3);
+        t.members[B].heard[A].election_ms = t.members[C].heard[A].election_ms = cases[i].timeout_ms;
+        t.members[A].condition = LEADERLESS;
+        expect(B, SUSPICION_UNABLE, cases[i].grace_ms);
+    }
+}
+
 static void test_one_refusal_is_not_enough(void **state) {
     begin(3);
     t.members[A].condition = REFUSING;
@@ -448,6 +462,7 @@ static void test_a_fenced_primary_leaves_a_target_that_has_a_majority(void **sta
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_kind_of_loss_has_its_grace),
+        cmocka_unit_test(test_slow_elections_get_a_longer_grace),
         cmocka_unit_test(test_one_refusal_is_not_enough),
         cmocka_unit_test(test_no_single_link_causes_a_failover),
         cmocka_unit_test(test_a_cut_that_moves_causes_no_failover),
