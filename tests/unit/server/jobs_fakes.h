@@ -70,6 +70,10 @@ enum errc node_propose(struct node *node, struct proposal *proposal) {
     return OK;
 }
 
+bool trail_is_working(const struct trail *trail) {
+    return true;
+}
+
 void trail_tell(struct trail *trail, struct buf *events) {
     size_t len = strlen(fake.told);
 
