@@ -257,7 +257,7 @@ class Faults(Nemesis):
     def switch_over(self, region):
         """Starts a switchover, which the round's other faults may hit. A group that takes no writes gets none, because that could be a repair."""
         target, node = self.random.choice(self.others(self.primary)), self.victims(region, 1)
-        if node and not self.commands and self.history.last_write > self.history.clock() - 1:
+        if node and not self.commands and self.history.last_write > self.history.clock() - 3:
             words = [BINARY, "switchover", "--to", target, "--group", groups.GROUP, "--config", self.cluster.config(node[0])]
             self.commands.append(subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
             self.counts["switchovers that began"] += 1

@@ -152,14 +152,23 @@ def test_a_quorum_is_away(mode):
         site.assert_kept("before", *["meanwhile"] * site.is_automatic, "after")
 
 
-def assert_only_other_regions_had(site, value, via):
-    """Checks a region that has gone back in time, after the other regions had received `value`."""
+def write_the_last_values(site, via):
+    """Every region gets the first value. The second value reaches only as many regions as its acknowledgement needs."""
+    site.write(via, "replicated")
+    site.wait_value("replicated", WEST, EUROPE)
+    site.cut(EAST, WEST, *[] if site.needs_majority else [EUROPE])
+    site.write(via, "last")
+
+
+def assert_state_after_going_back(site, via):
+    """Checks a region that has lost the writes of write_the_last_values()."""
     if site.is_group:
         site.write(via, "after")
-        site.assert_kept(value, "after", at=(via, WEST, EUROPE))
+        site.assert_kept("replicated", *["last"] * site.needs_majority, "after", at=(via, WEST, EUROPE))
+        assert ("last" in site.values(via)) == site.needs_majority
     else:
         eventually(lambda: statuses(site.client(via), NAME)[WEST][0] == "Failed", PATIENCE, 0.1, "the primary notices the newer replica")
-        assert (site.value(via), site.value(WEST)) == ("first", value)
+        assert (site.value(via), site.value(WEST)) == ("first", "replicated")
         site.write(via, "after")
 
 
@@ -169,8 +178,7 @@ def test_a_quorum_is_lost(mode):
         leader, (survivor, other) = cluster.wait_leader(EAST), cluster.followers(EAST)
         site.wait_value("first", survivor)
         cluster.kill(survivor, signal.SIGTERM)
-        site.write(leader, "replicated")
-        site.wait_value("replicated", WEST, EUROPE)
+        write_the_last_values(site, leader)
         burn(cluster, leader)
         burn(cluster, other)
         if site.is_automatic:
@@ -178,7 +186,7 @@ def test_a_quorum_is_lost(mode):
                 site.write(WEST, "meanwhile")
         cluster.node_command(survivor, "recover", "--force-single", "yes-i-lose-what-others-have")
         start(cluster, survivor)
-        assert_only_other_regions_had(site, "replicated", survivor)
+        assert_state_after_going_back(site, survivor)
 
 
 def test_the_primary_region_is_lost(mode):
@@ -201,6 +209,18 @@ def test_another_region_is_lost(mode):
         burn(site.cluster, EUROPE)
         assert site.attempt(EAST, "after")
         site.assert_kept("after", at=(EAST, WEST))
+
+
+def test_a_region_restarts_while_another_is_lost(mode):
+    with deployment(mode) as site:
+        site.cluster.kill(EUROPE)
+        site.cluster.kill(WEST)
+        start(site.cluster, WEST)
+        assert site.attempt(EAST, "meanwhile") != site.needs_majority
+        assert site.value(WEST) in ("first", "meanwhile")
+        start(site.cluster, EUROPE)
+        site.write(EAST, "after")
+        site.assert_kept("after")
 
 
 def test_a_link_is_cut(mode):
@@ -251,8 +271,7 @@ def test_all_disks_go_back_in_time(mode):
         cluster.pause(EAST)
         shutil.copytree(store, snapshot)
         cluster.resume(EAST)
-        site.write(EAST, "replicated")
-        site.wait_value("replicated")
+        write_the_last_values(site, EAST)
         cluster.kill(EAST)
         shutil.rmtree(store)
         snapshot.rename(store)
@@ -260,7 +279,7 @@ def test_all_disks_go_back_in_time(mode):
             with within(FAILOVER_SECONDS, "the first write after the region's end"):
                 site.write(WEST, "meanwhile")
         start(cluster, EAST)
-        assert_only_other_regions_had(site, "replicated", EAST)
+        assert_state_after_going_back(site, EAST)
 
 
 def test_a_secret_is_deleted_by_mistake(mode):
