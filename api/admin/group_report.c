@@ -43,14 +43,15 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
 #define MAJORITY(X)                                                                                \
     OUT_MEMBER(X, BOOL, has_majority)                                                              \
     OUT_MEMBER(X, INT, spare_members) OUT_MEMBER(X, BOOL, can_fail_over)
-#define TAKEOVER(X) OUT_MEMBER(X, STR, takeover_cause) OUT_MEMBER(X, STR, former_primary)
+#define MOVES(X)                                                                                   \
+    OUT_MEMBER(X, STR, takeover_cause)                                                             \
+    OUT_MEMBER(X, STR, former_primary)                                                             \
+    OUT_MEMBER(X, STR, moving_to) OUT_MEMBER(X, STR, handover_failure)
+#define MAPPINGS(X) OUT_MEMBER(X, STR, keys) OUT_MEMBER(X, STR, functions)
 #define DETAILS(X)                                                                                 \
     SUMMARY(X)                                                                                     \
     OUT_MEMBER(X, BOOL, is_settled)                                                                \
-    MAJORITY(X)                                                                                    \
-    TAKEOVER(X)                                                                                    \
-    OUT_MEMBER(X, STR, moving_to) OUT_MEMBER(X, STR, handover_failure) OUT_MEMBER(X, STR, keys)    \
-        OUT_MEMBER(X, STR, functions) OUT_LIST(X, members, member_shape)
+    MAJORITY(X) MOVES(X) MAPPINGS(X) OUT_LIST(X, members, member_shape)
 DECLARE_SHAPE_STRUCT(part, DETAILS)
 OP_SHAPE(summary, struct part, OP_FIELD_PART, SUMMARY)
 OP_SHAPE(details, struct part, OP_FIELD_PART, DETAILS)
