@@ -466,7 +466,7 @@ const struct command failover_group_commands[] = {
                       .member = "prefix"),
                   OPT_ACCOUNT, OPT_OPTIONS, OPT_MAPPINGS, OPT_DRY_RUN, OPT_JSON),
      .example = "apps --prefix app/ --regions us-east-1,us-west-2,eu-west-1\nall --regions "
-                "us-east-1,us-west-2,eu-west-1 --acks majority --automatic",
+                "us-east-1,eu-west-1 --acks majority",
      .run = run_create},
     {.words = "failover-group list",
      .summary = "List the failover groups of which this region is a member",

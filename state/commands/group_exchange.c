@@ -181,7 +181,9 @@ static void group_take_offer(struct group_work *work, const Redoubt__GroupEpoch 
     } else if (log->pending == 0) {
         group_seek(work, *offer, REDOUBT__GROUP_CAUSE__GROUP_CAUSE_SWITCHOVER);
         /* A delayed offer could otherwise outrank a failover whose writes were acknowledged. */
-        if (!work->group->config->acks_majority) {
+        if (work->group->config->acks_majority) {
+            FIELD_SET(log, waiting_ms, work->context->now_ms);
+        } else {
             group_take_over(work);
             texts_free(&log->missed, &log->n_missed);
         }

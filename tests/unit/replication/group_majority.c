@@ -432,6 +432,21 @@ static void a_switchover_answers_the_waiting_writes_first(void **state) {
     expect_text(t->west, "g/a", version, "last");
 }
 
+/* The command `switchover` gives up a candidate that has waited for too long. */
+static void the_target_of_a_switchover_waits_from_the_offer_on(void **state) {
+    struct trio *t = *state;
+    Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
+
+    t->east->m.now_ms = t->west->m.now_ms = clock_ms += 20000;
+    order.region = t->west->m.region;
+    give_order(t->east, REDOUBT__GROUP_ORDER_KIND__GROUP_SWITCHOVER, order);
+    talk(t->east, t->west, true); /* the answer makes the primary fence the group */
+    talk(t->east, t->west, true); /* this page has the offer */
+    AUTO(group_work_fini) struct group_work work = state_of(t->west);
+    assert_true(group_is_sought_by(work.group, t->west->m.region));
+    assert_true(work.log->waiting_ms >= clock_ms);
+}
+
 static void a_voter_leaves_only_when_a_majority_has_the_configuration(void **state) {
     struct trio *t = *state;
 
@@ -470,6 +485,7 @@ int main(void) {
         CASE(a_restarted_member_counts_when_all_members_have_answered_it),
         CASE(a_recovering_member_makes_no_majority_for_a_takeover),
         CASE(a_switchover_answers_the_waiting_writes_first),
+        CASE(the_target_of_a_switchover_waits_from_the_offer_on),
         CASE(a_voter_leaves_only_when_a_majority_has_the_configuration),
     };
 
