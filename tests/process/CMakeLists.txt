@@ -131,7 +131,7 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what MATCHES "^(packages|history_groups|guarantees|soak)$") # the first builds and downloads, and the others wait for many failovers
+  if(what MATCHES "^(packages|group_automatic|history_groups|guarantees|soak)$") # the first builds and downloads, and the others wait for many failovers
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}
