@@ -307,13 +307,14 @@ def test_a_deny_of_the_master_holds_in_all_members_only_if_it_names_one(regions,
 
 
 @pytest.mark.tier_all
-@pytest.mark.parametrize("way", ["single-user", "alternating-users"])
-def test_a_built_in_rotation_survives_the_loss_of_the_primary(regions, postgres, way):
+@pytest.mark.parametrize("way, group, acks", [("single-user", "single", "1"), ("alternating-users", "alternating", "1"),
+                                              ("single-user", "acknowledged", "majority")])
+def test_a_built_in_rotation_survives_the_loss_of_the_primary(regions, postgres, way, group, acks):
     print(f"seed {SEED}")
-    dice, client, group = random.Random(SEED), regions.clients[EAST], way.split("-")[0]
+    dice, client = random.Random(SEED), regions.clients[EAST]
     name = f"{group}/db"
     postgres.run(f"CREATE ROLE {group} LOGIN PASSWORD 'first'")
-    regions.create_group(group)
+    regions.create_group(group, options=("--acks", acks))
     master = client.create_secret(Name=f"{group}/master", SecretString=json.dumps(postgres.secret(databases.ADMIN, databases.ADMIN_PASSWORD)))["ARN"]
     arn = client.create_secret(Name=name, SecretString=json.dumps(postgres.secret(group, "first", masterarn=master)))["ARN"]
     client.put_resource_policy(SecretId=master, ResourcePolicy=copies.policy(
