@@ -129,7 +129,6 @@ class Faults(Nemesis):
         while self.commands:
             command = self.commands.pop()
             printed, _ = command.communicate(timeout=COMMAND_SECONDS)
-            self.counts["switchovers that succeeded"] += command.returncode == 0
             self.note(f"the switchover ended with {command.returncode}: {printed.strip()}")
         self.wait_settled("in-sync", "catching-up")  # a member is catching up whenever a write is on its way
         time.sleep(self.random.uniform(0.5, 2))
