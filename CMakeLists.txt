@@ -75,7 +75,7 @@ house_folder(state net)
 house_folder(cluster state PkgConfig::RAFT PkgConfig::UV)
 house_folder(audit net PkgConfig::JANSSON)
 house_protobuf(replication replication/batch.proto replication/compare.proto replication/directory_page.proto
-               replication/group_probe.proto)
+               replication/group_probe.proto replication/key_exchange.proto)
 house_folder(replication cluster)
 house_folder(rotation cluster PkgConfig::JANSSON ${CMAKE_DL_LIBS})
 target_include_directories(rotation SYSTEM PRIVATE ${POSTGRES_INCLUDE_DIRS} ${MARIADB_INCLUDE_DIRS})

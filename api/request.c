@@ -74,7 +74,7 @@ static void request_overdue(struct waiter *waiter) {
     } else if (request->step == AT_AWAIT_NOTE) {
         (void)request_next(request, AT_RECORD); /* the read succeeds without its date */
     } else if ((request->step == AT_AWAIT_COMMIT && !request->is_prerequisite) ||
-               request->step == AT_AWAIT_COPY) {
+               request->step == AT_AWAIT_COPY || request->n_answers > 0) {
         (void)request_fail(request, ERR_OUTCOME_UNKNOWN);
     } else { /* at most a prerequisite command was proposed, so the write has not happened */
         (void)request_unavailable(request);

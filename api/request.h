@@ -28,6 +28,7 @@
  * PREPARE runs again:
  *   - after a prerequisite command, or after a command that was prepared from outdated records;
  *   - after AWAIT_PROBE has checked that a rotation function can be called;
+ *   - after AWAIT_REGION, with the response of another region that takes part in the write;
  *   - after AWAIT_READ, to confirm a refusal against current state;
  *   - after a pause, if a principal may not have arrived from the identities' home region yet;
  *   - after a pause, while the primary of a failover group changes.

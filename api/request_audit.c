@@ -294,7 +294,7 @@ static void write_call(struct buf *out, const struct request *request, const voi
         write_key_use(out, request, use);
     }
     write_accepted(out, request, arn);
-    if (op->event != NULL && arn != NULL) {
+    if (op->event != NULL && arn != NULL && !request->context.skips_event) {
         write_event(out, request, arn);
     }
 }

@@ -25,6 +25,9 @@ enum step_result step_find_leader(struct request *request) {
     request->proposal = NULL;
     peer_call_free(request->call);
     request->call = NULL;
+    if (request->n_answers > 0) { /* another region may have done its part of the write */
+        return request_fail(request, ERR_OUTCOME_UNKNOWN);
+    }
     if (request->from == FROM_NODE) {
         return request_fail(request, ERR_NOT_LEADER); /* the forwarding node retries */
     }

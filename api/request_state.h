@@ -92,6 +92,10 @@ struct request {
     bool is_prerequisite;                /* the current proposal is a prerequisite */
     unsigned prerequisites;              /* the number of prerequisites applied */
     unsigned outdated;                   /* the number of retries because the state had changed */
+    const struct op_call *region_call; /* the call that the latest preparation asks for, or NULL */
+    const struct peer_call *answer;    /* in the arena; the latest of these calls */
+    unsigned
+        n_answers; /* the number of these calls; from the first on, the write may have happened */
     /* the deadline for a new principal or a forwarded write to be replicated, or 0 */
     uint64_t copy_until_ms;
     /* These members serve changes of identities (request_home.c). */

@@ -463,6 +463,8 @@ void request_context_fill(struct request *request, const struct view *view) {
         .stale = request->context.stale,
         .probed = request->probe.name.arn,
         .probe_code = request->probe.code,
+        .request_id = request->id,
+        .shares_identities = service->identity_home != NULL,
     };
 }
 

@@ -1,4 +1,4 @@
-/* The steps of a write: PREPARE, AWAIT_PROBE, AWAIT_COMMIT and WORD. */
+/* The steps of a write: PREPARE, AWAIT_PROBE, AWAIT_REGION, AWAIT_COMMIT and WORD. */
 #include "api/access/copy_access.h"
 #include "api/identity_home.h"
 #include "api/request_groups.h"
@@ -33,7 +33,19 @@ static enum errc check_level(struct request *request, const struct view *view,
                    level, needed);
 }
 
-/* Sets request->proposal, or request->probe if a rotation function must be checked first. */
+/* After another region has done its part, the write must be completed even if the caller has lost
+ * the permission meanwhile, possibly by that very part. */
+static enum errc admit_write(struct request *request, const struct view *view) {
+    if (request->n_answers == 0) {
+        return request_admit(request, view);
+    }
+    request_context_fill(request, view);
+    request->context.answer = request->answer;
+    request->context.n_answers = request->n_answers;
+    return OK;
+}
+
+/* Sets request->proposal, or else request->region_call or request->probe. */
 static enum errc prepare_proposal(struct request *request) {
     struct op_command command = {.message = NULL};
     struct view *view = view_new(request->service->engine);
@@ -42,7 +54,7 @@ static enum errc prepare_proposal(struct request *request) {
     if (view == NULL) {
         return ERR_NO_MEMORY;
     }
-    code = request_admit(request, view);
+    code = admit_write(request, view);
     if (code == OK) {
         code = request->op->prepare(&request->context, request->in, &command);
     }
@@ -55,7 +67,8 @@ static enum errc prepare_proposal(struct request *request) {
     view_free(view);
     request->context.view = NULL; /* the reply function uses the rest of the context */
     request->context.secret = NULL;
-    if (code != OK) {
+    request->region_call = command.call;
+    if (code != OK || command.call != NULL) {
         return code;
     }
     if (command.probe != NULL) {
@@ -75,6 +88,37 @@ static enum errc prepare_proposal(struct request *request) {
 enum step_result step_await_probe(struct request *request) {
     return request->probe.code == ERR_BUSY ? request_fail(request, ERR_BUSY)
                                            : request_next(request, AT_PREPARE);
+}
+
+static void free_call(void *call) {
+    peer_call_free(call);
+}
+
+static enum step_result call_region(struct request *request) {
+    const struct op_call *wanted = request->region_call;
+    struct peer_call *call = peer_call_new();
+
+    if (call == NULL || !arena_at_end(&request->arena, free_call, call)) {
+        return request_fail(request, ERR_NO_MEMORY);
+    }
+    buf_append_str(&call->body, wanted->body);
+    if (call->body.failed) {
+        return request_fail(request, ERR_NO_MEMORY);
+    }
+    call->region = wanted->region;
+    call->path = wanted->path;
+    call->content_type = "application/octet-stream";
+    call->timeout_ms = wanted->timeout_ms;
+    call->is_forward = call->send_once = true;
+    request->answer = call;
+    request->n_answers++;
+    waiter_call(&request->waiter, call);
+    return request_wait(request, AT_AWAIT_REGION);
+}
+
+/* The operation decides whether a failed call fails the request. */
+enum step_result step_await_region(struct request *request) {
+    return request_next(request, AT_PREPARE);
 }
 
 /* The client may just have created the missing principal in the identities' home region. The leader
@@ -130,6 +174,11 @@ enum step_result step_prepare(struct request *request) {
     code = prepare_proposal(request);
     if (code != OK) {
         return not_prepared(request, code, is_current);
+    }
+    /* No command confirms this node's state before the other region acts on it. */
+    if (request->region_call != NULL) {
+        return is_current || request->n_answers > 0 ? call_region(request)
+                                                    : request_ask_to_read(request);
     }
     if (request->proposal == NULL) {
         waiter_probe(&request->waiter, &request->probe);

@@ -31,6 +31,7 @@ static void write_key(struct buf *out, const struct service_event *event) {
         buf_printf(out, "\"rotationType\":\"%s\",", event->rotation);
     }
     audit_member_write(out, "\"keyId\":", id + 1);
+    audit_member_write(out, ",\"requestedBy\":", event->reason);
     buf_append_u8(out, '}');
 }
 

@@ -26,7 +26,7 @@ struct service_event {
     const char *rotation;   /* of a key: AUTOMATIC, ON_DEMAND; NULL: it is none */
     const char *error;      /* text of what failed; NULL: nothing did */
     const char *master;     /* of a secret: ARN of another one that was read for it; NULL: none */
-    const char *reason;     /* of a secret: more about it, in words of our own; NULL: nothing */
+    const char *reason;     /* details for a secret, the requester's ARN for a key, or NULL */
     int64_t time_ms;
 };
 

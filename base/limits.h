@@ -32,7 +32,7 @@ enum {
     /* Versions of a key: a rotation each 90 days for fifty years, and those on demand. A record
        stays below 64 KiB, and every use of the key reads it. */
     LIMIT_KEY_VERSIONS = 256,
-    LIMIT_KEY_REGIONS = 65, /* of a multi-Region key, with former ones: a region and its peers */
+    LIMIT_KEY_REGIONS = 65, /* a multi-Region key lists so many regions, including former ones */
     /* Multi-Region keys in one message between regions. The bound on bytes is soft, and leaves room
        for the material in the response and for the encoding within LIMIT_HTTP_BODY. */
     LIMIT_KEY_EXCHANGE = 32,

@@ -4,6 +4,7 @@
 #include "state/commands/state.h"
 #include "storage/group_keys.h"
 #include "storage/group_role.h"
+#include "storage/kms_regions.h"
 #include "storage/vault.h"
 
 #include <string.h>
@@ -36,6 +37,18 @@ static bool keeps_key(const Redoubt__Secret *local, const Redoubt__WireItem *ite
                                                      strcmp(key->name, theirs->key->name) == 0);
 }
 
+static bool has_key(const struct view *view, const char *account, const char *name) {
+    AUTO(text_release) char *id = NULL;
+    struct err unused;
+
+    return vault_resolve_key(view, account, name, &id, &unused) == OK;
+}
+
+/* The first hint is the id of the sender's key. */
+static bool is_multi_region(const Redoubt__WireItem *item) {
+    return item->n_key_hints > 0 && kms_id_is_multi_region(item->key_hints[0]);
+}
+
 /* Finds a key by the names that the sender's key has. Returns NULL if there is none. */
 static const char *key_by_hints(const struct view *view, const Redoubt__GroupConfig *config,
                                 const Redoubt__WireBatch *batch, const Redoubt__WireItem *item) {
@@ -45,9 +58,9 @@ static const char *key_by_hints(const struct view *view, const Redoubt__GroupCon
     for (size_t i = 0; found == NULL && i < n; i++) {
         found = group_key_mapped(config, batch->from_region, item->key_hints[i], batch->to_region);
     }
-    for (size_t i = 1; found == NULL && i < n; i++) {
-        AUTO(text_release) char *id = NULL;
-        if (view_alias(view, item->account, item->key_hints[i], &id) == OK && id != NULL) {
+    for (size_t i = is_multi_region(item) ? 0 : 1; found == NULL && i < n; i++) {
+        if ((i == 0 || strncmp(item->key_hints[i], "alias/", strlen("alias/")) == 0) &&
+            has_key(view, item->account, item->key_hints[i])) {
             found = item->key_hints[i];
         }
     }
@@ -81,6 +94,11 @@ enum errc group_inbound_key(const struct view *view, const Redoubt__WireBatch *b
         if (name == NULL) {
             return err_default(err, ERR_INVALID_PARAMETER);
         }
+    } else if (is_multi_region(item) &&
+               group_key_is_implied(item->secret->group, batch->to_region, name) &&
+               !has_key(view, item->account, name)) {
+        const char *related = key_by_hints(view, config, batch, item);
+        name = related != NULL ? related : name;
     }
     *ret_name = name != NULL ? strdup(name) : NULL;
     if (name != NULL && *ret_name == NULL) {

@@ -9,12 +9,13 @@ static bool is_over(const Redoubt__Key *key, int64_t now_ms) {
     return key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION && key->deletion_ms <= now_ms;
 }
 
-/* A disabled key is not rotated; when it is enabled again it is due at once. */
+/* A disabled key is not rotated; when it is enabled again it is due at once. Multi-Region keys are
+ * rotated by api/peer/key_syncer.c. */
 static bool is_old(const Redoubt__Key *key, int64_t now_ms) {
     int64_t next_ms;
 
-    return key->state == REDOUBT__KEY_STATE__KEY_ENABLED && kms_next_rotation(key, &next_ms) &&
-           next_ms <= now_ms;
+    return key->multi_region == NULL && key->state == REDOUBT__KEY_STATE__KEY_ENABLED &&
+           kms_next_rotation(key, &next_ms) && next_ms <= now_ms;
 }
 
 struct search {

@@ -7,6 +7,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/listeners/console_page.h"
 #include "api/listeners/peer_listener.h"
+#include "api/peer/key_syncer.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
@@ -510,6 +511,7 @@ static void stop_node(struct parts *parts) {
     installer_free(parts->installer);
     jobs_free(parts->jobs);
     copier_join(parts->copier);
+    key_syncer_free(parts->key_syncer);
     runner_join(parts->runner);
     backup_manager_join(parts->service.backups);
     root_key_manager_join(parts->service.manager);
@@ -548,6 +550,8 @@ static enum errc serve(struct parts *parts, struct err *err) {
         backlog_start(parts->backlog);
         cloud_regions_start(parts->others.clouds);
         backup_manager_start(parts->service.backups);
+        parts->key_syncer = key_syncer_start(&parts->service);
+        code = made(parts->key_syncer, err);
     }
     return code;
 }

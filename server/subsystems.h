@@ -32,6 +32,7 @@ struct parts {
     struct disk_reserve disk_reserve;
     struct jobs *jobs;
     struct copier *copier;
+    struct key_syncer *key_syncer;
     struct backlog *backlog;
     struct runner *runner;
     struct telemetry telemetry;

@@ -1,6 +1,8 @@
 #include "storage/group_keys.h"
 
 #include "storage/group_role.h"
+#include "storage/kms_regions.h"
+#include "storage/vault.h"
 
 #include <string.h>
 
@@ -35,6 +37,21 @@ const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key
     return NULL;
 }
 
+/* An alias and the id of a multi-Region key can name a key in every member. */
+static bool is_portable(const Redoubt__GroupConfig *config, const char *key) {
+    const char *name = group_key_short(key);
+    char owner[LIMIT_ACCOUNT + 1];
+
+    return strncmp(name, "alias/", strlen("alias/")) == 0 ||
+           (kms_id_is_multi_region(name) &&
+            (!vault_account_of(key, owner) || strcmp(owner, config->account) == 0));
+}
+
+bool group_key_is_implied(const Redoubt__Grouped *grouped, const char *region, const char *name) {
+    return grouped->key != NULL && strcmp(grouped->key->region, region) != 0 &&
+           name == group_key_short(grouped->key->name);
+}
+
 bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
                   const char *region, const char **ret) {
     const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
@@ -47,7 +64,7 @@ bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *gr
     *ret = strcmp(key->region, region) == 0
                ? key->name
                : group_key_mapped(config, key->region, key->name, region);
-    if (*ret == NULL && strncmp(group_key_short(key->name), "alias/", strlen("alias/")) == 0) {
+    if (*ret == NULL && is_portable(config, key->name)) {
         *ret = group_key_short(key->name);
     }
     return *ret != NULL;

@@ -15,10 +15,14 @@ const char *group_key_mapped(const Redoubt__GroupConfig *config, const char *key
                              const char *key, const char *region);
 
 /* Sets *ret to the secret's key in `region`, or to NULL for the default key. The first of these
- * counts: the key that a caller named for that region, the group's mapping, and the alias of the
- * secret's key. Returns false if the secret has a customer key and none of them applies. */
+ * counts: the key that a caller named for that region, the group's mapping, and the alias or the
+ * multi-Region id by which the secret names its key. Returns false if the secret has a customer key
+ * and none of them applies. */
 MUSTCHECK bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
                             const char *region, const char **ret);
+
+/* Returns true if `name`, a result of group_key_in, was neither named nor mapped for `region`. */
+bool group_key_is_implied(const Redoubt__Grouped *grouped, const char *region, const char *name);
 
 /* Finds the key that `region` gets from a request for a replica with the key *key, which is NULL if
  * the request names none. A request without a key withdraws an earlier choice for that region.

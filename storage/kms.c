@@ -74,14 +74,15 @@ enum errc kms_rotate(struct keyring *keyring, const char *account, Redoubt__Key 
 /* --- Ciphertexts -------------------------------------------------------------------------------
  */
 
-static struct keyring_binding binding_of(const char *account, const Redoubt__Key *key,
-                                         const Redoubt__KeyVersion *version) {
+struct keyring_binding kms_binding(const char *account, const Redoubt__Key *key,
+                                   const Redoubt__KeyVersion *version) {
     return (struct keyring_binding){
         .account = account,
         .key_id = key->id,
         .key_number = version->number,
         .wrapped_key = version->wrapped.data,
         .wrapped_key_len = version->wrapped.len,
+        .is_multi_region = key->multi_region != NULL,
     };
 }
 
@@ -110,8 +111,8 @@ enum errc kms_encrypt(struct keyring *keyring, const char *account, const Redoub
     if (key->n_versions == 0 || id_len > UINT8_MAX) {
         return ERR_CRYPTO;
     }
-    version = key->versions[key->n_versions - 1];
-    binding = binding_of(account, key, version);
+    version = vault_sealing_version(key);
+    binding = kms_binding(account, key, version);
     buf_append_u8(out, KMS_FORMAT);
     buf_append_le32(out, version->number);
     buf_append_u8(out, (uint8_t)id_len);
@@ -128,6 +129,6 @@ enum errc kms_decrypt(struct keyring *keyring, const char *account, const Redoub
     if (version == NULL) {
         return ERR_CRYPTO;
     }
-    binding = binding_of(account, key, version);
+    binding = kms_binding(account, key, version);
     return keyring_decrypt(keyring, &binding, context, ciphertext->message, ciphertext->len, ret);
 }

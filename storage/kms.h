@@ -18,6 +18,12 @@
 
 enum { KMS_ROTATION_DAYS = 365 }; /* unless the key's owner wants another period */
 
+/* Returns true if the key is scheduled for deletion, even if its waiting period has not begun. */
+static inline bool kms_is_scheduled(const Redoubt__Key *key) {
+    return key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION ||
+           key->state == REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION;
+}
+
 /* --- Rotation: a new version seals, the former ones open for ever ------------------------------
  */
 
@@ -44,9 +50,12 @@ struct kms_ciphertext {
     size_t len;
 };
 
+/* Describes a version of a key for the keyring. The result borrows from the arguments. */
+struct keyring_binding kms_binding(const char *account, const Redoubt__Key *key,
+                                   const Redoubt__KeyVersion *version);
 /* False: it is none of ours. */
 MUSTCHECK bool kms_ciphertext_read(const uint8_t *data, size_t len, struct kms_ciphertext *ret);
-/* Seal under the key's last version, bound to `context`. Appends. ERR_CRYPTO, ERR_NO_MEMORY. */
+/* Seal under vault_sealing_version(), bound to `context`. Appends. ERR_CRYPTO, ERR_NO_MEMORY. */
 MUSTCHECK enum errc kms_encrypt(struct keyring *keyring, const char *account,
                                 const Redoubt__Key *key, const char *context,
                                 const struct secret *plain, struct buf *out);

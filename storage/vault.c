@@ -275,6 +275,15 @@ const Redoubt__KeyVersion *vault_key_version(const Redoubt__Key *key, uint32_t n
     return NULL;
 }
 
+const Redoubt__KeyVersion *vault_sealing_version(const Redoubt__Key *key) {
+    if (key->multi_region == NULL) {
+        return key->versions[key->n_versions - 1];
+    }
+    return key->n_rotations > 0
+               ? vault_key_version(key, key->rotations[key->n_rotations - 1]->version)
+               : key->versions[0];
+}
+
 static struct keyring_binding binding_of(const struct vault_place *place, const char *arn,
                                          const char *key_account, const Redoubt__Key *key,
                                          const Redoubt__KeyVersion *version) {
@@ -348,7 +357,7 @@ enum errc vault_seal(struct keyring *keyring, const struct view *view,
     buf_init(&ciphertext, value->len + KEYRING_OVERHEAD);
     code = ERR_CRYPTO;
     if (key->n_versions > 0) {
-        version = key->versions[key->n_versions - 1];
+        version = vault_sealing_version(key);
         secret_seal_name(arn, sizeof(arn), place->region, place->account, place->name,
                          place->suffix);
         binding = binding_of(place, arn, key_account, key, version);

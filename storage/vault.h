@@ -42,6 +42,9 @@ MUSTCHECK enum errc vault_add_version(struct keyring *keyring, const char *accou
                                       Redoubt__Key *key, struct err *err);
 /* NULL: the key has no version of this number. */
 const Redoubt__KeyVersion *vault_key_version(const Redoubt__Key *key, uint32_t number);
+/* Returns the version that encrypts. The key must have a version. A multi-Region key may have newer
+ * versions that not all of its regions have stored yet. */
+const Redoubt__KeyVersion *vault_sealing_version(const Redoubt__Key *key);
 
 /* What a value is bound to. */
 struct vault_place {

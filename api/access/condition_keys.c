@@ -9,6 +9,7 @@
 #include "model/partition.h"
 #include "model/policy_pattern.h"
 #include "storage/group_keys.h"
+#include "storage/kms_regions.h"
 #include "storage/vault.h"
 
 #include <inttypes.h>
@@ -314,7 +315,7 @@ static const char *passed_to(const struct subject *subject) {
                                                 : "secretsmanager.amazonaws.com";
 }
 
-/* --- facts about KMS keys, which are all of one kind --- */
+/* --- facts about KMS keys --- */
 
 static const char *if_about_key(const struct subject *subject, const char *fact) {
     return subject->question->target.use == POLICY_OF_KEY || is_action(subject, "kms:CreateKey")
@@ -348,8 +349,27 @@ static const char *key_origin(const struct subject *subject) {
     return if_about_key(subject, "AWS_KMS");
 }
 
+/* For kms:CreateKey, this is the type of the key that the request would create. */
+static const char *multi_region_key_type(const struct subject *subject) {
+    const struct access_question *question = subject->question;
+    const Redoubt__Key *key = question->target.key;
+    const struct field *field;
+
+    if (key != NULL && key->multi_region != NULL) {
+        return kms_is_primary(key, subject->context->region) ? "PRIMARY" : "REPLICA";
+    }
+    if (!is_action(subject, "kms:CreateKey")) {
+        return NULL;
+    }
+    const struct opt_bool *wanted = member_of(question, "MultiRegion", &field);
+
+    return member_of(question, "ReplicaRegion", &field) != NULL ? "REPLICA"
+           : wanted != NULL && wanted->value                    ? "PRIMARY"
+                                                                : NULL;
+}
+
 static const char *is_multi_region(const struct subject *subject) {
-    return if_about_key(subject, "false");
+    return if_about_key(subject, multi_region_key_type(subject) != NULL ? "true" : "false");
 }
 
 /* The alias by which the request names the key. */

@@ -5,6 +5,7 @@
 #include "api/access/key_grants.h"
 #include "model/partition.h"
 #include "storage/kms.h"
+#include "storage/kms_regions.h"
 #include "storage/vault.h"
 
 #include <stdlib.h>
@@ -75,7 +76,7 @@ static enum errc resource_of_arn(struct op_context *context, const char *arn, co
     return OK;
 }
 
-/* 8-4-4-4-12 digits: other ids are refused without being looked for. */
+/* The id of a single-Region key has 8-4-4-4-12 digits. */
 static bool is_key_id(const char *text) {
     static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
@@ -105,7 +106,7 @@ enum errc kms_read_key(struct op_context *context, const char *key_id, Redoubt__
 static enum errc find_id(struct op_context *context, const char *key_id, Redoubt__Key **ret) {
     enum errc code;
 
-    if (!is_key_id(key_id)) {
+    if (!is_key_id(key_id) && !kms_id_is_multi_region(key_id)) {
         return err_set(context->err, ERR_KMS_NOT_FOUND, "Invalid keyId '%s'", key_id);
     }
     code = kms_read_key(context, key_id, ret);
@@ -277,7 +278,8 @@ struct op_target kms_target_of(struct op_context *context, const Redoubt__Key *k
                               .policy = kms_policy(context, key),
                               .use = POLICY_OF_KEY,
                               .tags = key->tags,
-                              .n_tags = key->n_tags};
+                              .n_tags = key->n_tags,
+                              .key = key};
 }
 
 static bool is_foreign(const struct op_context *there) {

@@ -7,6 +7,7 @@
 #include "state/commands/secret_ops.h"
 #include "storage/group_functions.h"
 #include "storage/group_keys.h"
+#include "storage/kms_regions.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -142,7 +143,7 @@ static void add_key_hint(const struct alias_search *search, const char *name, bo
     const char *region = search->need->names[0]->region;
     const char *mapped = group_key_mapped(checks->config, checks->primary, name, region);
 
-    if (mapped != NULL || is_alias) {
+    if (mapped != NULL || is_alias || kms_id_is_multi_region(name)) {
         need_add_name(search->task->arena, search->need, region, mapped != NULL ? mapped : name);
     }
 }
@@ -205,15 +206,17 @@ static void need_key(struct member_check *check, const Redoubt__Secret *secret,
     }
     Redoubt__RegionalName named = {.region = op_lend(checks->primary), .name = op_lend(key)};
     const Redoubt__Grouped ungrouped = {.key = &named};
+    const Redoubt__Grouped *grouped = secret->group != NULL ? secret->group : &ungrouped;
     const char *there = NULL;
 
-    if (group_key_in(checks->config, secret->group != NULL ? secret->group : &ungrouped, region,
-                     &there) &&
-        there != NULL) {
-        need_add_name(task->arena, search.need, region, there);
-        return;
-    }
     search.key_id = key_id_of(check, key);
+    if (group_key_in(checks->config, grouped, region, &there) && there != NULL) {
+        need_add_name(task->arena, search.need, region, there);
+        if (search.key_id == NULL || !kms_id_is_multi_region(search.key_id) ||
+            !group_key_is_implied(grouped, region, there)) {
+            return;
+        }
+    }
     if (search.key_id != NULL && check->code == OK) {
         add_key_hint(&search, search.key_id, false);
         check->code = view_each_alias(task->view, checks->config->account, "", note_alias, &search);

@@ -1,5 +1,6 @@
 /* CancelKeyDeletion: cancels the scheduled deletion of a key and leaves the key disabled. */
 #include "api/kms/op_kms.h"
+#include "storage/kms.h"
 
 #define OUT(X) OP_PLAIN(X, STR, key_id, "KeyId")
 
@@ -27,14 +28,15 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (code != OK) {
         return code;
     }
-    if (key->state != REDOUBT__KEY_STATE__KEY_PENDING_DELETION) {
+    if (!kms_is_scheduled(key)) {
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is not pending deletion.");
     }
-    if (key->deletion_ms <= context->now_ms) { /* too late: its grants may already be deleted */
+    /* At the end of the waiting period, the key's grants may already be deleted. */
+    if (key->has_deletion_ms && key->deletion_ms <= context->now_ms) {
         return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is being deleted.");
     }
     key->state = REDOUBT__KEY_STATE__KEY_DISABLED;
-    key->has_deletion_ms = false;
+    key->has_deletion_ms = key->has_pending_window_days = false;
     return kms_put(context, key, false, ret);
 }
 

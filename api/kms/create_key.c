@@ -1,6 +1,6 @@
 /* CreateKey: a key of the customer's own. Symmetric ones that seal and open, with material of this
  * server: other kinds are refused. */
-#include "api/kms/op_kms.h"
+#include "api/kms/op_kms_regions.h"
 #include "storage/vault.h"
 
 #include <string.h>
@@ -72,11 +72,31 @@ static enum errc check_kind(struct op_context *context, const struct in *in) {
         return err_set(context->err, ERR_KMS_UNSUPPORTED,
                        "Only keys of the origin AWS_KMS are supported here.");
     }
-    if (in->multi_region.value) {
-        return err_set(context->err, ERR_KMS_UNSUPPORTED,
-                       "Multi-Region keys are not supported here.");
-    }
     return OK;
+}
+
+static enum errc new_single_region_key(struct op_context *context, Redoubt__Key **ret) {
+    const enum errc code =
+        vault_new_key(context->keyring, context->world, context->account, ret, context->err);
+
+    return code != OK || op_keep(context->arena, *ret) ? code : op_no_memory(context);
+}
+
+static enum errc new_primary_key(struct op_context *context, Redoubt__Key **ret) {
+    const struct kms_site site = kms_site_of(context);
+    unsigned level = 0;
+    const enum errc code = view_level(context->view, &level);
+
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    if (level < LEVEL_OF_MULTI_REGION_KEYS) {
+        return err_set(context->err, ERR_KMS_UNSUPPORTED,
+                       "A multi-Region key needs level %d, and %s is at level %u. Upgrade all "
+                       "nodes of the region, then run: redoubt node raise-level",
+                       LEVEL_OF_MULTI_REGION_KEYS, context->region, level);
+    }
+    return kms_regions_create(&site, context->caller->arn, ret);
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
@@ -85,14 +105,11 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     enum errc code = check_kind(context, in);
 
     if (code == OK) {
-        code =
-            vault_new_key(context->keyring, context->world, context->account, &made, context->err);
+        code = in->multi_region.value ? new_primary_key(context, &made)
+                                      : new_single_region_key(context, &made);
     }
     if (code != OK) {
         return code;
-    }
-    if (!op_keep(context->arena, made)) {
-        return op_no_memory(context);
     }
     key = *made;
     key.created_ms = context->now_ms;

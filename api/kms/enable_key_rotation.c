@@ -1,6 +1,6 @@
 /* EnableKeyRotation: the key gets new material each so many days, counted from now. What the former
  * material sealed opens as before. */
-#include "api/kms/op_kms.h"
+#include "api/kms/op_kms_regions.h"
 #include "storage/kms.h"
 
 #define IN(X)                                                                                      \
@@ -14,12 +14,13 @@ const struct op op_kms_enable_key_rotation = {
     WRITES(kms, "EnableKeyRotation", in),
     .summary = "Turn on automatic rotation of a key",
     .resource = RESOURCE_KEY,
-    .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE),
+    .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE,
+                   ERR_KMS_UNSUPPORTED),
 };
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     Redoubt__Key *key = NULL;
-    enum errc code = kms_find_enabled(context, in, &key);
+    enum errc code = kms_find_rotatable(context, in, &key);
 
     if (code != OK) {
         return code;
@@ -34,5 +35,5 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         key->has_next_rotation_ms = true;
         key->next_rotation_ms = context->now_ms + key->rotation_days * OP_DAY_MS;
     }
-    return kms_put(context, key, false, ret);
+    return kms_put_rotation(context, key, ret);
 }

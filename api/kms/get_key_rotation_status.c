@@ -2,6 +2,7 @@
  * rotated each year. */
 #include "api/kms/op_kms.h"
 #include "storage/kms.h"
+#include "storage/kms_regions.h"
 
 #define IN(X)                                                                                      \
     X(STR, key_id, "KeyId", F_REQ | F_KEY | F_NO_ALIAS | F_ACROSS, 1, LIMIT_KMS_KEY_ID, NULL)
@@ -10,7 +11,8 @@
     OP_PLAIN(X, BOOL, enabled, "KeyRotationEnabled")                                               \
     OP_PLAIN(X, STR, key_id, "KeyId")                                                              \
     OP_PLAIN(X, INT, days, "RotationPeriodInDays")                                                 \
-    OP_PLAIN(X, TIME, next, "NextRotationDate")
+    OP_PLAIN(X, TIME, next, "NextRotationDate")                                                    \
+    OP_PLAIN(X, TIME, started, "OnDemandRotationStartDate")
 
 OP_IN(IN)
 OP_OUT(OUT)
@@ -37,6 +39,13 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         out->days = (struct opt_int){
             .present = true, .value = key->is_customers ? key->rotation_days : KMS_ROTATION_DAYS};
         out->next = op_time(true, next_ms);
+    }
+    const Redoubt__KeyVersion *pending = kms_pending_version(key);
+
+    /* An automatic rotation that still waits for a region is shown as overdue. */
+    if (pending != NULL) {
+        *(pending->on_demand ? &out->started : &out->next) =
+            op_time(pending->on_demand || out->enabled.value, pending->started_ms);
     }
     return OK;
 }

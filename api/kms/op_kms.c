@@ -6,6 +6,7 @@
 #include "model/partition.h"
 #include "model/tags.h"
 #include "storage/kms.h"
+#include "storage/kms_regions.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -60,9 +61,18 @@ enum errc kms_check_customers(struct op_context *context, const Redoubt__Key *ke
 enum errc kms_check_changeable(struct op_context *context, const Redoubt__Key *key) {
     enum errc code = kms_check_customers(context, key);
 
-    return code == OK && key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION
-               ? kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is pending deletion.")
-               : code;
+    if (code != OK || !kms_is_scheduled(key)) {
+        return code;
+    }
+    return kms_refuse(context, ERR_KMS_INVALID_STATE, key,
+                      key->has_deletion_ms ? "is pending deletion."
+                                           : "is pending replica deletion.");
+}
+
+static enum errc check_created(struct op_context *context, const Redoubt__Key *key) {
+    return key->state == REDOUBT__KEY_STATE__KEY_CREATING
+               ? kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is creating.")
+               : OK;
 }
 
 enum errc kms_find_changeable(struct op_context *context, const void *in, Redoubt__Key **ret) {
@@ -74,6 +84,7 @@ enum errc kms_find_changeable(struct op_context *context, const void *in, Redoub
 static enum errc check_enabled(struct op_context *context, const Redoubt__Key *key) {
     enum errc code = kms_check_changeable(context, key);
 
+    code = code == OK ? check_created(context, key) : code;
     return code == OK && key->state != REDOUBT__KEY_STATE__KEY_ENABLED
                ? kms_refuse(context, ERR_KMS_DISABLED, key, "is disabled.")
                : code;
@@ -130,6 +141,7 @@ enum errc kms_put_state(struct op_context *context, const void *in, Redoubt__Key
     Redoubt__Key *key = NULL;
     enum errc code = kms_find_changeable(context, in, &key);
 
+    code = code == OK ? check_created(context, key) : code;
     if (code != OK) {
         return code;
     }
@@ -184,6 +196,40 @@ static const char *description(const Redoubt__Key *key) {
     return key->description != NULL ? key->description : "";
 }
 
+static struct kms_related_key related_key(struct op_context *context, const Redoubt__Key *key,
+                                          const char *region) {
+    struct op_context there = *context;
+
+    there.region = arena_strdup(context->arena, region);
+    return (struct kms_related_key){
+        .arn = there.region != NULL ? kms_key_arn(&there, key->id) : NULL, .region = there.region};
+}
+
+static struct kms_related_keys *related_keys(struct op_context *context, const Redoubt__Key *key) {
+    const Redoubt__MultiRegion *shared = key->multi_region;
+    struct kms_related_keys *out = arena_alloc(context->arena, sizeof(*out));
+    struct kms_related_key *keys =
+        arena_alloc(context->arena, (shared->n_regions + 1) * sizeof(*keys));
+    size_t n = 0;
+
+    if (out == NULL || keys == NULL) {
+        return NULL;
+    }
+    keys[0] = related_key(context, key, shared->primary);
+    for (size_t i = 0; i < shared->n_regions; i++) {
+        const Redoubt__KeyRegion *entry = shared->regions[i];
+        /* The reply of CreateKey has no view, but a new key has no replicas either. */
+        if (!kms_is_primary(key, entry->name) && kms_region_counts(context->view, entry)) {
+            keys[++n] = related_key(context, key, entry->name);
+        }
+    }
+    *out = (struct kms_related_keys){.type = kms_is_primary(key, context->region) ? "PRIMARY"
+                                                                                  : "REPLICA",
+                                     .primary = &keys[0],
+                                     .replicas = {.present = true, .items = &keys[1], .n = n}};
+    return out;
+}
+
 struct kms_key_metadata *kms_metadata(struct op_context *context, const Redoubt__Key *key) {
     static const char *algorithms[] = {"SYMMETRIC_DEFAULT"};
     struct kms_key_metadata *out = arena_alloc(context->arena, sizeof(*out));
@@ -206,7 +252,10 @@ struct kms_key_metadata *kms_metadata(struct op_context *context, const Redoubt_
         .former_spec = "SYMMETRIC_DEFAULT",
         .spec = "SYMMETRIC_DEFAULT",
         .algorithms = {.present = true, .items = algorithms, .n = ARRAY_LEN(algorithms)},
-        .multi_region = {.present = true, .value = false},
+        .multi_region = op_bool(key->multi_region != NULL),
+        .related = key->multi_region != NULL ? related_keys(context, key) : NULL,
+        .pending_days = {.present = key->state == REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION,
+                         .value = key->pending_window_days},
     };
     return context->arena->failed ? NULL : out;
 }

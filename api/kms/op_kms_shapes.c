@@ -5,6 +5,12 @@
 #define SHAPE_SELF struct kms_tag
 DEFINE_SHAPE(kms_tag, KMS_TAG)
 #undef SHAPE_SELF
+#define SHAPE_SELF struct kms_related_key
+DEFINE_SHAPE(kms_related_key, KMS_RELATED_KEY)
+#undef SHAPE_SELF
+#define SHAPE_SELF struct kms_related_keys
+DEFINE_SHAPE(kms_related_keys, KMS_RELATED_KEYS)
+#undef SHAPE_SELF
 #define SHAPE_SELF struct kms_key_metadata
 DEFINE_SHAPE(kms_key_metadata, KMS_KEY_METADATA)
 #undef SHAPE_SELF

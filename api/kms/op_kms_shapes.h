@@ -41,6 +41,14 @@
     X(STR, key, "TagKey", F_REQ, 1, LIMIT_TAG_KEY, NULL)                                           \
     X(STR, value, "TagValue", F_REQ, 0, LIMIT_TAG_VALUE, NULL)
 
+#define KMS_RELATED_KEY(X)                                                                         \
+    OP_PLAIN(X, STR, arn, "Arn")                                                                   \
+    OP_PLAIN(X, STR, region, "Region")
+#define KMS_RELATED_KEYS(X)                                                                        \
+    OP_PLAIN(X, STR, type, "MultiRegionKeyType")                                                   \
+    OP_OF(X, STRUCT, primary, "PrimaryKey", kms_related_key_shape)                                 \
+    OP_OF(X, LIST, replicas, "ReplicaKeys", kms_related_key_shape)
+
 #define KMS_KEY_METADATA(X)                                                                        \
     OP_PLAIN(X, STR, account, "AWSAccountId")                                                      \
     X(STR, key_id, "KeyId", F_REQ, 0, SHAPE_NO_MAX, NULL)                                          \
@@ -56,14 +64,20 @@
     OP_PLAIN(X, STR, former_spec, "CustomerMasterKeySpec")                                         \
     OP_PLAIN(X, STR, spec, "KeySpec")                                                              \
     OP_PLAIN(X, STRS, algorithms, "EncryptionAlgorithms")                                          \
-    OP_PLAIN(X, BOOL, multi_region, "MultiRegion")
+    OP_PLAIN(X, BOOL, multi_region, "MultiRegion")                                                 \
+    OP_OF(X, STRUCT, related, "MultiRegionConfiguration", kms_related_keys_shape)                  \
+    OP_PLAIN(X, INT, pending_days, "PendingDeletionWindowInDays")
 #define KMS_KEY_METADATA_OUT(X) OP_OF(X, STRUCT, metadata, "KeyMetadata", kms_key_metadata_shape)
 
 DECLARE_SHAPE_STRUCT(kms_tag, KMS_TAG)
+DECLARE_SHAPE_STRUCT(kms_related_key, KMS_RELATED_KEY)
+DECLARE_SHAPE_STRUCT(kms_related_keys, KMS_RELATED_KEYS)
 DECLARE_SHAPE_STRUCT(kms_key_metadata, KMS_KEY_METADATA)
 DECLARE_SHAPE_STRUCT(kms_key_metadata_out, KMS_KEY_METADATA_OUT)
 
 extern const struct shape kms_tag_shape;
+extern const struct shape kms_related_key_shape;
+extern const struct shape kms_related_keys_shape;
 extern const struct shape kms_key_metadata_shape;
 extern const struct shape kms_key_metadata_out_shape;
 

@@ -1,5 +1,6 @@
-/* RotateKeyOnDemand: the key gets new material now. Its schedule, if it has one, stays. */
-#include "api/kms/op_kms.h"
+/* RotateKeyOnDemand: the key gets new material now. Its schedule, if it has one, stays. A
+ * multi-Region key encrypts with the new material only when all related keys have it. */
+#include "api/kms/op_kms_regions.h"
 #include "model/partition.h"
 #include "storage/kms.h"
 
@@ -17,7 +18,7 @@ const struct op op_kms_rotate_key_on_demand = {
     .resource = RESOURCE_KEY,
     .out = &out_shape,
     .errors = ERRS(ERR_KMS_NOT_FOUND, ERR_KMS_DISABLED, ERR_KMS_INVALID_ARN, ERR_KMS_INVALID_STATE,
-                   ERR_KMS_LIMIT_EXCEEDED),
+                   ERR_KMS_LIMIT_EXCEEDED, ERR_KMS_UNSUPPORTED, ERR_KMS_CONFLICT),
     .reply = reply,
     .event = event,
 };
@@ -38,16 +39,29 @@ static enum errc check_count(struct op_context *context, const Redoubt__Key *key
                    key->id);
 }
 
+static enum errc begin_in_all_regions(struct op_context *context, Redoubt__Key *key) {
+    const struct kms_site site = kms_site_of(context);
+
+    if (kms_pending_version(key) != NULL) {
+        return kms_refuse(context, ERR_KMS_CONFLICT, key,
+                          "is being rotated. Try again when all regions of its replica keys have "
+                          "stored the new material.");
+    }
+    context->skips_event = true;
+    return kms_regions_begin_rotation(&site, key, context->caller->arn);
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     Redoubt__Key *key = NULL;
-    enum errc code = kms_find_enabled(context, in, &key);
+    enum errc code = kms_find_rotatable(context, in, &key);
 
     if (code == OK) {
         code = check_count(context, key);
     }
     if (code == OK) {
-        code = kms_rotate(context->keyring, context->account, key, context->now_ms, true,
-                          context->err);
+        code = key->multi_region != NULL ? begin_in_all_regions(context, key)
+                                         : kms_rotate(context->keyring, context->account, key,
+                                                      context->now_ms, true, context->err);
     }
     return code == OK ? kms_put(context, key, false, ret) : code;
 }

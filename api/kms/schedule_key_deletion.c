@@ -1,6 +1,7 @@
 /* ScheduleKeyDeletion: the key cannot be used any more, and is destroyed at the end of the waiting
- * period, with everything that only it opens. Until then CancelKeyDeletion takes it back. */
-#include "api/kms/op_kms.h"
+ * period, with everything that only it opens. Until then CancelKeyDeletion takes it back. The
+ * waiting period of a multi-Region primary key begins when its last replica key is gone. */
+#include "api/kms/op_kms_regions.h"
 
 enum { WINDOW_MIN = 7, WINDOW_MAX = 30 };
 
@@ -42,12 +43,19 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
                        WINDOW_MAX);
     }
     code = kms_find_changeable(context, in, &key);
+    code = code == OK ? kms_make_changeable(context, &key) : code;
     if (code != OK) {
         return code;
     }
     key->state = REDOUBT__KEY_STATE__KEY_PENDING_DELETION;
     key->has_deletion_ms = true;
     key->deletion_ms = context->now_ms + window(in) * OP_DAY_MS;
+    if (key->multi_region != NULL) {
+        const struct kms_site site = kms_site_of(context);
+        key->has_pending_window_days = true;
+        key->pending_window_days = window(in);
+        kms_regions_settle(&site, key);
+    }
     return kms_put(context, key, false, ret);
 }
 
@@ -56,8 +64,8 @@ static enum errc reply(struct op_context *context, const void *in, const Redoubt
     struct out *out = out_any;
 
     out->key_id = kms_key_arn(context, result->key->id);
-    out->deletion = op_time(true, result->key->deletion_ms);
-    out->state = "PendingDeletion";
+    out->deletion = op_time(result->key->has_deletion_ms, result->key->deletion_ms);
+    out->state = result->key->has_deletion_ms ? "PendingDeletion" : "PendingReplicaDeletion";
     out->days = (struct opt_int){.present = true, .value = window(in)};
     return op_done(context);
 }

@@ -17,6 +17,7 @@
 #include "crypto/tls/tls.h"
 #include "replication/compare.h"
 #include "replication/directory_page.h"
+#include "replication/key_exchange.h"
 
 #include <string.h>
 
@@ -109,6 +110,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/value", PEER_TRUSTED, .op = &op_admin_restore_group_value},
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
+    {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},
     {"POST", "/v1/clock", PEER_NODES, .handle = clock_handle},
     {"POST", "/v1/root", PEER_NODES, .handle = root_handle},

@@ -168,7 +168,8 @@ static enum errc refuse_key(struct op_context *context, const Redoubt__Group *gr
                             const char *key) {
     return err_set(context->err, ERR_INVALID_PARAMETER,
                    "KMS key %.200s of region %s has no counterpart in region %s, the primary of "
-                   "failover group %s. Use an alias that exists in every member region, or map the "
+                   "failover group %s. Use a multi-Region key or an alias that exists in every "
+                   "member region, or map the "
                    "key with redoubt failover-group update --map-key.",
                    key, context->signed_region, context->region, group->config->name);
 }

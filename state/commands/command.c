@@ -10,6 +10,7 @@
 #include "state/commands/group_gate.h"
 #include "state/commands/group_valid.h"
 #include "state/commands/refuse.h"
+#include "storage/kms_regions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -120,6 +121,10 @@ uint16_t command_level(enum command_type type, const ProtobufCMessage *message) 
     if (type == COMMAND_DIRECTORY_COPY) {
         return level_at_least(kind->level, true,
                               directory_copy_level((const Redoubt__DirectoryCopy *)message));
+    }
+    if (type == COMMAND_KEY_PUT) {
+        const Redoubt__Key *key = ((const Redoubt__KeyPut *)message)->key;
+        return key != NULL && key->multi_region != NULL ? LEVEL_OF_MULTI_REGION_KEYS : kind->level;
     }
     if (type == COMMAND_GROUP_ORDER) {
         return group_order_level((const Redoubt__GroupOrder *)message);

@@ -10,6 +10,7 @@
 #include "storage/group_functions.h"
 #include "storage/group_keys.h"
 #include "storage/group_role.h"
+#include "storage/kms_regions.h"
 
 #include <string.h>
 
@@ -128,11 +129,18 @@ void group_adopt_secret(struct txn *txn, const struct apply_context *context,
 }
 
 /* Returns the key that the primary's link to a former member asks for. Both regions compute it. */
-static const char *link_key(const Redoubt__Group *group, const Redoubt__Secret *secret,
-                            const char *region) {
+static const char *link_key(const struct apply_context *context, const Redoubt__Group *group,
+                            const Redoubt__Secret *secret, const char *region) {
     const char *key = NULL;
 
-    return group_key_in(group->config, secret->group, region, &key) ? key : NULL;
+    if (!group_key_in(group->config, secret->group, region, &key) || key == NULL) {
+        return NULL;
+    }
+    /* The nodes of an earlier release do not know that such an id is valid in other regions. */
+    return context->level < LEVEL_OF_MULTI_REGION_KEYS && kms_id_is_multi_region(key) &&
+                   group_key_is_implied(secret->group, region, key)
+               ? NULL
+               : key;
 }
 
 static void link_unless_linked(struct txn *txn, const struct apply_context *context,
@@ -155,7 +163,7 @@ static void become_primary(struct txn *txn, const struct apply_context *context,
     for (size_t i = 0; !secret->has_deletion_ms && i < config->n_members; i++) {
         const char *region = config->members[i]->region;
         link_unless_linked(txn, context, config->account, secret, region,
-                           link_key(group, secret, region));
+                           link_key(context, group, secret, region));
     }
     for (size_t i = 0; i < secret->group->n_replicas; i++) {
         Redoubt__GroupReplica *replica = secret->group->replicas[i];
@@ -168,7 +176,7 @@ static void become_primary(struct txn *txn, const struct apply_context *context,
 /* Generation 0 is below that of every link, so the primary's first item replaces the replica. */
 static void become_replica(const struct apply_context *context, const Redoubt__Group *group,
                            Redoubt__Secret *secret) {
-    const char *key = link_key(group, secret, context->region);
+    const char *key = link_key(context, group, secret, context->region);
     Redoubt__Origin *origin = message_new(&redoubt__origin__descriptor);
 
     text_set(&origin->region, group->epoch->region);

@@ -155,16 +155,6 @@ void group_follow_copy(struct txn *txn, const struct apply_context *context, con
     txn_put_copying(txn, account, secret->name, false, context->now_ms);
 }
 
-static bool writer_is_valid(const Redoubt__Writer *writer) {
-    bool is_valid = account_is_valid(writer->account) && writer->arn != NULL &&
-                    writer->user_id != NULL && region_name_is_valid(writer->signed_region);
-
-    for (size_t i = 0; is_valid && i < writer->n_tags; i++) {
-        is_valid = writer->tags[i]->key != NULL && writer->tags[i]->value != NULL;
-    }
-    return is_valid;
-}
-
 bool group_copies_are_valid(const Redoubt__Grouped *grouped) {
     bool is_valid = grouped->n_copies <= 2 * (size_t)LIMIT_GROUP_MEMBERS &&
                     (grouped->writer == NULL || writer_is_valid(grouped->writer));

@@ -5,6 +5,8 @@
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/kms.h"
+#include "storage/kms_regions.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -81,7 +83,8 @@ static bool may_replace(struct txn *txn, const Redoubt__KeyPut *put, Redoubt__Re
         return false;
     }
     if (put->key->revision != put->from_revision + 1 || !keeps_versions(was, put->key) ||
-        put->key->grants != was->grants) {
+        put->key->grants != was->grants ||
+        (put->key->multi_region != NULL) != (was->multi_region != NULL)) {
         refuse_malformed(result);
         return false;
     }
@@ -123,7 +126,8 @@ static void tell_key(const Redoubt__Key *key, Redoubt__Result *result) {
 
 void key_put_apply(struct txn *txn, const struct apply_context *context, const Redoubt__KeyPut *put,
                    Redoubt__Result *result) {
-    if (!account_is_valid(put->account) || !kms_key_is_valid(put->key)) {
+    if (!account_is_valid(put->account) || !kms_key_is_valid(put->key) ||
+        (put->key->multi_region != NULL && context->level < LEVEL_OF_MULTI_REGION_KEYS)) {
         refuse_malformed(result);
         return;
     }
@@ -218,8 +222,7 @@ void alias_put_apply(struct txn *txn, const struct apply_context *context,
     }
     present = state_alias(txn, put->account, put->alias);
     key = state_key(txn, put->account, put->key_id);
-    if (key == NULL || key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION ||
-        (present != NULL) == put->is_new) {
+    if (key == NULL || kms_is_scheduled(key) || (present != NULL) == put->is_new) {
         refuse_default(result, ERR_OUTDATED);
         return;
     }

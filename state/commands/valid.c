@@ -4,6 +4,7 @@
 #include "crypto/digest.h"
 #include "crypto/keyring.h"
 #include "state/commands/command.h"
+#include "storage/kms_regions.h"
 
 #include <stdatomic.h>
 #include <string.h>
@@ -266,10 +267,11 @@ static bool key_versions_are_valid(const Redoubt__Key *key) {
 
     for (size_t i = 0; is_valid && i < key->n_versions; i++) {
         const Redoubt__KeyVersion *version = key->versions[i];
-        is_valid = version->has_number &&
-                   bytes_are_within(version->has_wrapped, &version->wrapped, WRAPPED_KEY_MAX) &&
-                   (!version->has_root || version->root.len == KEYRING_ROOT_ID) &&
-                   (i == 0 || version->number > key->versions[i - 1]->number);
+        is_valid =
+            version->has_number &&
+            bytes_are_within(version->has_wrapped, &version->wrapped, WRAPPED_KEY_MAX) &&
+            (!version->has_root || version->root.len == KEYRING_ROOT_ID) &&
+            (i == 0 || key->multi_region != NULL || version->number > key->versions[i - 1]->number);
     }
     for (size_t i = 0; is_valid && i < key->n_rotations; i++) {
         const Redoubt__KeyRotation *rotation = key->rotations[i];
@@ -282,7 +284,10 @@ static bool key_versions_are_valid(const Redoubt__Key *key) {
 bool kms_key_is_valid(const Redoubt__Key *key) {
     return key != NULL && kms_name_is_valid(key->id) && key->has_state &&
            key->state >= REDOUBT__KEY_STATE__KEY_ENABLED &&
-           key->state <= REDOUBT__KEY_STATE__KEY_PENDING_DELETION &&
+           (key->multi_region != NULL
+                ? key->state <= REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION &&
+                      kms_shared_is_valid(key)
+                : key->state <= REDOUBT__KEY_STATE__KEY_PENDING_DELETION) &&
            (key->state == REDOUBT__KEY_STATE__KEY_PENDING_DELETION) == key->has_deletion_ms &&
            time_is_valid(key->has_created_ms, key->created_ms) &&
            time_is_absent_or_valid(key->has_deletion_ms, key->deletion_ms) &&
@@ -291,4 +296,14 @@ bool kms_key_is_valid(const Redoubt__Key *key) {
            text_is_at_most(key->policy, UTF8_MAX * LIMIT_KEY_POLICY) &&
            key->n_tags <= LIMIT_KEY_TAGS && tags_are_valid(key->tags, key->n_tags) &&
            key_versions_are_valid(key);
+}
+
+bool writer_is_valid(const Redoubt__Writer *writer) {
+    bool is_valid = account_is_valid(writer->account) && writer->arn != NULL &&
+                    writer->user_id != NULL && region_name_is_valid(writer->signed_region);
+
+    for (size_t i = 0; is_valid && i < writer->n_tags; i++) {
+        is_valid = writer->tags[i]->key != NULL && writer->tags[i]->value != NULL;
+    }
+    return is_valid;
 }

@@ -45,6 +45,8 @@ bool tag_keys_are_valid(char *const *keys, size_t n);
 bool policy_is_valid(const char *policy);
 /* A KMS key as the state holds it, with at least one version. */
 bool kms_key_is_valid(const Redoubt__Key *key);
+/* The record of a caller has the members that policies need. */
+bool writer_is_valid(const Redoubt__Writer *writer);
 /* An alias or the id of a key. */
 bool kms_name_is_valid(const char *name);
 /* Keys and values of a managed external secret's rotation. */

@@ -134,6 +134,7 @@ KMS_NEWER_MEMBERS = {
     ("GetKeyRotationStatus", "output", "KeyId"),
     ("GetKeyRotationStatus", "output", "RotationPeriodInDays"),
     ("GetKeyRotationStatus", "output", "NextRotationDate"),
+    ("GetKeyRotationStatus", "output", "OnDemandRotationStartDate"),
     ("GetKeyPolicy", "output", "PolicyName"),
     ("ListKeyRotations", "input", "IncludeKeyMaterial"),  # 2025
     ("Decrypt", "input", "DryRunModifiers"),  # 2026
@@ -164,14 +165,14 @@ KMS_NEWER_RULES = {
     ("KeySpec", "enum"): (KMS_SPECS, tuple(sorted(KMS_SPECS + ("ECC_NIST_EDWARDS25519", "ML_DSA_44", "ML_DSA_65", "ML_DSA_87")))),
     ("KeyUsage", "enum"): (KMS_USAGES, tuple(sorted(KMS_USAGES + ("KEY_AGREEMENT",)))),
 }
-KMS_NOT_HERE = {  # of replies; of keys that are asymmetric, lie elsewhere or span regions, which are refused
-    "KeyMetadata." + member for member in
-    ("ValidTo", "CustomKeyStoreId", "CloudHsmClusterId", "ExpirationModel", "SigningAlgorithms", "MultiRegionConfiguration",
-     "PendingDeletionWindowInDays", "MacAlgorithms", "XksKeyConfiguration", "KeyAgreementAlgorithms", "CurrentKeyMaterialId")
+KMS_NOT_HERE = {  # of replies; of keys that are asymmetric or lie elsewhere, which are refused
+    structure + member for structure in ("KeyMetadata.", "ReplicaKeyMetadata.") for member in
+    ("ValidTo", "CustomKeyStoreId", "CloudHsmClusterId", "ExpirationModel", "SigningAlgorithms",
+     "MacAlgorithms", "XksKeyConfiguration", "KeyAgreementAlgorithms", "CurrentKeyMaterialId")
 } | {  # material has no name of its own, and no date but that of its rotation
     "Rotations." + member for member in
     ("ValidTo", "KeyMaterialState", "KeyMaterialDescription", "KeyMaterialId", "ExpirationModel", "ImportState")
-} | {"KeyMaterialId", "SourceKeyMaterialId", "DestinationKeyMaterialId", "OnDemandRotationStartDate",
+} | {"KeyMaterialId", "SourceKeyMaterialId", "DestinationKeyMaterialId",
      "CiphertextForRecipient",  # requests for it are refused
      "Aliases.CreationDate", "Aliases.LastUpdatedDate",  # no dates are kept of aliases
      "Grants.GranteeServicePrincipal", "Grants.RetiringServicePrincipal", "Grants.Constraints.SourceArn"}  # grants to services are refused

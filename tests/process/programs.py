@@ -5,13 +5,14 @@ import os
 import pathlib
 import shutil
 import subprocess
+import sys
 from collections.abc import Callable
 
 INSTALL_SECONDS = 600
 # The versions of conda-forge's packages. AWS's CLI and SDKs, and the languages that run them, are deliberately the newest.
 VERSIONS = {"ansible": "13.4.0", "bubblewrap": "0.11.1", "etcd": "3.4.16", "kubernetes-client": "1.34.3", "kubernetes-helm": "3.19.0",
             "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
-            "vault": "2.0.1"}
+            "go-sops": "3.13.1", "vault": "2.0.1"}
 
 
 def find_program(name: str, package: str, *others: str) -> pathlib.Path:
@@ -51,6 +52,13 @@ def find_sources(file: str, *packages: str) -> pathlib.Path:
             run("dpkg-deb", "-x", archive, folder)
             archive.unlink()
     return cached(packages[0], file, unpack)
+
+
+def find_python_packages(module: str, *requirements: str) -> pathlib.Path:
+    """Returns a folder for PYTHONPATH with these packages of PyPI, which conda-forge lacks. Raises LookupError if they cannot be installed."""
+    def install(folder: pathlib.Path) -> None:
+        run(sys.executable, "-m", "pip", "install", "--quiet", "--target", folder, *requirements)
+    return cached("+".join(requirements).replace("==", "-"), module, install).parent
 
 
 def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:

@@ -504,6 +504,7 @@ static const struct pinned_op {
      "{id:s!,how:s,force:b,caller:s,principal:s}", GROUP_CONFLICT},
     {"RestoreGroupValue", "POST /v1/groups/value",
      "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
+    {"ExchangeKeys", "POST /v1/keys/exchange", "{document:s!,principal:s}", NULL},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}", "{group:s,log:s,own:s,now_ms:n}"},
     {"OrderGroup", "POST /v1/groups/order",
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},

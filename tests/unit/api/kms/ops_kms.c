@@ -4,6 +4,8 @@
 #include "tests/unit/api/secretsmanager/ops_bench.h"
 
 #include "api/access/access_target.h"
+#include "api/kms/op_kms_regions.h"
+#include "crypto/tls/tls.h"
 
 #define ARN        "arn:aws:kms:" BENCH_REGION ":" BENCH_ACCOUNT ":"
 #define NOBODYS    "11111111-2222-4333-8444-555555555555"
@@ -108,8 +110,6 @@ static void other_kinds_of_keys_are_refused(void **state) {
          "KeyUsage SIGN_VERIFY is not compatible with KeySpec SYMMETRIC_DEFAULT"},
         {"{\"Origin\":\"EXTERNAL\"}", ERR_KMS_UNSUPPORTED,
          "Only keys of the origin AWS_KMS are supported here."},
-        {"{\"MultiRegion\":true}", ERR_KMS_UNSUPPORTED,
-         "Multi-Region keys are not supported here."},
         {"{\"KeySpec\":\"SYMMETRIC_DEFAULT\",\"CustomerMasterKeySpec\":\"SYMMETRIC_DEFAULT\"}",
          ERR_VALIDATION, "You can't specify both KeySpec and CustomerMasterKeySpec."},
     };
@@ -644,6 +644,23 @@ static void secrets_follow_their_key(void **state) {
                   ERR_ENCRYPTION_FAILURE, ENCRYPTION);
 }
 
+static void only_redoubt_regions_of_the_partition_share_a_key(void **state) {
+    static const struct peer peers[] = {{"us-east-1", "127.0.0.1:1"},
+                                        {"us-east-2", "aws:http://127.0.0.1:1"},
+                                        {"cn-north-1", "127.0.0.1:1"}};
+    struct bench *bench = *state;
+    struct op_context context = bench_context(bench, NULL, NULL, NULL);
+
+    assert_int_equal(peer_regions_new(peers, ARRAY_LEN(peers), &context.regions, &bench->err), OK);
+    context.shares_identities = true;
+    assert_int_equal(kms_check_region(&context, "us-east-1"), OK);
+    assert_int_equal(kms_check_region(&context, "us-east-2"), ERR_KMS_UNSUPPORTED);
+    assert_non_null(strstr(bench->err.message, "because it is AWS"));
+    assert_int_equal(kms_check_region(&context, "cn-north-1"), ERR_KMS_UNSUPPORTED);
+    assert_non_null(strstr(bench->err.message, "another partition"));
+    peer_regions_free(context.regions);
+}
+
 static int setup(void **state) {
     int failed = bench_setup(state);
 
@@ -672,6 +689,8 @@ int main(void) {
         TEST(policies_see_the_key),
         TEST(the_services_own_key_is_its_own),
         TEST(secrets_follow_their_key),
+        TEST(only_redoubt_regions_of_the_partition_share_a_key),
     };
+    tls_global_init();
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

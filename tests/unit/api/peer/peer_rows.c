@@ -6,6 +6,7 @@
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
+#include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
 #include "api/peer/snapshot_endpoint.h"
 #include "api/peer/touch_endpoint.h"
@@ -90,6 +91,12 @@ void touch_handle(struct exchange *exchange, const struct service *service) {
 void primaries_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
+void probe_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+void probe_for_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
 void snapshot_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
@@ -152,6 +159,8 @@ static const struct expected {
     {"POST", "/v1/groups/conflicts", true, false, false},
     {"POST", "/v1/groups/resolve", true, false, false},
     {"POST", "/v1/groups/value", true, false, false},
+    /* A region gets the material of the multi-Region keys that it proves to have. */
+    {"POST", "/v1/keys/exchange", true, false, false},
     /* A member learns this region's opinion about the primaries of their automatic groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */

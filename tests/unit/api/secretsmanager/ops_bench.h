@@ -270,7 +270,8 @@ static json_t *bench_encode(const struct op *op, const void *out) {
 }
 
 static void bench_check_declared(const struct op *op, enum errc code) {
-    bool declared = !errc_is_modelled(code) && (code < ERR_KMS_NOT_FOUND || code > ERR_KMS_DRY_RUN);
+    bool declared =
+        !errc_is_modelled(code) && (code < ERR_KMS_NOT_FOUND || code > ERR_KMS_CONFLICT);
 
     for (size_t i = 0; op->errors[i] != OK; i++) {
         declared = declared || op->errors[i] == code;

@@ -3,6 +3,8 @@
  *
  * tests/golden/v1/commands/NAME.hex is the enveloped command; NAME.textproto beside it says what is
  * in there; NAME.2.hex has the fields that came later. A changed file is a broken log somewhere. */
+#include "storage/kms_regions.h"
+#include "storage/vault.h"
 #include "tests/unit/state/commands/commands.h"
 
 #include "base/bytes.h"
@@ -104,6 +106,7 @@ static void test_every_command_is_read_and_written_again(void **state) {
     expect_read_and_written_again(command_kind_find(COMMAND_OUTCOME_BATCH), "OUTCOME_BATCH.2");
     expect_read_and_written_again(command_kind_find(COMMAND_SECRET_CREATE), "SECRET_CREATE.3");
     expect_read_and_written_again(command_kind_find(COMMAND_SECRET_UPDATE), "SECRET_UPDATE.3");
+    expect_read_and_written_again(command_kind_find(COMMAND_KEY_PUT), "KEY_PUT.2");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.2");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.3");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.4");
@@ -584,6 +587,23 @@ static void test_another_home_means_what_it_meant(void **state) {
     machine_fini(&m);
 }
 
+static void test_a_multi_region_key_means_what_it_meant(void **state) {
+    struct machine m;
+    Redoubt__Key *key = NULL;
+
+    machine_init(&m, EAST);
+    expect_ok(apply_golden(&m, "KEY_PUT.2"));
+    assert_int_equal(
+        view_key(machine_view(&m), ACCOUNT, "mrk-0123456789abcdef0123456789abcdef", &key), OK);
+    assert_true(kms_is_primary(key, EAST) && kms_region_find(key, "eu-west-1")->is_deleted);
+    assert_int_equal(vault_sealing_version(key)->number, 900);
+    assert_int_equal(kms_pending_version(key)->number, 70);
+    /* Regions of different releases compare this digest. */
+    assert_int_equal(kms_shared_digest(key), kms_region_find(key, "us-west-2")->confirmed);
+    redoubt__key__free_unpacked(key, NULL);
+    machine_fini(&m);
+}
+
 static void test_keys_mean_what_they_meant(void **state) {
     struct machine m;
     Redoubt__Key *key = NULL;
@@ -749,6 +769,7 @@ int main(void) {
         cmocka_unit_test(test_a_change_of_the_directory_means_what_it_meant),
         cmocka_unit_test(test_another_home_means_what_it_meant),
         cmocka_unit_test(test_keys_mean_what_they_meant),
+        cmocka_unit_test(test_a_multi_region_key_means_what_it_meant),
         cmocka_unit_test(test_an_overwritten_secret_means_what_it_meant),
         cmocka_unit_test(test_a_change_of_root_keys_means_what_it_meant),
         cmocka_unit_test(test_a_grant_means_what_it_meant),

@@ -1,0 +1,27 @@
+/* Stores the changes that an exchange or the passing of time has made to a multi-Region key, and
+ * reports them to the audit trail. Any thread may call these functions. */
+#ifndef API_PEER_KEY_CHANGES_H
+#define API_PEER_KEY_CHANGES_H
+
+#include "api/request.h"
+#include "storage/kms_regions.h"
+
+struct key_change {
+    const char *account;
+    const Redoubt__Key *was;   /* the stored record */
+    Redoubt__Key *key;         /* a copy of `was` that may have been changed */
+    struct proposal *proposal; /* owned by the arena; NULL if there is nothing to store */
+};
+
+/* Reads a key of the site's account. If it does not exist, ret->key is NULL. */
+MUSTCHECK enum errc key_change_begin(const struct kms_site *site, const char *key_id,
+                                     struct key_change *ret);
+/* Sets change->proposal, unless the key is unchanged. */
+MUSTCHECK enum errc key_change_propose(const struct kms_site *site, struct key_change *change);
+/* Returns true, and writes the audit events, if the proposal was applied. */
+bool key_change_report(const struct service *service, const struct key_change *change);
+
+/* Returns true if multi-Region keys may be shared with `region`. */
+bool key_change_trusts(const struct service *service, const char *region);
+
+#endif

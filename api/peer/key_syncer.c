@@ -1,0 +1,394 @@
+#include "api/peer/key_syncer.h"
+
+#include "api/kms/op_kms_regions.h"
+#include "api/peer/key_changes.h"
+#include "base/log.h"
+#include "base/ticker.h"
+#include "cluster/raft/decide.h"
+
+#include <semaphore.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    REST_MS = 1000,
+    BUSY_REST_MS = 20, /* after a turn that has changed a key, whose next step may be ready */
+    REST_FACTOR = 9,   /* comparisons of many keys take at most a tenth of the time */
+    KEY_ID_TEXT = 64,
+};
+
+/* The state of the exchanges with one region. A new leader starts without it. */
+struct partner {
+    char name[LIMIT_REGION_NAME + 1];
+    uint64_t compare_ms; /* monotonic; from this time on, a turn exchanges all keys */
+    uint64_t retry_ms;   /* monotonic; nothing is sent before this time */
+    bool is_failing;     /* the failure has been logged */
+    bool is_used;        /* in this turn */
+    bool has_failed;     /* in this turn */
+};
+
+struct key_name {
+    char account[LIMIT_ACCOUNT + 1];
+    char id[KEY_ID_TEXT];
+};
+
+struct key_syncer {
+    const struct service *service;
+    struct ticker ticker;
+    struct partner partners[2 * LIMIT_PEERS];
+    size_t n_partners;
+    /* The remaining members belong to the current turn. */
+    struct kms_site site;
+    struct arena arena;
+    struct err err;
+    uint64_t began_ms;
+    bool has_changed;
+    struct key_name after; /* the scan continues after this key */
+    bool is_at_end;
+    struct key_name batch[LIMIT_KEY_EXCHANGE];
+    size_t n_batch;
+    size_t batch_bytes;
+};
+
+/* --- Finding work --- */
+
+static struct partner *partner_of(struct key_syncer *syncer, const char *region) {
+    for (size_t i = 0; i < syncer->n_partners; i++) {
+        if (strcmp(syncer->partners[i].name, region) == 0) {
+            return &syncer->partners[i];
+        }
+    }
+    if (syncer->n_partners == ARRAY_LEN(syncer->partners)) {
+        return NULL;
+    }
+    struct partner *partner = &syncer->partners[syncer->n_partners++];
+
+    *partner = (struct partner){.is_failing = false};
+    (void)snprintf(partner->name, sizeof(partner->name), "%s", region);
+    return partner;
+}
+
+/* Returns true if the key should be exchanged with the region of `entry`, which may be NULL. */
+static bool needs_exchange(struct key_syncer *syncer, const Redoubt__Key *key,
+                           const Redoubt__KeyRegion *entry) {
+    const struct service *service = syncer->service;
+
+    if (entry == NULL || entry->is_deleted || !key_change_trusts(service, entry->name) ||
+        peer_regions_is_paused(service->regions, entry->name)) {
+        return false;
+    }
+    const struct partner *partner = partner_of(syncer, entry->name);
+
+    return partner != NULL && partner->retry_ms <= syncer->began_ms &&
+           (partner->compare_ms <= syncer->began_ms || entry->confirmed != kms_shared_digest(key) ||
+            key->state == REDOUBT__KEY_STATE__KEY_CREATING);
+}
+
+static void name_key(struct key_name *name, const char *account, const char *id) {
+    (void)snprintf(name->account, sizeof(name->account), "%s", account);
+    (void)snprintf(name->id, sizeof(name->id), "%s", id);
+}
+
+static bool batch_has_room(const struct key_syncer *syncer) {
+    return syncer->n_batch < LIMIT_KEY_EXCHANGE && syncer->batch_bytes < LIMIT_KEY_EXCHANGE_BYTES;
+}
+
+/* The ids of an account's single-Region keys sort before "mrk-", so the scan skips them at once. */
+static bool scan_key(void *arg, const char *account, const Redoubt__Key *key) {
+    struct key_syncer *syncer = arg;
+
+    if (strcmp(key->id, KMS_MULTI_REGION_PREFIX) < 0) {
+        name_key(&syncer->after, account, KMS_MULTI_REGION_PREFIX);
+        syncer->is_at_end = false;
+        return false;
+    }
+    name_key(&syncer->after, account, key->id);
+    if (key->multi_region == NULL) {
+        return true;
+    }
+    bool has_work = kms_regions_have_work(&syncer->site, key);
+
+    for (size_t i = 0; i < key->multi_region->n_regions; i++) {
+        has_work = needs_exchange(syncer, key, key->multi_region->regions[i]) || has_work;
+    }
+    if (has_work) {
+        syncer->batch[syncer->n_batch++] = syncer->after;
+        syncer->batch_bytes += redoubt__key__get_packed_size(key);
+    }
+    syncer->is_at_end = batch_has_room(syncer);
+    return syncer->is_at_end;
+}
+
+/* Replaces the site's view, so that it shows the commands that were just applied. */
+static enum errc renew_view(struct key_syncer *syncer) {
+    view_free((struct view *)(uintptr_t)syncer->site.view);
+    syncer->site.view = view_new(syncer->service->engine);
+    syncer->site.now_ms = region_clock_date_ms(syncer->service->clock);
+    return syncer->site.view != NULL ? OK : err_default(&syncer->err, ERR_NO_MEMORY);
+}
+
+static enum errc find_batch(struct key_syncer *syncer) {
+    enum errc code = renew_view(syncer);
+
+    syncer->n_batch = syncer->batch_bytes = 0;
+    while (code == OK && !syncer->is_at_end && batch_has_room(syncer)) {
+        const struct key_name after = syncer->after;
+        syncer->is_at_end = true;
+        code = after.account[0] == '\0'
+                   ? view_each_key(syncer->site.view, NULL, "", scan_key, syncer)
+                   : view_each_key_behind(syncer->site.view, after.account, after.id, scan_key,
+                                          syncer);
+    }
+    return code == OK ? OK : err_default(&syncer->err, code);
+}
+
+/* --- Changing keys --- */
+
+static enum errc read_key(struct key_syncer *syncer, const struct key_name *name,
+                          struct key_change *ret) {
+    syncer->site.account = name->account;
+    return key_change_begin(&syncer->site, name->id, ret);
+}
+
+/* If the command is not applied, a later turn finds the same work again. */
+static enum errc store_key(struct key_syncer *syncer, struct key_change *change) {
+    const enum errc code = key_change_propose(&syncer->site, change);
+
+    if (change->proposal != NULL && node_decide(syncer->service->node, change->proposal) == OK &&
+        key_change_report(syncer->service, change)) {
+        syncer->has_changed = true;
+    }
+    return code;
+}
+
+static enum errc advance_batch(struct key_syncer *syncer) {
+    enum errc code = renew_view(syncer);
+
+    for (size_t i = 0; code == OK && i < syncer->n_batch; i++) {
+        struct key_change change;
+        code = read_key(syncer, &syncer->batch[i], &change);
+        if (code == OK && change.key != NULL) {
+            code = kms_regions_advance(&syncer->site, change.key);
+            code = code == OK ? store_key(syncer, &change) : code;
+        }
+    }
+    return code;
+}
+
+/* --- Exchanging keys --- */
+
+/* The keys of the batch that are sent to one region. */
+struct exchange_round {
+    struct partner *partner;
+    const struct key_name *names[LIMIT_KEY_EXCHANGE];
+    Redoubt__SharedKey *keys[LIMIT_KEY_EXCHANGE];
+    size_t n;
+};
+
+static void note_failure(struct key_syncer *syncer, struct partner *partner, const char *key_id) {
+    if (!partner->is_failing) {
+        LOG_WARN("keys.exchange", F_STR("region", partner->name), F_STR("key", key_id),
+                 F_STR("error", syncer->err.message));
+    }
+    partner->is_failing = partner->has_failed = true;
+}
+
+static void call_done(struct peer_call *call) {
+    CHECK(sem_post(call->arg) == 0);
+}
+
+static enum errc send_round(struct key_syncer *syncer, struct exchange_round *round,
+                            Redoubt__KeyExchange **ret) {
+    Redoubt__KeyExchange message = REDOUBT__KEY_EXCHANGE__INIT;
+    sem_t done;
+
+    message.keys = round->keys;
+    message.n_keys = round->n;
+    const char *body = key_exchange_encode(&syncer->arena, &message);
+    struct peer_call *call = body != NULL ? peer_call_new() : NULL;
+
+    if (call == NULL) {
+        return err_default(&syncer->err, ERR_NO_MEMORY);
+    }
+    CHECK(sem_init(&done, 0, 0) == 0);
+    buf_append_str(&call->body, body);
+    call->region = round->partner->name;
+    call->path = KEY_EXCHANGE_PATH;
+    call->content_type = "application/octet-stream";
+    call->timeout_ms = LIMIT_KEY_CALL_MS;
+    call->done_cb = call_done;
+    call->arg = &done;
+    enum errc code = peer_client_call(syncer->service->peers, call);
+
+    while (code == OK && sem_wait(&done) != 0) { /* interrupted by a signal */
+    }
+    code = code == OK ? key_exchange_response(&syncer->arena, call, round->n, ret, &syncer->err)
+                      : err_default(&syncer->err, code);
+    CHECK(sem_destroy(&done) == 0);
+    peer_call_free(call);
+    return code;
+}
+
+static enum errc add_key(struct key_syncer *syncer, struct exchange_round *round,
+                         const struct key_name *name, const Redoubt__Key *key,
+                         const Redoubt__Key *known) {
+    const enum errc code = shared_key_describe(&syncer->site, key, round->partner->name, known,
+                                               &round->keys[round->n]);
+
+    if (code == OK) {
+        round->names[round->n++] = name;
+    }
+    return code;
+}
+
+/* Merges the response about one key. If the region lacks material, adds the key to `next`. */
+static enum errc accept_key(struct key_syncer *syncer, const struct key_name *name,
+                            const Redoubt__Key *sent, const Redoubt__SharedKey *response,
+                            struct exchange_round *next) {
+    const char *region = next->partner->name;
+    struct key_change change;
+    enum errc code = read_key(syncer, name, &change);
+
+    if (code != OK || change.key == NULL) {
+        return code;
+    }
+    code = shared_key_accept_response(&syncer->site, change.key, sent, region, response);
+    code = code == OK ? store_key(syncer, &change) : code;
+    return code == OK && response->key != NULL &&
+                   shared_key_lacks_version(response->key, change.was)
+               ? add_key(syncer, next, name, change.was, response->key)
+               : code;
+}
+
+/* A key that fails does not hold up the other keys. */
+static enum errc run_round(struct key_syncer *syncer, struct exchange_round *round,
+                           struct exchange_round *next) {
+    Redoubt__KeyExchange *response = NULL;
+
+    if (round->n == 0) {
+        return OK;
+    }
+    round->partner->is_used = true;
+    if (send_round(syncer, round, &response) != OK) {
+        note_failure(syncer, round->partner, round->names[0]->id);
+        round->partner->retry_ms = world_mono_ms(syncer->service->world) + REST_MS;
+        return OK;
+    }
+    const enum errc code = renew_view(syncer);
+
+    for (size_t i = 0; code == OK && i < round->n; i++) {
+        if (accept_key(syncer, round->names[i], round->keys[i]->key, response->keys[i], next) !=
+            OK) {
+            note_failure(syncer, round->partner, round->names[i]->id);
+        }
+    }
+    return code;
+}
+
+/* The first round has no material. The second one has the material that the region has reported
+ * as missing, so a region whose replica key was deleted receives none. */
+static enum errc exchange_batch(struct key_syncer *syncer, struct partner *partner) {
+    struct exchange_round first = {.partner = partner};
+    struct exchange_round second = {.partner = partner};
+    enum errc code = renew_view(syncer);
+
+    for (size_t i = 0; code == OK && i < syncer->n_batch; i++) {
+        const struct key_name *name = &syncer->batch[i];
+        Redoubt__Key *key = NULL;
+        syncer->site.account = name->account;
+        code = kms_site_read(&syncer->site, name->id, &key);
+        if (key != NULL && needs_exchange(syncer, key, kms_region_find(key, partner->name)) &&
+            add_key(syncer, &first, name, key, NULL) != OK) {
+            note_failure(syncer, partner, name->id);
+        }
+    }
+    code = code == OK ? run_round(syncer, &first, &second) : code;
+    first.n = 0;
+    return code == OK ? run_round(syncer, &second, &first) : code;
+}
+
+/* --- The thread --- */
+
+static enum errc run_batch(struct key_syncer *syncer) {
+    enum errc code = find_batch(syncer);
+
+    for (size_t i = 0; code == OK && syncer->n_batch > 0 && i <= syncer->n_partners; i++) {
+        arena_init(&syncer->arena, LIMIT_REQUEST_ARENA);
+        code = i < syncer->n_partners ? exchange_batch(syncer, &syncer->partners[i])
+                                      : advance_batch(syncer);
+        arena_fini(&syncer->arena);
+    }
+    return code;
+}
+
+static void end_turn(struct key_syncer *syncer) {
+    const uint64_t now_ms = world_mono_ms(syncer->service->world);
+    const uint64_t rest_ms = (now_ms - syncer->began_ms) * REST_FACTOR;
+
+    for (size_t i = 0; i < syncer->n_partners; i++) {
+        struct partner *partner = &syncer->partners[i];
+        const bool is_reached = partner->is_used && partner->retry_ms <= syncer->began_ms;
+        if (is_reached && partner->compare_ms <= syncer->began_ms) {
+            partner->compare_ms =
+                now_ms + (rest_ms > LIMIT_KEY_COMPARE_MS ? rest_ms : LIMIT_KEY_COMPARE_MS);
+            if (partner->is_failing && !partner->has_failed) {
+                LOG_INFO("keys.exchanged", F_STR("region", partner->name));
+                partner->is_failing = false;
+            }
+        }
+        partner->is_used = partner->has_failed = false;
+    }
+}
+
+static bool may_work(struct key_syncer *syncer) {
+    const struct service *service = syncer->service;
+
+    return !atomic_load(&syncer->ticker.is_stopping) && node_is_current_leader(service->node) &&
+           !keyring_is_sealed(service->keyring);
+}
+
+static uint64_t turn(void *arg) {
+    struct key_syncer *syncer = arg;
+    enum errc code = OK;
+
+    syncer->began_ms = world_mono_ms(syncer->service->world);
+    syncer->after = (struct key_name){.account = ""};
+    syncer->is_at_end = syncer->has_changed = false;
+    while (code == OK && !syncer->is_at_end && may_work(syncer)) {
+        code = run_batch(syncer);
+    }
+    view_free((struct view *)(uintptr_t)syncer->site.view);
+    syncer->site.view = NULL;
+    if (code != OK) {
+        LOG_ERROR("keys.synchronize", F_STR("error", syncer->err.message));
+    }
+    if (code != OK || !syncer->is_at_end) {
+        syncer->n_partners = 0;
+        return REST_MS;
+    }
+    end_turn(syncer);
+    return syncer->has_changed ? BUSY_REST_MS : REST_MS;
+}
+
+struct key_syncer *key_syncer_start(const struct service *service) {
+    struct key_syncer *syncer = calloc(1, sizeof(*syncer));
+
+    if (syncer != NULL) {
+        syncer->service = service;
+        syncer->site = (struct kms_site){.region = service->region,
+                                         .keyring = service->keyring,
+                                         .world = service->world,
+                                         .arena = &syncer->arena,
+                                         .err = &syncer->err};
+        ticker_start(&syncer->ticker, "keys", 0, turn, syncer);
+    }
+    return syncer;
+}
+
+void key_syncer_free(struct key_syncer *syncer) {
+    if (syncer != NULL) {
+        ticker_join(&syncer->ticker);
+        free(syncer);
+    }
+}
