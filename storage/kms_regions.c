@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-enum { ID_BYTES = 16, DAYS_MAX = 100000, FIRST_VERSION = 1 };
+enum { ID_BYTES = KMS_MULTI_REGION_DIGITS / 2, DAYS_MAX = 100000, FIRST_VERSION = 1 };
 
 static const int64_t DAY_MS = 24LL * 60 * 60 * 1000;
 static const int64_t TIME_MAX_MS = 253402300799999; /* the end of the year 9999 */
@@ -18,14 +18,6 @@ static char *lend(const char *text) {
 }
 
 /* --- Reading --- */
-
-bool kms_id_is_multi_region(const char *key_id) {
-    const size_t len = strlen(KMS_MULTI_REGION_PREFIX);
-
-    return strncmp(key_id, KMS_MULTI_REGION_PREFIX, len) == 0 &&
-           strspn(key_id + len, "0123456789abcdef") == 2 * (size_t)ID_BYTES &&
-           key_id[len + 2 * (size_t)ID_BYTES] == '\0';
-}
 
 static bool is_time(int64_t ms) {
     return ms >= 0 && ms <= TIME_MAX_MS;
@@ -110,10 +102,6 @@ uint64_t kms_shared_digest(const Redoubt__Key *key) {
     hash = mix(fnv1a(hash, shared->primary, strlen(shared->primary) + 1), shared->epoch);
     hash = mix(mix(hash, (uint64_t)shared->changed_ms), (uint64_t)key->rotation_days);
     return mix(hash, key->has_next_rotation_ms ? (uint64_t)key->next_rotation_ms : 0);
-}
-
-bool kms_is_primary(const Redoubt__Key *key, const char *region) {
-    return key->multi_region != NULL && strcmp(key->multi_region->primary, region) == 0;
 }
 
 Redoubt__KeyRegion *kms_region_find(const Redoubt__Key *key, const char *region) {

@@ -14,9 +14,12 @@
 #include "crypto/keyring.h"
 #include "storage/view.h"
 
+#include <string.h>
+
 enum { LEVEL_OF_MULTI_REGION_KEYS = 10 };
 
 #define KMS_MULTI_REGION_PREFIX "mrk-"
+enum { KMS_MULTI_REGION_DIGITS = 32 };
 
 /* The region and the account whose key is changed. All members are borrowed. */
 struct kms_site {
@@ -32,13 +35,24 @@ struct kms_site {
 
 /* --- Reading --- */
 
-bool kms_id_is_multi_region(const char *key_id);
+static inline bool kms_id_is_multi_region(const char *key_id) {
+    const size_t len = strlen(KMS_MULTI_REGION_PREFIX);
+
+    return strncmp(key_id, KMS_MULTI_REGION_PREFIX, len) == 0 &&
+           strspn(key_id + len, "0123456789abcdef") == KMS_MULTI_REGION_DIGITS &&
+           key_id[len + KMS_MULTI_REGION_DIGITS] == '\0';
+}
+
 /* Checks the shared state of a multi-Region key, which may come from another region. */
 bool kms_shared_is_valid(const Redoubt__Key *key);
 /* Equal shared states have equal digests. */
 uint64_t kms_shared_digest(const Redoubt__Key *key);
+
 /* Returns false for a replica key and for a single-Region key. */
-bool kms_is_primary(const Redoubt__Key *key, const char *region);
+static inline bool kms_is_primary(const Redoubt__Key *key, const char *region) {
+    return key->multi_region != NULL && strcmp(key->multi_region->primary, region) == 0;
+}
+
 /* Returns the entry of `region`, which may be marked as deleted, or NULL. */
 Redoubt__KeyRegion *kms_region_find(const Redoubt__Key *key, const char *region);
 /* Returns true if the region has a related key, and no administrator has removed it as a peer.
