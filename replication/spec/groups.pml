@@ -52,6 +52,9 @@
 #ifndef DELAYS
 #define DELAYS 0 /* at most 1: a message that may arrive at any later time, and repeatedly */
 #endif
+#ifndef EARLY_PAGE
+#define EARLY_PAGE 0 /* with 1, the delayed message is a page from before the first command or restore */
+#endif
 #ifndef FAILURES
 #define FAILURES 0 /* items that cannot be applied */
 #endif
@@ -885,8 +888,8 @@ inline spec_choose_step() {
            if
            :: step = WHOLE_PAGE
            :: step = RESPONSE_LOST
-           :: delays < DELAYS -> step = REQUEST_DELAYED
-           :: delays < DELAYS -> step = RESPONSE_DELAYED
+           :: delays < DELAYS && (!EARLY_PAGE || HAS_ROWS(actor, peer) && !commands && !restores) -> step = REQUEST_DELAYED
+           :: delays < DELAYS && !EARLY_PAGE -> step = RESPONSE_DELAYED
            fi
        :: NAMES > 1 && HAS_ROWS(actor, peer) -> step = PARTIAL_PAGE
        :: failures < FAILURES && HAS_ROWS(actor, peer) ->

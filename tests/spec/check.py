@@ -51,7 +51,7 @@ CONFIGURATIONS = {
     "groups_majority_switchover": dict(MAJORITY=1, FAILOVERS=1, SWITCHOVERS=1, WRITES=1, DELAYS=1),
     "groups_majority_failing": dict(MAJORITY=1, FAILOVERS=2, NAMES=2, WRITES=2, FAILURES=1),
     "groups_majority_reads": dict(MAJORITY=1, FAILOVERS=3, WRITES=2, READS=1),
-    "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1),
+    "groups_majority_late_pages": dict(MAJORITY=1, FAILOVERS=1, RESTORES=1, WRITES=2, DELAYS=1, EARLY_PAGE=1),
     "groups_majority_elections": dict(MAJORITY=1, FAILOVERS=1, ELECTIONS=1, RESTORES=1, WRITES=1),
 }
 PLANTED = {
