@@ -11,7 +11,7 @@ enum {
     LOOK_MS = 50,
     PACE_MS = 400,      /* the clients of a scene rest up to this long, which saves time */
     HARMLESS_MS = 6000, /* several times the silence after which the members suspect a primary */
-    RESUME_MS = 10000,  /* docs/guarantees.md promises this time for a failover */
+    RESUME_MS = 10000,  /* the limit for a failover, including its detection */
     REFUSAL_MS = 2000,  /* a group without a majority is watched for this long */
     SLOW_MS = 700,      /* in each direction */
     SETUP_MS = 10000,
@@ -95,27 +95,36 @@ static void do_harm(struct sim_world *world, enum harm harm, struct region *prim
     }
 }
 
+static void must_keep_primary(const struct sim_world *world, uint64_t number, const char *trouble) {
+    for (unsigned i = 0; i < world->n_regions; i++) {
+        const Redoubt__Group *group = group_watch_group(&world->regions[i]);
+        if (group != NULL && group->promised->number > number) {
+            sim_fail("%s has caused a failover to %s", trouble, group->promised->region);
+        }
+    }
+}
+
+static void end_scene(struct sim_world *world) {
+    world->majority->has_clients = false;
+    world->wan.is_silent = false;
+    world_heal(world);
+    group_clients_settle(world);
+}
+
 static void play_harmless(struct sim_world *world, struct region *primary) {
     const enum harm harm = (enum harm)dice_roll(&world->dice, 0, HARMS - 1);
-    const uint64_t end_us = world->now_us + (uint64_t)HARMLESS_MS * MS;
     const uint64_t number = group_watch_group(primary)->epoch->number;
 
     world->counts.harmless++;
     do_harm(world, harm, primary, any_follower(world, primary));
     /* An idle group has only its heartbeats. */
     world->majority->has_clients = dice_chance(&world->dice, 500);
-    while (world->now_us < end_us) {
-        run_for(world, LOOK_MS);
-        for (unsigned i = 0; i < world->n_regions; i++) {
-            const Redoubt__Group *group = group_watch_group(&world->regions[i]);
-            if (group != NULL && group->promised->number != number) {
-                sim_fail("%s has caused a failover to %s", harm_words[harm],
-                         group->promised->region);
-            }
-        }
-    }
+    run_for(world, HARMLESS_MS);
+    must_keep_primary(world, number, harm_words[harm]);
     world->majority->has_clients = true;
     await_writes(world, harm_words[harm]);
+    end_scene(world);
+    must_keep_primary(world, number, harm_words[harm]);
 }
 
 /* Puts the first secret under a key that only the primary and perhaps one other member have. */
@@ -163,6 +172,7 @@ static void destroy(struct sim_world *world, struct region *region) {
 static void play_loss(struct sim_world *world, struct region *primary, size_t voters) {
     struct region *member = any_follower(world, primary);
     struct region *lost = dice_chance(&world->dice, 750) ? primary : member;
+    uint64_t number = group_watch_group(primary)->epoch->number;
 
     /* An administrator would have to look for the member that has the missing key. */
     if (!world->majority->is_automatic && world->majority->avoided_name != WORLD_NAMES) {
@@ -180,13 +190,15 @@ static void play_loss(struct sim_world *world, struct region *primary, size_t vo
     } else {
         run_for(world, REFUSAL_MS);
     }
-}
-
-static void end_scene(struct sim_world *world) {
-    world->majority->has_clients = false;
-    world->wan.is_silent = false;
-    world_heal(world);
-    group_clients_settle(world);
+    if (lost == primary && voters > 2) {
+        number = group_watch_group(group_watch_primary(world))->epoch->number;
+    }
+    end_scene(world);
+    if (voters > 2) {
+        must_keep_primary(world, number,
+                          lost == primary ? "the return of the former primary"
+                                          : "the loss of a member");
+    }
 }
 
 /* Returns the primary, or NULL if the group is not complete enough for a scene. */
@@ -220,5 +232,4 @@ void majority_scenes(struct sim_world *world) {
         }
         play_loss(world, primary, voters);
     }
-    end_scene(world);
 }
