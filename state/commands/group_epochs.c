@@ -116,7 +116,7 @@ void group_raise_log(struct group_work *work) {
 }
 
 /* A page for an earlier life may lack changes that this region has acknowledged. A member that is
- * still joining has never voted, so it need not ask the other members for its promises. */
+ * still joining need not ask the other members for its promises, but see resume_recovery. */
 void group_end_recovery(struct group_work *work, const Redoubt__GroupPage *page) {
     const Redoubt__GroupMember *self =
         group_find_member(work->group->config, work->context->region);
@@ -246,6 +246,25 @@ void group_end_rewind(struct group_work *work) {
     history_free(&work->log->abandoned, &work->log->n_abandoned);
 }
 
+/* A member that was listed as joining has recovered without asking the others. Its primary may have
+ * been deposed, and a later one may have made this region a voter before a restore. */
+static void resume_recovery(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
+    const Redoubt__Group *group = work->group;
+    Redoubt__GroupLog *log = work->log;
+
+    if (!group->config->acks_majority || !group_log_has_majorities(log) ||
+        group_epochs_share_reign(group->epoch, epoch)) {
+        return;
+    }
+    for (size_t i = 0; i < log->n_peers; i++) {
+        const Redoubt__GroupMember *member =
+            group_find_member(group->config, log->peers[i]->region);
+        if (member != NULL && !member->is_joining && !log->peers[i]->has_answered) {
+            log->is_recovering = true;
+        }
+    }
+}
+
 void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *history, size_t n) {
     Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;
@@ -257,6 +276,7 @@ void group_adopt_history(struct group_work *work, Redoubt__GroupBranch *const *h
     const uint64_t cursor = keeps_cursor ? primary->received : 0;
 
     group_promise(work, history[n - 1]->epoch);
+    resume_recovery(work, history[n - 1]->epoch);
     abandon_history(work, common);
     for (size_t i = 0; i < n; i++) {
         history_append(log, message_copy(&history[i]->base));

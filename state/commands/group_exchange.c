@@ -361,6 +361,7 @@ static void hear_answer(struct group_work *work, Redoubt__GroupPeer *peer,
         !group_peer_agrees(work->group, peer)) {
         return;
     }
+    group_confirm_removal(work);
     if (peer->has_copy && (!config->acks_majority || peer->knows_promises)) {
         make_voter(work, member);
     }

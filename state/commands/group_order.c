@@ -122,20 +122,22 @@ static void set_former_members(Redoubt__GroupConfig *next, const Redoubt__GroupC
     }
 }
 
-static bool removes_voter(const Redoubt__GroupConfig *config, const Redoubt__GroupConfig *wanted) {
+static const char *removed_voter(const Redoubt__GroupConfig *config,
+                                 const Redoubt__GroupConfig *wanted) {
     for (size_t i = 0; i < config->n_members; i++) {
         if (!config->members[i]->is_joining &&
             group_find_member(wanted, config->members[i]->region) == NULL) {
-            return true;
+            return config->members[i]->region;
         }
     }
-    return false;
+    return NULL;
 }
 
 static void group_update(struct group_work *work, const Redoubt__GroupConfig *wanted,
                          Redoubt__Result *result) {
     const Redoubt__GroupConfig *config = work->group->config;
     const size_t changes = count_missing(wanted, config) + count_missing(config, wanted);
+    const char *removed = removed_voter(config, wanted);
 
     if (wanted->version != config->version) {
         refuse_default(result, ERR_OUTDATED);
@@ -150,8 +152,7 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
         refuse(result, ERR_INVALID_REQUEST,
                "%s is the primary of %s. Switch over to another member before you remove it.",
                work->context->region, config->name);
-    } else if (wanted->acks_majority && removes_voter(config, wanted) &&
-               !group_may_change_voters(work)) {
+    } else if (wanted->acks_majority && removed != NULL && !group_may_change_voters(work)) {
         refuse(result, ERR_INVALID_REQUEST,
                "No member of %s can be removed until a majority has the group's configuration and "
                "all of its secrets. Try again when the members are in sync. If that majority is "
@@ -167,6 +168,8 @@ static void group_update(struct group_work *work, const Redoubt__GroupConfig *wa
             FIELD_SET(next->members[i], is_joining, member == NULL || member->is_joining);
         }
         set_former_members(next, config);
+        removed = removed != NULL ? removed : config->removing;
+        text_set(&next->removing, next->acks_majority ? removed : NULL);
         group_config_set(work, next);
         redoubt__group_config__free_unpacked(next, NULL);
         if (changes > 0) {

@@ -240,6 +240,7 @@ static void retire(struct group_work *work) {
 
 static bool is_forgotten(const struct group_work *work, const Redoubt__GroupPeer *peer) {
     return group_find_member(work->group->config, peer->region) == NULL &&
+           !texts_are_equal(work->group->config->removing, peer->region) &&
            (!group_is_led_by(work->group, work->context->region) || peer->has_left ||
             peer->refusal != NULL || peer->heard_ms == 0 ||
             work->log->n_peers > 2 * (size_t)LIMIT_GROUP_MEMBERS ||

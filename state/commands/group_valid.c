@@ -47,6 +47,7 @@ bool group_config_is_valid(const Redoubt__GroupConfig *config) {
                     config->n_members <= LIMIT_GROUP_MEMBERS &&
                     config->n_former_members <= LIMIT_GROUP_MEMBERS &&
                     config->n_preferred <= LIMIT_GROUP_MEMBERS &&
+                    (config->removing == NULL || region_name_is_valid(config->removing)) &&
                     mappings_are_valid(config->keys, config->n_keys) &&
                     mappings_are_valid(config->functions, config->n_functions);
 

@@ -84,19 +84,26 @@ void group_epoch_set(Redoubt__GroupEpoch **field, const Redoubt__GroupEpoch *epo
     *field = copy;
 }
 
+static void add_peer(struct group_work *work, const char *region) {
+    Redoubt__GroupLog *log = work->log;
+
+    if (strcmp(region, work->context->region) != 0 && group_peer(log, region) == NULL) {
+        log->peers = must_realloc(log->peers, log->n_peers + 1, sizeof(Redoubt__GroupPeer *));
+        log->peers[log->n_peers] = message_new(&redoubt__group_peer__descriptor);
+        text_set(&log->peers[log->n_peers++]->region, region);
+    }
+}
+
 void group_config_set(struct group_work *work, const Redoubt__GroupConfig *config) {
     Redoubt__GroupConfig *copy = message_copy(&config->base);
-    Redoubt__GroupLog *log = work->log;
 
     redoubt__group_config__free_unpacked(work->group->config, NULL);
     work->group->config = copy;
     for (size_t i = 0; i < copy->n_members; i++) {
-        const char *region = copy->members[i]->region;
-        if (strcmp(region, work->context->region) != 0 && group_peer(log, region) == NULL) {
-            log->peers = must_realloc(log->peers, log->n_peers + 1, sizeof(Redoubt__GroupPeer *));
-            log->peers[log->n_peers] = message_new(&redoubt__group_peer__descriptor);
-            text_set(&log->peers[log->n_peers++]->region, region);
-        }
+        add_peer(work, copy->members[i]->region);
+    }
+    if (copy->removing != NULL) {
+        add_peer(work, copy->removing);
     }
 }
 

@@ -175,9 +175,11 @@ static uint64_t order_failover(struct sim_world *world, struct plot *plot) {
     return (uint64_t)POLL_MS * MS;
 }
 
-/* The member may have promised the successor, and has forgotten that. */
+/* The member may have promised the successor, and has forgotten that. The former primary may also
+ * remove the successor from the group. */
 static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) {
     const unsigned member = third_of(world, plot->successor, plot->primary);
+    struct region *former = &world->regions[plot->primary];
 
     plot->next = ACT_NONE;
     if (member == plot->primary || !damage(world, member)) {
@@ -185,6 +187,10 @@ static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) 
     }
     world_mend(world);
     world_isolate(world, plot->successor);
+    if (dice_chance(&world->dice, 400) && group_watch_group(former) != NULL &&
+        group_usable_leader(former) != NULL) {
+        group_order_members(former, group_usable_leader(former), plot->successor);
+    }
     return some_ms(world, 800, 2200);
 }
 

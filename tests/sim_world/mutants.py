@@ -165,6 +165,11 @@ MUTANTS = {
         "group_peer_is_voter(group, peer) && peer->knows_promises;",
         "group_peer_is_voter(group, peer);",
         LOST_WRITE, "--majority"),
+    "majority_hasty_removal": (
+        "state/commands/group_order.c",
+        "text_set(&next->removing, next->acks_majority ? removed : NULL);",
+        "(void)removed;",
+        LOST_WRITE, "--majority"),
     "majority_no_suspects": (
         "replication/group_page.c",
         "if (pending->ballot != NULL) {",

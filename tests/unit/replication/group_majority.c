@@ -221,6 +221,55 @@ static void a_primary_that_is_listed_as_joining_has_no_vote(void **state) {
     assert_int_equal(ack(t, t->europe), GROUP_ACK_STORED);
 }
 
+static bool is_recovering(struct region *r) {
+    AUTO(group_work_fini) struct group_work state = state_of(r);
+
+    return group_is_recovering(state.group, state.log);
+}
+
+/* West cannot know whether it has promised Europe before a restore. */
+static void a_restarted_member_asks_a_voter_whose_removal_is_unconfirmed(void **state) {
+    struct trio *t = *state;
+
+    restart(t, t->west);
+    assert_int_equal(configure(t, 2, true, false), OK);
+    (void)write_secret(t, t->east, "g/b", "second");
+    connect_pair(t->east, t->west);
+    assert_int_equal(ack(t, t->east), GROUP_ACK_WAITING);
+    call_member(t->west, t->europe);
+    connect_pair(t->east, t->west);
+    assert_int_equal(ack(t, t->east), GROUP_ACK_STORED);
+}
+
+static void nobody_asks_a_voter_whose_removal_is_confirmed(void **state) {
+    struct trio *t = *state;
+
+    assert_int_equal(configure(t, 2, true, false), OK);
+    connect_pair(t->east, t->west);
+    restart(t, t->west);
+    (void)write_secret(t, t->east, "g/b", "second");
+    connect_pair(t->east, t->west);
+    assert_int_equal(ack(t, t->east), GROUP_ACK_STORED);
+}
+
+static void a_joining_member_asks_every_voter_when_the_primary_changes(void **state) {
+    struct trio *t = *state;
+
+    assert_int_equal(configure(t, MEMBERS, true, false), OK);
+    connect_pair(t->east, t->west);
+    connect_pair(t->east, t->europe);
+    t->europe->m.now_ms = clock_ms += 10000;
+    connect_pair(t->east, t->europe);
+    assert_false(is_recovering(t->europe));
+    elect(t->west, t->east);
+    for (int i = 0; i < ROUNDS; i++) {
+        call_member(t->west, t->europe);
+    }
+    assert_true(is_recovering(t->europe));
+    connect_pair(t->west, t->europe);
+    assert_false(is_recovering(t->europe));
+}
+
 static void options_that_do_not_fit_are_refused(void **state) {
     struct trio *t = *state;
 
@@ -470,6 +519,12 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_new_group_acknowledges_nothing_alone, set_up_regions,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_primary_that_is_listed_as_joining_has_no_vote,
+                                        set_up_regions, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_restarted_member_asks_a_voter_whose_removal_is_unconfirmed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nobody_asks_a_voter_whose_removal_is_confirmed, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_joining_member_asks_every_voter_when_the_primary_changes,
                                         set_up_regions, tear_down),
         cmocka_unit_test_setup_teardown(options_that_do_not_fit_are_refused, set_up_regions,
                                         tear_down),
