@@ -52,6 +52,8 @@ void judge_report_no_majority(struct judge *judge, const struct group_summary *g
 void judge_advise_failover(struct judge *judge, const struct group_summary *group);
 /* Call this after reporting that a member cannot store some secrets. */
 void judge_explain_unstored(struct judge *judge, const struct group_summary *group);
+void judge_recovering(struct judge *judge, const struct group_summary *group,
+                      const struct group_member_summary *member);
 void judge_last_takeover(struct judge *judge, const struct group_summary *group);
 
 void judge_peers(struct judge *judge);

@@ -187,17 +187,7 @@ static void judge_member(struct judge *judge, const struct group_summary *group,
                member->region, group->name);
         ADVISE(judge, "To follow progress: redoubt replication status --region %s", member->region);
     } else if (member->is_recovering) {
-        /* A group without a majority has this among the causes of that problem. */
-        if (group->has_majority || !member->awaits_answers) {
-            REPORT(judge, PROBLEM_GROUP_MEMBER_RECOVERING,
-                   "%s has restarted or was restored, and does not count for a majority of the "
-                   "failover group %s yet.",
-                   member->region, group->name);
-            ADVISE(judge,
-                   "It counts again when every other member has answered it and it has caught up. "
-                   "Check its connections. Remove a member that is lost for good with `redoubt "
-                   "failover-group update`.");
-        }
+        judge_recovering(judge, group, member);
     } else if (member->lag_ms > LAG_MAX_MS) {
         REPORT(judge, PROBLEM_GROUP_LAG, "%s is %" PRId64 " s behind in the failover group %s.",
                member->region, member->lag_ms / 1000, group->name);

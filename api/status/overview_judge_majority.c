@@ -136,6 +136,36 @@ void judge_explain_unstored(struct judge *judge, const struct group_summary *gro
     }
 }
 
+void judge_recovering(struct judge *judge, const struct group_summary *group,
+                      const struct group_member_summary *member) {
+    /* The problem of the missing majority names such a member already. */
+    if (!group->has_majority && member->awaits_answers) {
+        return;
+    }
+    REPORT(
+        judge, PROBLEM_GROUP_MEMBER_RECOVERING,
+        "%s has restarted or was restored, and does not count for a failover of the group %s yet.",
+        member->region, group->name);
+    if (group->is_automatic && !group->can_fail_over) {
+        EXPLAIN(judge, " No automatic failover is possible now.");
+    }
+    if (member->awaits_answers) {
+        ADVISE(judge, "It counts again when every other member has answered it. Check its "
+                      "connections. Remove a member that is lost for good with `redoubt "
+                      "failover-group update`.");
+    } else if (member->failed > 0) {
+        ADVISE(judge,
+               "It counts again only when it can store every secret. Remove the causes, or delete "
+               "those secrets. To see them: redoubt replication status --region %s",
+               member->region);
+    } else {
+        ADVISE(judge,
+               "It counts again when it has caught up. To follow progress: redoubt "
+               "failover-group show %s",
+               group->name);
+    }
+}
+
 void judge_last_takeover(struct judge *judge, const struct group_summary *group) {
     const int64_t age_ms = judge->overview->now_ms - group->began_ms;
 

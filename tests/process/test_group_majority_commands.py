@@ -132,6 +132,13 @@ def test_the_status_names_a_secret_that_is_not_acknowledged(cluster):
     assert "Writes to a secret that no majority can store are not acknowledged" in status(cluster, WEST).stdout
     assert groups.show(cluster, WEST, "keyed")["spare_members"] == 0
 
+    # The secret also keeps a restarted member from recovering, until the advice is followed.
+    cluster.stop(WEST)
+    cluster.start(WEST)
+    eventually(lambda: "It counts again only when it can store every secret" in status(cluster, EAST).stdout, every=0.1)
+    cluster.client(EAST, retries=3).delete_secret(SecretId="keyed/db", ForceDeleteWithoutRecovery=True)
+    expect(cluster)
+
 
 @pytest.mark.tier_all
 def test_a_candidate_that_reaches_no_majority_ends_the_command():

@@ -494,6 +494,10 @@ static void test_a_majority_of_three(void **state) {
     assert_true(own_group.has_majority && own_group.spare == 0 && !own_group.can_fail_over);
     FINDS("group_member_recovering", add_majority_group(3), members[0].is_recovering = true);
     assert_true(own_group.has_majority && own_group.spare == 0 && !own_group.can_fail_over);
+    FINDS("group_member_recovering group_secrets_failed", add_majority_group(3),
+          members[0].is_recovering = true, members[0].failed = 1);
+    assert_says("No automatic failover is possible now. | It counts again only when it can store "
+                "every secret.");
     FINDS("group_no_majority group_member_silent", add_majority_group(3),
           members[0].is_recovering = members[0].awaits_answers = members[1].is_silent = true);
     assert_says("it needs 2 of its 3 members, and its primary us-east-1 has 1. eu-west-1 has "
