@@ -55,7 +55,7 @@
 struct event_hook;
 struct first_reads;
 struct functions;
-struct group_watch;
+struct group_monitor;
 struct backup_manager;
 struct console_links;
 struct shipper;
@@ -96,7 +96,6 @@ struct service {
     struct throttle *_Atomic throttle; /* NULL: no rate limits */
     struct policy_cache *policies;     /* caches compiled policies; may be NULL */
     struct first_reads *first_reads;   /* deduplicates LastAccessedDate writes; may be NULL */
-    struct group_watch *group_watch;   /* NULL only if no group needs a majority */
     struct functions *functions;       /* the rotation functions; NULL: none can be called */
     struct mailbox *rotations; /* wakes the rotation runner (rotation/runner.h); may be NULL */
     struct event_hook *rotation_events;        /* receives rotation events; may be NULL */
@@ -108,6 +107,8 @@ struct service {
     const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
     const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
     const char *peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
+    /* This member may be NULL only if no group needs a majority. */
+    struct group_monitor *group_monitor;
 };
 
 /* The exchange_handler_fn for API requests. Its argument is a struct service. It also answers the

@@ -6,14 +6,14 @@
 #ifndef API_REQUEST_CURRENT_H
 #define API_REQUEST_CURRENT_H
 
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 #include "api/request_state.h"
 
 /* Returns false if the request is certainly no such read. Most reads need only this check. */
 static inline bool request_may_be_current(const struct request *request) {
     return (request->consistency == CONSISTENCY_DEFAULT
                 ? request->origin.is_for_primary ||
-                      group_watch_has_linearizable_reads(request->service->group_watch)
+                      group_monitor_has_linearizable_reads(request->service->group_monitor)
                 : request->consistency == CONSISTENCY_LINEARIZABLE) &&
            request->op->service == AWS_SECRETSMANAGER && request->op->class == OP_READ &&
            !request->op->stateless;

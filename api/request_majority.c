@@ -1,6 +1,6 @@
 #include "api/request_majority.h"
 
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 #include "api/request_groups.h"
 #include "base/metrics.h"
 #include "state/commands/link_message.h"

@@ -1,7 +1,7 @@
 #include "api/waiter.h"
 
 #include "api/first_reads.h"
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 #include "api/peer_status.h"
 #include "api/request.h"
 #include "api/response.h"
@@ -286,7 +286,7 @@ void waiter_majority(struct waiter *waiter, struct majority_wait *wait, unsigned
     wait->done_cb = on_majority;
     wait->arg = waiter;
     begin(waiter, 1);
-    if (group_watch_wait(waiter->service->group_watch, waiter->worker, wait, ms) != OK) {
+    if (group_monitor_wait(waiter->service->group_monitor, waiter->worker, wait, ms) != OK) {
         end_here(waiter);
     }
 }

@@ -88,7 +88,7 @@ void waiter_call(struct waiter *waiter, struct peer_call *call);
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n);
 void waiter_probe(struct waiter *waiter, struct function_probe *probe);
 void waiter_root(struct waiter *waiter, struct root_ask *ask);
-/* Waits for a majority of a failover group's members (api/group_watch.h). An item that is still
+/* Waits for a majority of a failover group's members (api/group_monitor.h). An item that is still
  * GROUP_ACK_WAITING afterwards has not been confirmed within `ms` milliseconds. */
 void waiter_majority(struct waiter *waiter, struct majority_wait *wait, unsigned ms);
 /* Resumes the owner after `ms` milliseconds. With 0, the owner resumes as soon as the worker has

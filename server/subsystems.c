@@ -2,7 +2,7 @@
 
 #include "api/copies/copier.h"
 #include "api/first_reads.h"
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 #include "api/http/http_server.h"
 #include "api/listeners/admin_listener.h"
 #include "api/listeners/console_page.h"
@@ -166,9 +166,9 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->signing_cache = signing_cache_new();
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
-    service->group_watch = group_watch_new(service->engine);
+    service->group_monitor = group_monitor_new(service->engine);
     if (service->signing_cache == NULL || service->policies == NULL ||
-        service->first_reads == NULL || service->group_watch == NULL) {
+        service->first_reads == NULL || service->group_monitor == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
@@ -194,7 +194,7 @@ static void free_service(struct parts *parts) {
     region_clock_free(service->clock);
     peer_client_stop(service->peers);
     administrators_close(service);
-    group_watch_free(service->group_watch);
+    group_monitor_free(service->group_monitor);
     first_reads_free(service->first_reads);
     policy_cache_free(service->policies);
     signing_cache_free(service->signing_cache);
@@ -328,7 +328,7 @@ static void on_due(void *arg, const char *region, const struct outbox_key *key) 
 static void on_groups(void *arg) {
     const struct parts *parts = arg;
 
-    group_watch_notify(parts->service.group_watch);
+    group_monitor_notify(parts->service.group_monitor);
 }
 
 static enum errc run_node(struct parts *parts, struct err *err) {

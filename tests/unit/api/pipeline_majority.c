@@ -1,6 +1,6 @@
 /* Tests the requests of a failover group that needs a majority: writes, refusals and linearizable
  * reads. The tests play the state machine, and the other member's receipt is their own record. */
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 #include "tests/unit/api/group_rig.h"
 #include "tests/unit/support/trail_fake.h"
 
@@ -19,9 +19,9 @@ static int member(void **state) {
     static Redoubt__GroupReceipt *receipt_list[] = {&receipt};
     static Redoubt__GroupPeer *peer_list[] = {&peer};
 
-    group_watch_free(service.group_watch);
+    group_monitor_free(service.group_monitor);
     (void)following(state);
-    service.group_watch = group_watch_new(NULL);
+    service.group_monitor = group_monitor_new(NULL);
     config.acks_majority = true;
     redoubt__group_receipt__init(&receipt);
     redoubt__group_peer__init(&peer);
@@ -61,7 +61,7 @@ static void commit_with_ticket(enum command_type type) {
 }
 
 static void group_changes(void) {
-    group_watch_notify(service.group_watch);
+    group_monitor_notify(service.group_monitor);
     run_posted();
 }
 
@@ -108,14 +108,14 @@ static void test_write_waits_for_the_majority(void **state) {
     member_confirms(STAMP);
     assert_int_equal(exchange.status, 200);
     assert_int_equal(fake.proposed, 1);
-    group_watch_notify(service.group_watch);
+    group_monitor_notify(service.group_monitor);
     assert_int_equal(fake.n_posted, 0); /* a worker without waits is not woken */
 }
 
 static void test_changes_share_a_wake_up(void **state) {
     ask("PutSecretValue");
     commit_with_ticket(COMMAND_SECRET_PUT);
-    group_watch_notify(service.group_watch);
+    group_monitor_notify(service.group_monitor);
     member_confirms(STAMP);
     assert_int_equal(exchange.status, 200);
 }
@@ -355,7 +355,7 @@ static void test_new_setting_applies_to_a_waiting_read(void **state) {
     fake.barrier = ERR_UNAVAILABLE;
     ask("GetSecretValue");
     config.reads_linearizable = true;
-    group_watch_notify(service.group_watch);
+    group_monitor_notify(service.group_monitor);
     told_now(OK, 0);
     back_now(OK, false, 200, ANSWER(""));
     assert_string_equal(fake.seen_id, "");
@@ -425,6 +425,6 @@ int main(void) {
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
-    group_watch_free(service.group_watch);
+    group_monitor_free(service.group_monitor);
     return failed;
 }

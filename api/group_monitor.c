@@ -1,4 +1,4 @@
-#include "api/group_watch.h"
+#include "api/group_monitor.h"
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -19,27 +19,27 @@ struct worker_waits {
     struct worker_task task;
 };
 
-struct group_watch {
+struct group_monitor {
     struct engine *engine;
     struct worker_waits *_Atomic workers; /* a list that only grows */
     _Atomic uint64_t changes;
-    /* The lowest bit is the last result of group_watch_has_linearizable_reads. The other bits are
+    /* The lowest bit is the last result of group_monitor_has_linearizable_reads. The other bits are
      * the value that `changes` had before that result was read from the store. */
     _Atomic uint64_t cached_reads;
 };
 
-struct group_watch *group_watch_new(struct engine *engine) {
-    struct group_watch *watch = calloc(1, sizeof(*watch));
+struct group_monitor *group_monitor_new(struct engine *engine) {
+    struct group_monitor *monitor = calloc(1, sizeof(*monitor));
 
-    if (watch != NULL) {
-        watch->engine = engine;
-        watch->changes = 1; /* nothing is cached yet */
+    if (monitor != NULL) {
+        monitor->engine = engine;
+        monitor->changes = 1; /* nothing is cached yet */
     }
-    return watch;
+    return monitor;
 }
 
-void group_watch_free(struct group_watch *watch) {
-    struct worker_waits *next = watch != NULL ? watch->workers : NULL;
+void group_monitor_free(struct group_monitor *monitor) {
+    struct worker_waits *next = monitor != NULL ? monitor->workers : NULL;
 
     while (next != NULL) {
         struct worker_waits *waits = next;
@@ -48,7 +48,7 @@ void group_watch_free(struct group_watch *watch) {
         CHECK(LIST_EMPTY(&waits->waits));
         free(waits);
     }
-    free(watch);
+    free(monitor);
 }
 
 /* --- checking the tickets --- */
@@ -152,9 +152,9 @@ static void wake(struct worker_waits *waits) {
     }
 }
 
-void group_watch_notify(struct group_watch *watch) {
-    atomic_fetch_add(&watch->changes, 1);
-    for (struct worker_waits *waits = watch->workers; waits != NULL; waits = waits->next) {
+void group_monitor_notify(struct group_monitor *monitor) {
+    atomic_fetch_add(&monitor->changes, 1);
+    for (struct worker_waits *waits = monitor->workers; waits != NULL; waits = waits->next) {
         if (atomic_load(&waits->has_waits)) {
             wake(waits);
         }
@@ -162,8 +162,8 @@ void group_watch_notify(struct group_watch *watch) {
 }
 
 /* A worker adds only its own entry, so no entry can be added twice. */
-static struct worker_waits *waits_of(struct group_watch *watch, struct worker *worker) {
-    struct worker_waits *waits = watch->workers;
+static struct worker_waits *waits_of(struct group_monitor *monitor, struct worker *worker) {
+    struct worker_waits *waits = monitor->workers;
 
     while (waits != NULL && waits->worker != worker) {
         waits = waits->next;
@@ -176,18 +176,18 @@ static struct worker_waits *waits_of(struct group_watch *watch, struct worker *w
         return NULL;
     }
     waits->worker = worker;
-    waits->engine = watch->engine;
+    waits->engine = monitor->engine;
     waits->task.run = on_wake;
     LIST_INIT(&waits->waits);
     do {
-        waits->next = watch->workers;
-    } while (!atomic_compare_exchange_weak(&watch->workers, &waits->next, waits));
+        waits->next = monitor->workers;
+    } while (!atomic_compare_exchange_weak(&monitor->workers, &waits->next, waits));
     return waits;
 }
 
-enum errc group_watch_wait(struct group_watch *watch, struct worker *worker,
-                           struct majority_wait *wait, unsigned ms) {
-    wait->owner = waits_of(watch, worker);
+enum errc group_monitor_wait(struct group_monitor *monitor, struct worker *worker,
+                             struct majority_wait *wait, unsigned ms) {
+    wait->owner = waits_of(monitor, worker);
     wait->timer = wait->owner != NULL ? worker_timer_start(worker, ms, on_timeout, wait) : NULL;
     if (wait->timer == NULL) {
         return ERR_NO_MEMORY;
@@ -216,20 +216,20 @@ static enum errc find_linearizable_reads(struct engine *engine, bool *ret) {
     return code;
 }
 
-bool group_watch_has_linearizable_reads(struct group_watch *watch) {
+bool group_monitor_has_linearizable_reads(struct group_monitor *monitor) {
     bool has_any = false;
 
-    if (watch == NULL) {
+    if (monitor == NULL) {
         return false;
     }
-    const uint64_t changes = atomic_load(&watch->changes);
-    const uint64_t cached = atomic_load(&watch->cached_reads);
+    const uint64_t changes = atomic_load(&monitor->changes);
+    const uint64_t cached = atomic_load(&monitor->cached_reads);
     if (cached >> 1 == changes) {
         return (cached & 1) != 0;
     }
-    if (find_linearizable_reads(watch->engine, &has_any) != OK) {
+    if (find_linearizable_reads(monitor->engine, &has_any) != OK) {
         return true;
     }
-    atomic_store(&watch->cached_reads, changes << 1 | (has_any ? 1 : 0));
+    atomic_store(&monitor->cached_reads, changes << 1 | (has_any ? 1 : 0));
     return has_any;
 }
