@@ -196,6 +196,13 @@ enum errc task_probe(struct task *task, const char *account, const char *functio
     return OK;
 }
 
+enum errc task_probe_database(struct task *task, const char *account, struct database_probe *probe,
+                              task_fn *then) {
+    task->probe = (struct function_probe){.name = {.account = account}, .database = probe};
+    waiter_probe(wait_for(task, probe_back, then), &task->probe);
+    return OK;
+}
+
 /* --- Calls --- */
 
 static void write_member(struct buf *out, const char **comma, const char *name, const char *text) {

@@ -39,6 +39,11 @@ extern const struct function_way_row function_way_lambda, function_way_webhook,
  * function's. */
 MUSTCHECK bool function_name_complete(const struct function_name *name, struct function_parts *ret);
 
+/* Runs the probe under this node's rules for outside connections. */
+MUSTCHECK enum errc functions_probe_database(const struct functions *functions,
+                                             struct database_probe *probe,
+                                             const atomic_bool *is_cancelled);
+
 /* --- functions_probe.c --- */
 
 struct function_probes;

@@ -1,6 +1,7 @@
 #include "rotation/function_way.h"
 
 #include "net/outbound.h"
+#include "rotation/database/database_probe.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,8 @@ struct functions {
     struct function *listed;
     size_t n;
     char *networks;
+    char *database_ca;
+    const struct world *world;
     struct function_probes *probes;
 };
 
@@ -121,9 +124,12 @@ enum errc functions_new(const struct functions_settings *settings, struct functi
     }
     functions->listed = calloc(settings->n + 1, sizeof(*functions->listed));
     functions->networks = strdup(settings->private_networks);
-    code = functions->listed != NULL && functions->networks != NULL
-               ? add_all(functions, settings, err)
-               : err_default(err, ERR_NO_MEMORY);
+    functions->database_ca = strdup(database_authorities(settings->database_ca));
+    functions->world = settings->world;
+    code =
+        functions->listed != NULL && functions->networks != NULL && functions->database_ca != NULL
+            ? add_all(functions, settings, err)
+            : err_default(err, ERR_NO_MEMORY);
     if (code == OK) {
         functions->probes = function_probes_new(functions, settings->world);
         code = functions->probes != NULL ? OK : err_default(err, ERR_NO_MEMORY);
@@ -152,6 +158,7 @@ void functions_free(struct functions *functions) {
     }
     free(functions->listed);
     free(functions->networks);
+    free(functions->database_ca);
     free(functions);
 }
 
@@ -176,6 +183,16 @@ enum errc functions_call(struct functions *functions, const struct function_call
     seconds = function->setting.timeout_s != 0 ? function->setting.timeout_s : LIMIT_FUNCTION_S;
     turn.timeout_ms = call->event != NULL ? seconds * 1000 : LIMIT_FUNCTION_PROBE_MS;
     return way_of(function)->call(function, &turn, err);
+}
+
+enum errc functions_probe_database(const struct functions *functions, struct database_probe *probe,
+                                   const atomic_bool *is_cancelled) {
+    const struct database_probe_options options = {.networks = functions->networks,
+                                                   .ca = functions->database_ca,
+                                                   .world = functions->world,
+                                                   .is_cancelled = is_cancelled};
+
+    return database_probe_run(probe, &options);
 }
 
 enum errc functions_probe(struct functions *functions, struct function_probe *probe) {

@@ -18,6 +18,7 @@
 #include <stddef.h>
 
 struct functions;
+struct database_probe;
 
 enum function_way {
     /* POST URL/2015-03-31/functions/NAME/invocations as AWS has it; a URL that ends with
@@ -49,6 +50,7 @@ struct functions_settings {
     size_t n;
     const char *lambda_endpoint;  /* of what is not listed; "": none */
     const char *private_networks; /* net/outbound.h */
+    const char *database_ca;      /* for probes of databases; may be NULL */
     const struct world *world;    /* until functions_free */
 };
 
@@ -89,6 +91,9 @@ MUSTCHECK enum errc functions_call(struct functions *functions, const struct fun
  * remembered for LIMIT_FUNCTION_KNOWN_MS. */
 struct function_probe {
     struct function_name name;
+    /* If set, this database is probed in the place of a function, and `name` has only the account.
+     * The outcome is not remembered. */
+    struct database_probe *database;
     void (*done_cb)(struct function_probe *probe);
     void *arg;
     enum errc code;              /* OK, or as functions_call's */

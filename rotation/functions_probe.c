@@ -70,7 +70,8 @@ static struct function_probe *take_same(struct function_probes *probes,
     while (*at != NULL) {
         struct function_probe *probe = *at;
         struct question asked;
-        if (read_question(&probe->name, &asked) && is_same(&asked, question)) {
+        if (probe->database == NULL && read_question(&probe->name, &asked) &&
+            is_same(&asked, question)) {
             *at = probe->next;
             probe->next = same;
             same = probe;
@@ -132,7 +133,9 @@ static enum errc ask(struct function_probes *probes, const struct function_probe
     }
     probes->asking[i] = probe->name.account;
     CHECK(pthread_mutex_unlock(&probes->lock) == 0);
-    code = functions_call(probes->functions, &call, NULL);
+    code = probe->database != NULL
+               ? functions_probe_database(probes->functions, probe->database, call.is_cancelled)
+               : functions_call(probes->functions, &call, NULL);
     CHECK(pthread_mutex_lock(&probes->lock) == 0);
     probes->asking[i] = NULL;
     /* Cancelled, which says nothing about the function. */
@@ -145,6 +148,8 @@ static void serve(struct function_probes *probes, struct function_probe *probe) 
 
     if (probe->until_ms < world_mono_ms(probes->world)) {
         code = ERR_BUSY;
+    } else if (probe->database != NULL) {
+        code = ask(probes, probe);
     } else if (read_question(&probe->name, &question)) {
         code = OK;
         if (!is_known(probes, &question)) {

@@ -16,8 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
-
 static const char *const way_names[] = {
     [MANAGED_SINGLE] = "redoubt-single-user", [MANAGED_ALTERNATING] = "redoubt-alternating-users"};
 
@@ -40,6 +38,12 @@ bool managed_is(const char *arn) {
     enum managed_way way;
 
     return read_way(arn, &way);
+}
+
+bool managed_is_alternating(const char *arn) {
+    enum managed_way way;
+
+    return read_way(arn, &way) && way == MANAGED_ALTERNATING;
 }
 
 /* --- commands --- */
@@ -198,7 +202,7 @@ static enum errc run_task(const struct managed_context *context, enum database_a
     const struct database_task task = {
         .act = act,
         .address = address,
-        .ca = context->ca != NULL && context->ca[0] != '\0' ? context->ca : SYSTEM_AUTHORITIES,
+        .ca = database_authorities(context->ca),
         .next = &logins->next,
         .current = logins->current.json != NULL ? &logins->current : NULL,
         .previous = logins->previous.json != NULL ? &logins->previous : NULL,

@@ -28,6 +28,8 @@
 
 /* A name or an ARN of one of the built-in rotations. Pure. */
 bool managed_is(const char *arn);
+/* Returns true for the built-in rotation that needs a master. Pure. */
+bool managed_is_alternating(const char *arn);
 
 /* The step's secret and what it is done with. All borrowed. */
 struct managed_context {

@@ -311,3 +311,30 @@ enum errc managed_master_read(const struct managed_state *state, struct managed_
     }
     return OK;
 }
+
+enum errc managed_login_check(const struct managed_context *context, struct view *view,
+                              const Redoubt__Secret *secret, struct database_secret *ret,
+                              struct err *err) {
+    Redoubt__Secret borrowed = *secret;
+    const struct managed_state state = {.context = context, .view = view, .secret = &borrowed};
+    struct managed_logins logins = {.next.json = NULL};
+    char *other = NULL;
+    enum errc code = read_login(&state, secret, STAGE_CURRENT, &logins.current, err);
+
+    if (code == OK && managed_is_alternating(context->function)) {
+        code = database_other_name(&logins.current, &other, err);
+    }
+    if (code == OK && other != NULL) {
+        logins.next = logins.current;
+        logins.next.json = NULL; /* `current` owns the texts */
+        logins.next.username = other;
+        code = managed_master_read(&state, &logins, err);
+    }
+    if (code == OK) {
+        *ret = logins.current;
+        logins.current.json = NULL;
+    }
+    managed_logins_fini(&logins);
+    wipe_free(other);
+    return code;
+}

@@ -45,4 +45,11 @@ MUSTCHECK enum errc managed_master_read(const struct managed_state *state,
                                         struct managed_logins *logins, struct err *err);
 void managed_logins_fini(struct managed_logins *logins);
 
+/* Reads the current login of a secret outside a rotation, and checks that this region can
+ * read the master if the rotation needs one. The context needs only the keyring, the region, the
+ * function and the secret's names. *ret is owned. */
+MUSTCHECK enum errc managed_login_check(const struct managed_context *context, struct view *view,
+                                        const Redoubt__Secret *secret, struct database_secret *ret,
+                                        struct err *err);
+
 #endif

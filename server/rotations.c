@@ -30,6 +30,7 @@ enum errc rotations_open_functions(struct service *service, const struct config 
                                    struct err *err) {
     struct functions_settings settings = {.lambda_endpoint = config->lambda_endpoint,
                                           .private_networks = config->private_networks,
+                                          .database_ca = config->database_ca,
                                           .world = world_system()};
     struct function_file file = {.n = 0};
     enum errc code = function_file_load(config->functions, &file, err);

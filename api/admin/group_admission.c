@@ -111,9 +111,10 @@ enum errc group_admit_caller(struct task *task) {
     (void)snprintf(account, sizeof(account), "%.*s", LIMIT_ACCOUNT, at != NULL ? at + 2 : "");
     return account_is_valid(account) && admin_access_admits(task->context, account)
                ? OK
-               : err_set(task->err, ERR_ACCESS_DENIED,
-                         "%s has to make this change, and the account of %s does not administer "
-                         "that region ([api] administrators). Run the command on a node, with "
-                         "--config.",
-                         task->service->region, caller);
+               : err_set(
+                     task->err, ERR_ACCESS_DENIED,
+                     "%s has to carry out this request, and the account of %s does not administer "
+                     "that region ([api] administrators). Run the command on a node, with "
+                     "--config.",
+                     task->service->region, caller);
 }

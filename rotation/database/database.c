@@ -6,15 +6,15 @@
 
 enum { ANSWER_MAX = 128 };
 
-enum errc database_run(const struct database_task *task, const atomic_bool *is_cancelled,
+enum errc database_ask(const struct database_task *task, unsigned timeout_ms,
+                       const atomic_bool *is_cancelled, struct database_answer *ret,
                        struct err *err) {
     static const char *const arguments[] = {DATABASE_CHILD, NULL};
     struct child_run run = {.path = "/proc/self/exe",
                             .arguments = arguments,
                             .output_max = ANSWER_MAX,
-                            .timeout_ms = LIMIT_DATABASE_MS,
+                            .timeout_ms = timeout_ms,
                             .is_cancelled = is_cancelled};
-    struct database_answer answer;
     struct secret order = {NULL, 0}, heard = {NULL, 0};
     struct err why;
     enum errc code;
@@ -31,9 +31,17 @@ enum errc database_run(const struct database_task *task, const atomic_bool *is_c
         return err_set(err, code == ERR_NO_MEMORY ? code : ERR_UNAVAILABLE,
                        "the database client process failed: %s", why.message);
     }
-    is_answer = database_answer_read(heard.data, heard.len, &answer);
+    is_answer = database_answer_read(heard.data, heard.len, ret);
     secret_fini(&heard);
-    return is_answer ? database_answer_judge(&answer, err)
+    return is_answer ? OK
                      : err_set(err, ERR_UNAVAILABLE,
                                "the database client process ended without a result");
+}
+
+enum errc database_run(const struct database_task *task, const atomic_bool *is_cancelled,
+                       struct err *err) {
+    struct database_answer answer;
+    const enum errc code = database_ask(task, LIMIT_DATABASE_MS, is_cancelled, &answer, err);
+
+    return code == OK ? database_answer_judge(&answer, err) : code;
 }

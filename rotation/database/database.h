@@ -46,6 +46,17 @@ struct database_task {
 MUSTCHECK enum errc database_run(const struct database_task *task, const atomic_bool *is_cancelled,
                                  struct err *err);
 
+struct database_answer;
+/* Works like database_run, but waits for `timeout_ms`, and returns OK with any answer of the child
+ * (database_wire.h). */
+MUSTCHECK enum errc database_ask(const struct database_task *task, unsigned timeout_ms,
+                                 const atomic_bool *is_cancelled, struct database_answer *ret,
+                                 struct err *err);
+/* Returns `ca`, or the system's file of authorities if `ca` is NULL or empty. */
+static inline const char *database_authorities(const char *ca) {
+    return ca != NULL && ca[0] != '\0' ? ca : "/etc/ssl/certs/ca-certificates.crt";
+}
+
 /* The name of the subcommand, and what it does: returns the exit status. */
 #define DATABASE_CHILD "database-child"
 int database_child_run(void);

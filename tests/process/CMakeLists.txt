@@ -65,7 +65,7 @@ function(needs packages)
   endforeach()
 endfunction()
 needs(chromium console)
-needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases rotation_databases rotation_page sandbox)
+needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)

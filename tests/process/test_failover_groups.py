@@ -172,7 +172,7 @@ def test_a_signed_request_must_be_allowed_in_every_region_that_acts(cluster):
     reload_east(re.sub(r"(?m)^administrators = .*\n", "", settings).replace("[api]", "[api]\nadministrators = -"), False)
     for operation in ("SwitchoverGroup", "DeleteFailoverGroup", "DiscardGroupConflict"):
         answer = ask(cluster.endpoint(WEST), operation, root, WEST, **requests[operation])
-        assert f"{EAST} has to make this change" in json.dumps(answer), (operation, answer)
+        assert f"{EAST} has to carry out this request" in json.dumps(answer), (operation, answer)
     reload_east(settings, True)
     assert groups.states(cluster, WEST, "guarded")[EAST] == "primary"
 
@@ -339,7 +339,7 @@ def test_a_slow_switchover_says_so_and_can_be_interrupted(moving):
 @pytest.mark.parametrize("verb", ("switchover", "failover"))
 def test_two_moves_at_once_leave_one_primary(moving, verb):
     cluster, name = moving
-    primary, refusals = EAST, "is under way|is in progress|has overtaken|not the primary|being replaced|may be missing"
+    primary, refusals = EAST, "is under way|is in progress|has overtaken|not the primary|being replaced|was replaced|may be missing"
     cluster.client(EAST).create_secret(Name=f"{name}/a", SecretString="first")
     for turn in range(10):
         cluster.client(primary, retries=5).put_secret_value(SecretId=f"{name}/a", SecretString=str(turn))

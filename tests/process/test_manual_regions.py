@@ -84,6 +84,7 @@ def test_failover_groups():
         assert value(cluster, THIRD) == "first"
         groups.wait_identities(cluster, WEST)
         groups.wait_identities(cluster, THIRD)
+        machines.follow(manual["Test a group"], looks=["failover-group test"])
         eventually(lambda: machines.type(f"sudo redoubt switchover --to {WEST} --dry-run")[1] == "0", what="a home that can move")
         machines.follow(manual["Switch over"])
         assert groups.wait_settled(cluster, WEST)["primary"] == WEST

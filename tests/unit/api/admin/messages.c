@@ -389,6 +389,7 @@ static void describe(struct buf *out, const struct shape *shape) {
             buf_append_str(out, field->kind == FIELD_STR    ? "s"
                                 : field->kind == FIELD_INT  ? "n"
                                 : field->kind == FIELD_BOOL ? "b"
+                                : field->kind == FIELD_STRS ? "[s]"
                                                             : "?");
         }
         buf_append_str(out, (field->flags & F_REQ) != 0 ? "!" : "");
@@ -408,13 +409,15 @@ static void expect_shape(const struct op *op, const struct shape *shape, const c
     buf_fini(&text);
 }
 
+#define GROUP_OPTIONS "acks:s,automatic:b,preferred:[s],reads:s"
 #define GROUP_CHANGED                                                                              \
     "{group:s,primary:s,is_changed:b,secrets:n,is_partial:b,obstacle_count:n,obstacles:[{region:"  \
-    "s,reason:s}]}"
-#define GROUP_SUMMARY "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b"
+    "s,reason:s}]," GROUP_OPTIONS ",turned_off:[s]}"
+#define GROUP_SUMMARY                                                                              \
+    "name:s,account:s,prefix:s,primary:s,epoch:n,regions:s,is_leaving:b," GROUP_OPTIONS
 #define GROUP_MOVED                                                                                \
     "{group:s,primary:s,former_primary:s,epoch:n,method:s,is_moved:b,is_pending:b,can_move:b,"     \
-    "obstacle:s,may_lose_changes:b,missing:s,unreachable:s}"
+    "obstacle:s,may_lose_changes:b,missing:s,unreachable:s,note:s}"
 #define GROUP_CONFLICT                                                                             \
     "{id:s,region:s,group:s,account:s,name:s,kind:s,changed_ms:n,kept_ms:n,version_id:s,values:n," \
     "missing:n}"
@@ -482,17 +485,27 @@ static const struct pinned_op {
     {"ListPromotedSecrets", "POST /v1/return/list", "{region:s!,after:s}", NULL},
     {"ReturnSecrets", "POST /v1/return/send", "{region:s!,secrets:s!,force:b}", NULL},
     {"CreateFailoverGroup", "POST /v1/groups/create",
-     "{group:s!,regions:s!,account:s,prefix:s,keys:s,functions:s,how:s}", GROUP_CHANGED},
+     "{group:s!,regions:s!,account:s,prefix:s,keys:s,functions:s,acks:s,automatic:b,preferred:s,"
+     "reads:s,how:s}",
+     GROUP_CHANGED},
     {"UpdateFailoverGroup", "POST /v1/groups/update",
-     "{group:s!,add_region:s,remove_region:s,keys:s,functions:s,how:s}", GROUP_CHANGED},
+     "{group:s!,add_region:s,remove_region:s,keys:s,functions:s,acks:s,automatic:b,preferred:s,"
+     "reads:s,how:s}",
+     GROUP_CHANGED},
     {"DeleteFailoverGroup", "POST /v1/groups/delete", "{group:s!,force:b}",
      "{group:s,primary:s,is_deleted:b}"},
     {"ListFailoverGroups", "POST /v1/groups/list", "{region:s}",
      "{region:s,groups:[{" GROUP_SUMMARY "}]}"},
     {"DescribeFailoverGroup", "POST /v1/groups/describe", "{group:s!}",
-     "{" GROUP_SUMMARY ",is_settled:b,moving_to:s,handover_failure:s,keys:s,functions:s,"
+     "{" GROUP_SUMMARY ",is_settled:b,has_majority:b,spare_members:n,can_fail_over:b,"
+     "takeover_cause:s,former_primary:s,moving_to:s,handover_failure:s,keys:s,functions:s,"
      "members:[{region:s,state:s,epoch:n,behind:n,lag_ms:n,pending:n,failed:n,refusal:s,"
      "names:[{name:s,failure:s}]}]}"},
+    {"TestFailoverGroup", "POST /v1/groups/test", "{group:s!}",
+     "{group:s,primary:s,is_ready:b,members:[{region:s,state:s,checks:[{check:s,outcome:s,"
+     "detail:s}]}]}"},
+    {"TestGroupMember", "POST /v1/groups/drill", "{group:s!,caller:s,principal:s}",
+     "{reaches:s,checks:[{check:s,outcome:s,detail:s}]}"},
     {"SwitchoverGroup", "POST /v1/groups/switchover", "{group:s!,region:s!,how:s}", GROUP_MOVED},
     {"FailoverGroup", "POST /v1/groups/failover", "{group:s!,region:s!,how:s,unreachable:s}",
      GROUP_MOVED},
@@ -505,11 +518,12 @@ static const struct pinned_op {
     {"RestoreGroupValue", "POST /v1/groups/value",
      "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
     {"ExchangeKeys", "POST /v1/keys/exchange", "{document:s!,principal:s}", NULL},
-    {"ReadGroupState", "POST /v1/groups/state", "{group:s!}", "{group:s,log:s,own:s,now_ms:n}"},
+    {"ReadGroupState", "POST /v1/groups/state", "{group:s!}",
+     "{group:s,log:s,own:s,now_ms:n,level:n}"},
     {"OrderGroup", "POST /v1/groups/order",
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
     {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
-     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s,is_partial:b,id:s}"},
+     "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s,is_partial:b,id:s,level:n}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
     {"ReadWaitingNotices", "POST /v1/promotions/notices", "{}", "{notices:s}"},
     {"ProbeRegion", "POST /v1/promotions/witness", "{region:s,how:s}", "{state:s}"},

@@ -155,6 +155,7 @@ static const struct expected {
     {"POST", "/v1/groups/list", true, false, false},
     {"POST", "/v1/groups/state", true, false, false},
     {"POST", "/v1/groups/check", true, false, false},
+    {"POST", "/v1/groups/drill", true, false, false},
     {"POST", "/v1/groups/order", true, false, false},
     {"POST", "/v1/groups/conflicts", true, false, false},
     {"POST", "/v1/groups/resolve", true, false, false},
