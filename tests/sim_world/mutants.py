@@ -16,7 +16,8 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEEDS = 60  # as many as the fixed list of main.c begins with
 FIRST = {"blind_trust": 193, "lagging_value": 83}  # these are rare: earlier seeds do not find them
-MORE_SEEDS = {"group_restart_lifts_fence": 240}  # about one seed in 25 finds it, and every change of the protocol moves those seeds
+# Few seeds find these, and every change of the protocol moves those seeds.
+MORE_SEEDS = dict.fromkeys(["group_restart_lifts_fence", "majority_forgotten_write", "majority_forgotten_promise", "majority_hasty_removal"], 240)
 LOST_WRITE = "without the acknowledged state"
 
 # name: (source, lines as they are, lines as they must not be, what the simulation says of it, its options)
