@@ -35,7 +35,8 @@ struct probed_region {
     struct contact contact;
     Redoubt__GroupOpinions *opinions; /* owned; NULL before the first response of a leader */
     bool is_rejecting;                /* the last response had a 4xx status */
-    uint64_t asked_ms, heard_ms;      /* of `opinions`, or the beginning of the observation */
+    /* The times at which `opinions` was requested and received, or the observation began. */
+    uint64_t asked_ms, heard_ms;
     uint64_t sent_ms;
     uint64_t suspected_ms; /* the beginning of the latest suspicion, or 0 */
     unsigned address;
