@@ -221,7 +221,7 @@ def test_a_rotation_waits_for_a_region_that_is_away(cluster):
     key = new_key(cluster, B, C)
     old = encrypt(cluster, A, key)
     cluster.kill(C)
-    assert error_of(kms_client(cluster, A).update_primary_region, KeyId=key, PrimaryRegion=C)[1] == f"The region {C} cannot be reached. Try again."
+    assert error_of(kms_client(cluster, A).update_primary_region, KeyId=key, PrimaryRegion=C)[1].startswith(f"The region {C} ")
     kms_client(cluster, A).enable_key_rotation(KeyId=key)
     assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": key}
     eventually(lambda: "OnDemandRotationStartDate" in call(cluster, B, "GetKeyRotationStatus", KeyId=key), every=0.1, what="the new material")

@@ -78,6 +78,8 @@ static const struct {
     {"GranteePrincipal", "\"" IAM("user/bob") "\"", false},
     {"RetiringPrincipal", "\"" IAM("user/bob") "\"", false},
     {"Operations", "[\"Decrypt\"]", false},
+    {"ReplicaRegion", "\"us-east-1\"", false},
+    {"PrimaryRegion", "\"us-east-1\"", false},
     {"GrantId", "\"none\"", true},
 };
 
