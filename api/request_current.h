@@ -11,6 +11,9 @@
 
 /* Returns false if the request is certainly no such read. Most reads need only this check. */
 static inline bool request_may_be_current(const struct request *request) {
+    if (request->reach != REACH_REGION) {
+        return true; /* the reach of an earlier attempt must be determined again */
+    }
     return (request->consistency == CONSISTENCY_DEFAULT
                 ? request->origin.is_for_primary ||
                       group_monitor_has_linearizable_reads(request->service->group_monitor)

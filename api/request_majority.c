@@ -171,18 +171,13 @@ enum errc request_depend_on_result(struct request *request, const Redoubt__Resul
     return request->arena.failed ? ERR_NO_MEMORY : OK;
 }
 
-static bool has_changed(const struct request *request, bool only_unconfirmed) {
+bool request_is_unacknowledged(const struct request *request) {
     for (struct majority_item *item = first_item(request); item != NULL; item = item->next) {
-        if (dependency_of(item)->is_change &&
-            !(only_unconfirmed && item->ack == GROUP_ACK_STORED)) {
+        if (dependency_of(item)->is_change) {
             return true;
         }
     }
     return false;
-}
-
-bool request_is_unacknowledged(const struct request *request) {
-    return has_changed(request, true);
 }
 
 /* --- errors --- */
@@ -263,7 +258,7 @@ static enum errc explain_read(struct request *request, const char *group, const 
 }
 
 static enum errc explain(struct request *request, const struct dependency *dependency,
-                         struct err *err) {
+                         bool has_changed, struct err *err) {
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
     AUTO(group_log_release) Redoubt__GroupLog *log = NULL;
     const uint64_t id = dependency->barrier.id;
@@ -274,24 +269,21 @@ static enum errc explain(struct request *request, const struct dependency *depen
 
     view_free(view);
     if (group == NULL) {
-        return err_default(err, dependency->is_change ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE);
+        return err_default(err, has_changed ? ERR_OUTCOME_UNKNOWN : ERR_UNAVAILABLE);
     }
     const char *cause = dependency->item.ack == GROUP_ACK_UNSTORABLE
                             ? describe_unstorable(request, dependency, group, log)
                             : NULL;
-    return dependency->is_change
-               ? explain_change(request, dependency, group->config->name, cause, err)
-               : explain_read(request, group->config->name, cause, err);
+    return has_changed ? explain_change(request, dependency, group->config->name, cause, err)
+                       : explain_read(request, group->config->name, cause, err);
 }
 
 static enum step_result fail_unconfirmed(struct request *request,
                                          const struct dependency *dependency) {
     metric_add(METRIC_GROUP_UNCONFIRMED, 1);
-    (void)explain(request, dependency, &request->err);
-    if (has_changed(request, false)) { /* a task may have changed another secret */
-        request->err.code = ERR_OUTCOME_UNKNOWN;
-    }
-    return request_fail(request, request->err.code);
+    /* A task may have changed another secret than the one that is not confirmed. */
+    return request_fail(
+        request, explain(request, dependency, request_is_unacknowledged(request), &request->err));
 }
 
 /* Returns a dependency that is not confirmed, or NULL. A change comes before a read. */
@@ -317,7 +309,7 @@ enum step_result request_majority_overdue(struct request *request) {
 
 /* A request that has changed nothing can run again, wherever the primary and its leader are now. */
 static bool discard_answer(struct request *request) {
-    if (request->task != NULL || has_changed(request, false)) {
+    if (request->task != NULL || request_is_unacknowledged(request)) {
         return false;
     }
     request->dependencies = NULL;
@@ -344,7 +336,8 @@ static enum step_result await_tickets(struct request *request) {
 }
 
 static enum step_result out_of_memory(struct request *request) {
-    return request_fail(request, has_changed(request, false) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MEMORY);
+    return request_fail(request,
+                        request_is_unacknowledged(request) ? ERR_OUTCOME_UNKNOWN : ERR_NO_MEMORY);
 }
 
 enum step_result step_confirm(struct request *request) {
@@ -415,7 +408,7 @@ static void report_unstorable(struct request *request) {
         struct err err;
 
         if (item->ack == GROUP_ACK_UNSTORABLE && dependency->barrier.n_names == 1) {
-            (void)explain(request, dependency, &err);
+            (void)explain(request, dependency, dependency->is_change, &err);
             request->task->on_unstorable(request->task, dependency->names[0], err.message);
         }
     }

@@ -33,8 +33,8 @@ static inline bool request_needs_majority(const struct request *request, enum er
 enum step_result request_confirm(struct request *request, enum errc code);
 /* Fails a request whose deadline has passed in AWAIT_BARRIER or AWAIT_MAJORITY. */
 enum step_result request_majority_overdue(struct request *request);
-/* Returns true if this region has applied a change of the request that no majority has
- * confirmed. */
+/* Returns true if this region has applied a change of the request, but a majority has not confirmed
+ * all of the request's dependencies. */
 bool request_is_unacknowledged(const struct request *request);
 
 #endif

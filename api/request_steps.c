@@ -578,8 +578,7 @@ enum step_result step_run(struct request *request) {
         return request_pause(request, AT_RUN);
     }
     /* The groups may have changed while the request has waited for its read barrier. */
-    if (request->is_confirmed &&
-        (request->reach != REACH_REGION || request_may_be_current(request)) &&
+    if (request->is_confirmed && request_may_be_current(request) &&
         !request_is_read_here(request, &result)) {
         return result;
     }

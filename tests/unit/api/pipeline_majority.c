@@ -1,6 +1,7 @@
 /* Tests the requests of a failover group that needs a majority: writes, refusals and linearizable
  * reads. The tests play the state machine, and the other member's receipt is their own record. */
 #include "api/group_monitor.h"
+#include "api/task.h"
 #include "tests/unit/api/group_rig.h"
 #include "tests/unit/support/trail_fake.h"
 
@@ -47,15 +48,19 @@ static int primary(void **state) {
     return 0;
 }
 
-/* Applies the oldest proposal, and lets the worker check its ticket for the first time. */
-static void commit_with_ticket(enum command_type type) {
+static void finish_with(enum command_type type, Redoubt__GroupTicket *given) {
     struct proposal *proposal = fake.proposals[0];
 
     assert_int_equal(fake.n_proposals, 1);
     assert_int_equal(proposal->type, type);
     finish(OK, OK, NULL);
-    proposal->result->group_ticket = &ticket;
+    proposal->result->group_ticket = given;
     run_posted();
+}
+
+/* Applies the oldest proposal, and lets the worker check its ticket for the first time. */
+static void commit_with_ticket(enum command_type type) {
+    finish_with(type, &ticket);
     run_posted();
     assert_int_equal(exchange.replies, 0);
 }
@@ -173,6 +178,46 @@ static void test_unacknowledged_write_is_audited_as_possibly_done(void **state) 
     run_posted();
     has("\"errorCode\":\"ServiceUnavailable\"");
     has("\"additionalEventData\":{\"mayHaveTakenEffect\":true}");
+}
+
+/* Like a restore, the task changes one secret and leaves another as it is. */
+static enum errc change_one_of_two(struct task *task) {
+    Redoubt__SecretPut command = REDOUBT__SECRET_PUT__INIT;
+    const enum errc code = task_depend_on(task, task->view, root.account, "unchanged");
+
+    buf_append_str(&task->record.results, "{\"changed\":\"db\"}\n");
+    return code == OK
+               ? task_submit(task, proposal_new(COMMAND_SECRET_PUT, &command.base), task_done)
+               : code;
+}
+
+static const struct op task_op = {
+    OP_NAMED(redoubt, "Test"),
+    .class = OP_WRITE,
+    .errors = ERRS_NONE,
+    .admin = {.route = "POST /v1/test", .run = change_one_of_two},
+};
+
+static void test_failed_task_is_audited_with_its_confirmed_changes(void **state) {
+    static const char text[] = "POST /v1/test HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n";
+    Redoubt__GroupTicket of_barrier = ticket;
+
+    of_barrier.stamp = STAMP + 1;
+    service.trail = (struct trail *)&audit;
+    assert_int_equal(http_request_read((const uint8_t *)text, strlen(text), &exchange.request), OK);
+    request_start_admin(&exchange, &service, &task_op, VIA_SOCKET, NULL);
+    told_now(OK, SELF);
+    finish_with(COMMAND_SECRET_PUT, &ticket);
+    finish_with(COMMAND_GROUP_BARRIER, &of_barrier);
+    run_posted();
+    member_confirms(STAMP);
+    depose();
+    group_changes();
+    trail_answers(OK);
+    run_posted();
+    has("\"errorCode\":\"outcome_unknown\"");
+    has("us-east-1 has applied the change");
+    has("\"responseElements\":{\"changed\":\"db\"}");
 }
 
 /* --- refusals --- */
@@ -361,6 +406,18 @@ static void test_new_setting_applies_to_a_waiting_read(void **state) {
     assert_string_equal(fake.seen_id, "");
 }
 
+/* An operator goes on with --acks 1 while the read waits for a primary. */
+static void test_read_that_has_become_local_is_not_called_linearizable(void **state) {
+    config.reads_linearizable = true;
+    ask("GetSecretValue");
+    back_now(ERR_REGION_UNREACHABLE, true, 0, "");
+    config.acks_majority = config.reads_linearizable = false;
+    group_monitor_notify(service.group_monitor);
+    pause_over();
+    assert_int_equal(exchange.status, 200);
+    assert_null(strstr(exchange.headers, LINEARIZABLE));
+}
+
 static void test_follower_of_the_primary_passes_the_read_to_its_leader(void **state) {
     fake.is_follower = true;
     handle("GetSecretValue", HERE, LINEARIZABLE, BODY);
@@ -406,6 +463,7 @@ int main(void) {
         PRIMARY(test_write_of_a_deposed_primary_is_not_repeated),
         PRIMARY(test_unstorable_write_names_the_member_and_the_cause),
         PRIMARY(test_unacknowledged_write_is_audited_as_possibly_done),
+        PRIMARY(test_failed_task_is_audited_with_its_confirmed_changes),
         PRIMARY(test_refusals_are_confirmed),
         PRIMARY(test_unconfirmed_refusal_is_withheld),
         PRIMARY(test_refused_write_goes_to_the_next_primary),
@@ -421,6 +479,7 @@ int main(void) {
         MEMBER(test_header_and_settings_decide_where_a_read_runs),
         MEMBER(test_local_read_waits_for_a_state_that_is_on_its_way),
         MEMBER(test_new_setting_applies_to_a_waiting_read),
+        MEMBER(test_read_that_has_become_local_is_not_called_linearizable),
         PRIMARY(test_follower_of_the_primary_passes_the_read_to_its_leader),
     };
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
