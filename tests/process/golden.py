@@ -15,6 +15,7 @@ import golden_access
 import golden_level_7
 import golden_level_8
 import golden_level_9
+import golden_level_10
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -114,6 +115,7 @@ def make(level):
         golden_level_7.fill(folder, kept)
         golden_level_8.fill(folder, kept)
         golden_level_9.fill(folder)
+        golden_level_10.fill(folder, kept)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.
@@ -125,6 +127,7 @@ def make(level):
         folder.kill(WEST)
         folder.client(EAST, via=folder.wait_leader(EAST)).put_secret_value(SecretId="golden/late", SecretString="second, not shipped")
         golden_level_9.write_unshipped(folder)
+        golden_level_10.write_unconfirmed(folder)
         folder.kill(EAST)
         (folder.data / "made").write_text(f"{int(time.time())}\n")
         (folder.data / "kept").write_text(json.dumps(kept))

@@ -16,6 +16,7 @@ import golden_backup
 import golden_level_7
 import golden_level_8
 import golden_level_9
+import golden_level_10
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -80,7 +81,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 10])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -130,6 +131,8 @@ def test_two_regions_of_a_former_release(level):
             golden_level_8.look(folder, json.loads((folder.data / "kept").read_text()), is_young)
         if level >= 9:
             golden_level_9.look(folder)
+        if level >= 10:
+            golden_level_10.look(folder, json.loads((folder.data / "kept").read_text()))
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
