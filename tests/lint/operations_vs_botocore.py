@@ -165,7 +165,7 @@ KMS_NEWER_RULES = {
     ("KeySpec", "enum"): (KMS_SPECS, tuple(sorted(KMS_SPECS + ("ECC_NIST_EDWARDS25519", "ML_DSA_44", "ML_DSA_65", "ML_DSA_87")))),
     ("KeyUsage", "enum"): (KMS_USAGES, tuple(sorted(KMS_USAGES + ("KEY_AGREEMENT",)))),
 }
-KMS_NOT_HERE = {  # of replies; of keys that are asymmetric or lie elsewhere, which are refused
+KMS_NOT_HERE = {  # Replies lack these members, because asymmetric and external keys are refused.
     structure + member for structure in ("KeyMetadata.", "ReplicaKeyMetadata.") for member in
     ("ValidTo", "CustomKeyStoreId", "CloudHsmClusterId", "ExpirationModel", "SigningAlgorithms",
      "MacAlgorithms", "XksKeyConfiguration", "KeyAgreementAlgorithms", "CurrentKeyMaterialId")
