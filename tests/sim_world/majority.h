@@ -36,7 +36,7 @@ struct majority {
     bool begins_asynchronous; /* the group is created with --acks 1, and updated later */
     bool is_armed;            /* every region has had the group with its final options */
     bool has_clients;         /* clients go on although the world is calm */
-    unsigned avoided_name;    /* those clients do not write this name; may be WORLD_NAMES */
+    unsigned avoided_name;    /* a scene does not write this name; may be WORLD_NAMES */
     uint64_t acknowledged_us[WORLD_NAMES]; /* when the last acknowledged write of each name began */
     struct ancestry *ancestry;             /* owned */
     struct request *requests;              /* owned; a list */

@@ -15,10 +15,10 @@
 #include <stdlib.h>
 
 enum {
-    PLOT_PER_MILLE = 450, /* of the faults outside a plot */
+    PLOT_PER_MILLE = 450, /* a fault begins a plot */
     COPY_PER_MILLE = 150,
     RESTORE_PER_MILLE = 60,
-    WIPE_PER_MILLE = 200,     /* of the restores */
+    WIPE_PER_MILLE = 200,     /* a damaged region loses all its data */
     DETECTOR_PER_MILLE = 300, /* an automatic group gets no order in step 3 */
     ORDER_WAIT_MS = 900,
     DETECTOR_WAIT_MS = 4500,

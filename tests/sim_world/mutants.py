@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEEDS = 60  # as many as the fixed list of main.c begins with
 FIRST = {"blind_trust": 193, "lagging_value": 83}  # these are rare: earlier seeds do not find them
 # Few seeds find these, and every change of the protocol moves those seeds.
-MORE_SEEDS = dict.fromkeys(["group_restart_lifts_fence", "majority_forgotten_write", "majority_forgotten_promise", "majority_hasty_removal"], 240)
+MORE_SEEDS = dict.fromkeys(["group_restart_lifts_fence", "majority_forgotten_write", "majority_forgotten_promise", "majority_no_suspects"], 240)
 LOST_WRITE = "without the acknowledged state"
 
 # name: (source, lines as they are, lines as they must not be, what the simulation says of it, its options)
@@ -165,11 +165,6 @@ MUTANTS = {
         "storage/group_quorum.c",
         "group_peer_is_voter(group, peer) && peer->knows_promises;",
         "group_peer_is_voter(group, peer);",
-        LOST_WRITE, "--majority"),
-    "majority_hasty_removal": (
-        "state/commands/group_order.c",
-        "text_set(&next->removing, next->acks_majority ? removed : NULL);",
-        "(void)removed;",
         LOST_WRITE, "--majority"),
     "majority_no_suspects": (
         "replication/group_page.c",

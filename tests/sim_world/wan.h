@@ -40,7 +40,7 @@ struct delivery {
     uint64_t call; /* the sender's */
     struct region *to;
     bool is_comparison; /* any node answers it */
-    bool is_probe;      /* of the failure detector; the leader answers it from memory */
+    bool is_probe;      /* the leader answers a probe from memory */
     unsigned node;      /* that has taken it; 0: none yet */
     struct buf body;
     struct proposal *proposal; /* owned unless `is_proposed` */

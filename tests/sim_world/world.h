@@ -103,7 +103,7 @@ struct sim_world {
     struct cloud_side *cloud;   /* owned; NULL: no peer is AWS's service */
     struct group_watch *groups; /* owned; NULL: there is no failover group */
     struct majority *majority;  /* owned; NULL: the group needs no majority */
-    const char *other_alias;    /* of the key that some secrets use instead of the default key */
+    const char *other_alias;    /* some secrets use this key instead of the default key */
     uint64_t next_id;           /* of proposals, calls and deliveries */
     uint64_t next_token;
     unsigned pace_ms;        /* clients rest so long at most */
