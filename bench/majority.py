@@ -25,7 +25,7 @@ from stretched import SITES, VALUE_BYTES, Store
 PARTS = "writes", "reads", "loss", "failures"
 STORES = {"majority": "--acks majority", "one": "--acks 1", "etcd": "etcd"}
 CLIENTS = 1, 16, 256, 1024
-SAMPLES = 25  # of a latency that is measured call by call
+SAMPLES = 25  # calls for each latency that is measured call by call
 TICK_SECONDS = 0.025  # during a failure, each site begins a write and a read this often
 OUTAGE_SECONDS_MAX = 30
 HOT_KEYS = 10  # the keys that are read. Redoubt commits a secret's first read of a day, so they are read once beforehand.

@@ -271,7 +271,7 @@ bool group_lane_send(struct group_lane *lane, const struct group_message *messag
         call != NULL ? group_message_write(message, sources, &call->sent) : ERR_NO_MEMORY;
 
     if (code == OK) {
-        (void)address; // TEMP
+        call->call->address = address;
         code = call_begin(call);
     }
     if (code != OK) {

@@ -129,9 +129,10 @@ static struct group_flight take_flight(struct group_window *window, uint64_t num
     return flight;
 }
 
-/* A long sample often includes a handshake or a lost packet, so the estimate rises slowly. */
+/* A long sample often includes a handshake or a lost packet, so the estimate rises slowly. If not
+ * even a repeat was answered earlier, the link has become slower. */
 static void measure(struct group_window *window, uint64_t sample_ms) {
-    const uint64_t former_ms = window->round_trip_ms;
+    const uint64_t former_ms = window->repeats == 0 ? window->round_trip_ms : 0;
     const uint64_t mean_ms = former_ms == 0          ? sample_ms
                              : sample_ms < former_ms ? (former_ms + sample_ms) / 2
                                                      : (7 * former_ms + sample_ms + 7) / 8;
@@ -203,8 +204,8 @@ bool group_window_answer(struct group_window *window, uint64_t number, uint64_t 
 
     if (number > window->overtaken) {
         window->overtaken = number;
-        window->repeats = 0;
         measure(window, now_ms - flight.sent_ms);
+        window->repeats = 0;
     }
     if (number > window->chain && window->progress.cursor < flight.through) {
         restart_chain(window, window->progress.cursor);

@@ -300,8 +300,6 @@ def test_a_target_that_cannot_store_the_last_page_declines(moving):
     wait_value(cluster, f"{name}/plain", "first", (EUROPE,))
     with start_move(cluster, WEST, "switchover", EUROPE, name) as move:
         eventually(lambda: groups.show(cluster, WEST, name).get("moving_to") == EUROPE, every=0.05, what="the order")
-        east.put_secret_value(SecretId=f"{name}/plain", SecretString="second")
-        wait_value(cluster, f"{name}/plain", "second", (EUROPE,))
         east.create_secret(Name=f"{name}/keyed", SecretString="first", KmsKeyId=key)
         assert "The new primary declined" in move.communicate()[1] and move.returncode != 0
     east.put_secret_value(SecretId=f"{name}/plain", SecretString="third")

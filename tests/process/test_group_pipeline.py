@@ -32,6 +32,8 @@ def test_concurrent_writes_take_one_round_trip_each(cluster):
             client.put_secret_value(SecretId=NAME, SecretString=str(number))
     cluster.spoil({EAST: [{"region": WEST, "to": {"delay_ms": 500}, "from": {"delay_ms": 500}}]})
     try:
+        client.put_secret_value(SecretId=NAME, SecretString="before")  # the primary learns how long a round trip takes
+        time.sleep(1)  # and the repeats of that page come back
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             list(pool.map(write, range(4)))
     finally:
@@ -39,7 +41,7 @@ def test_concurrent_writes_take_one_round_trip_each(cluster):
 
 
 def test_a_node_that_hangs_does_not_stall_its_region_until_a_timeout(cluster):
-    """The primary sends its pages to one of the three nodes. A call to a node that hangs fails only after 4 s."""
+    """The primary sends its pages to one of the three nodes. A new connection to a node that hangs fails after 2 s, and a call after 4 s."""
     client = cluster.client(EAST, retries=3)
     for node in cluster.nodes_of(WEST):
         for _ in range(10):  # the primary learns how long a round trip takes
@@ -47,7 +49,7 @@ def test_a_node_that_hangs_does_not_stall_its_region_until_a_timeout(cluster):
         cluster.pause(node)
         try:
             cluster.wait_leader(WEST)
-            with within(3, f"a write while {node} hangs"):
+            with within(2, f"a write while {node} hangs"):
                 client.put_secret_value(SecretId=NAME, SecretString=node)
         finally:
             cluster.resume(node)
