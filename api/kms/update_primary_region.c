@@ -27,6 +27,21 @@ const struct op op_kms_update_primary_region = {
 
 /* --- In the replica key's region --- */
 
+/* A rotation waits until the primary has heard from every region of the key, so it would never end
+ * at a primary that cannot talk to one of them. A pause is temporary, so it is accepted. */
+static enum errc check_other_regions(struct op_context *context, const Redoubt__Key *key) {
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < key->multi_region->n_regions; i++) {
+        const Redoubt__KeyRegion *entry = key->multi_region->regions[i];
+        if (strcmp(entry->name, context->region) != 0 && kms_region_counts(context->view, entry) &&
+            !peer_regions_is_paused(context->regions, entry->name)) {
+            code = kms_check_region(context, entry->name);
+        }
+    }
+    return code;
+}
+
 enum errc kms_take_over(struct op_context *context, const void *in, const char *from,
                         const Redoubt__SharedKey *shared, struct op_command *ret) {
     const struct kms_site site = kms_site_of(context);
@@ -41,13 +56,14 @@ enum errc kms_take_over(struct op_context *context, const void *in, const char *
         return code;
     }
     if (kms_is_primary(key, from)) {
+        code = check_other_regions(context, key);
         kms_regions_take_over(&site, key, context->caller->arn);
     } else if (!kms_is_primary(key, context->region)) {
         struct op_context there = *context;
         there.region = from;
         return kms_refuse_replica(&there, key);
     }
-    return kms_put(context, key, false, ret);
+    return code == OK ? kms_put(context, key, false, ret) : code;
 }
 
 /* --- In the region that the client calls --- */

@@ -85,6 +85,35 @@ static bool needs_exchange(struct key_syncer *syncer, const Redoubt__Key *key,
             key->state == REDOUBT__KEY_STATE__KEY_CREATING);
 }
 
+static void note_failure(struct key_syncer *syncer, struct partner *partner, const char *key_id) {
+    if (!partner->is_failing) {
+        LOG_WARN("keys.exchange", F_STR("region", partner->name), F_STR("key", key_id),
+                 F_STR("error", syncer->err.message));
+    }
+    partner->is_failing = partner->has_failed = true;
+}
+
+/* Logs a region that the primary key depends on, but is not allowed to exchange keys with. */
+static void check_trust(struct key_syncer *syncer, const Redoubt__Key *key,
+                        const Redoubt__KeyRegion *entry) {
+    const char *here = syncer->site.region;
+
+    if (!kms_is_primary(key, here) || strcmp(entry->name, here) == 0 ||
+        key_change_trusts(syncer->service, entry->name) ||
+        !kms_region_counts(syncer->site.view, entry)) {
+        return;
+    }
+    struct partner *partner = partner_of(syncer, entry->name);
+
+    if (partner != NULL) {
+        (void)err_set(&syncer->err, ERR_KMS_UNSUPPORTED,
+                      "%s has a replica key, but is not a peer that shares its identities with %s, "
+                      "so no rotation of the key can complete. Make it such a peer.",
+                      entry->name, here);
+        note_failure(syncer, partner, key->id);
+    }
+}
+
 static void name_key(struct key_name *name, const char *account, const char *id) {
     (void)snprintf(name->account, sizeof(name->account), "%s", account);
     (void)snprintf(name->id, sizeof(name->id), "%s", id);
@@ -110,6 +139,7 @@ static bool scan_key(void *arg, const char *account, const Redoubt__Key *key) {
     bool has_work = kms_regions_have_work(&syncer->site, key);
 
     for (size_t i = 0; i < key->multi_region->n_regions; i++) {
+        check_trust(syncer, key, key->multi_region->regions[i]);
         has_work = needs_exchange(syncer, key, key->multi_region->regions[i]) || has_work;
     }
     if (has_work) {
@@ -185,14 +215,6 @@ struct exchange_round {
     Redoubt__SharedKey *keys[LIMIT_KEY_EXCHANGE];
     size_t n;
 };
-
-static void note_failure(struct key_syncer *syncer, struct partner *partner, const char *key_id) {
-    if (!partner->is_failing) {
-        LOG_WARN("keys.exchange", F_STR("region", partner->name), F_STR("key", key_id),
-                 F_STR("error", syncer->err.message));
-    }
-    partner->is_failing = partner->has_failed = true;
-}
 
 static void call_done(struct peer_call *call) {
     CHECK(sem_post(call->arg) == 0);

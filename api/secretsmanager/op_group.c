@@ -183,6 +183,20 @@ static bool has_key(const struct op_context *context, const Redoubt__Secret *sec
            strcmp(present->region, context->signed_region) == 0 && strcmp(present->name, key) == 0;
 }
 
+/* The signing region resolves only its own ARNs, so it could never store the secret. */
+static enum errc check_key_region(struct op_context *context, const char *key) {
+    const char *service = key != NULL && strncmp(key, "arn:", 4) == 0 ? strchr(key + 4, ':') : NULL;
+    const char *own = arena_printf(context->arena, ":kms:%s:", context->signed_region);
+
+    if (service == NULL || own == NULL || strncmp(service, own, strlen(own)) == 0) {
+        return op_done(context);
+    }
+    return err_set(context->err, ERR_INVALID_PARAMETER,
+                   "KMS key %.200s is not in region %s, for which the request is signed. Name the "
+                   "key by its id, its alias, or its ARN in that region.",
+                   key, context->signed_region);
+}
+
 enum errc op_group_local_key(struct op_context *context, const char *name,
                              const Redoubt__Secret *secret, Redoubt__ReplicaTarget *const *targets,
                              size_t n_targets, const char **key) {
@@ -208,6 +222,10 @@ enum errc op_group_local_key(struct op_context *context, const char *name,
             return refuse_key(context, group, *key);
         }
         local = secret->kms_key_id; /* replication has found this key by one of its aliases */
+    }
+    rc = check_key_region(context, *key);
+    if (rc != OK) {
+        return rc;
     }
     local = op_kms_key_id(local);
     const Redoubt__GroupReplica *own = grouped_replica(&draft.grouped, context->region);

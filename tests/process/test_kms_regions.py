@@ -206,6 +206,11 @@ def test_a_failover_group_needs_no_mapping(cluster):
     kms_client(cluster, A).replicate_key(KeyId=key, ReplicaRegion=C)
     groups.create(cluster, "apps", "app/")
     cluster.client(C).create_secret(Name="app/forwarded", SecretString="app/forwarded", KmsKeyId=arn(key, C))
+    # A member cannot use the ARN of a related key, so the primary must not accept it on the member's behalf.
+    member = cluster.client(C)
+    for foreign in arn(key, A), arn(key, B):
+        assert error_of(member.create_secret, Name="app/foreign", SecretString="s", KmsKeyId=foreign)[0] == "InvalidParameterException"
+        assert error_of(member.update_secret, SecretId="app/forwarded", KmsKeyId=foreign)[0] == "InvalidParameterException"
     for name in [*names, "app/forwarded"]:
         wait_in_sync(cluster.client(A), name, [B, C])
         assert cluster.client(B).get_secret_value(SecretId=name)["SecretString"] == name
@@ -288,6 +293,25 @@ def test_regions_that_cannot_share_a_key():
             kms = kms_client(cluster, region)
             code, message = error_of(kms.replicate_key, KeyId=kms.create_key(MultiRegion=True)["KeyMetadata"]["KeyId"], ReplicaRegion=other)
             assert code == "UnsupportedOperationException" and re.search("not share (its|their) identities", message)
+
+
+@pytest.mark.tier_all
+def test_the_primary_must_be_a_peer_of_every_replica():
+    with Cluster(REGIONS) as cluster:
+        edit(cluster.config(B), peers={C: None})
+        edit(cluster.config(C), peers={B: None})
+        cluster.start()
+        key = new_key(cluster, B, C)
+        code, message = error_of(kms_client(cluster, A).update_primary_region, KeyId=key, PrimaryRegion=B)
+        assert code == "UnsupportedOperationException" and f"{B} cannot share a multi-Region key with {C}" in message
+        assert layout(cluster, B, key)[1] == A
+
+        # A replica may always replace a lost primary. Its log then names the region that it cannot reach.
+        eventually(lambda: layout(cluster, B, key)[2] == {B, C}, what="both replicas")
+        cluster.kill(A)
+        assert groups.run(cluster, B, "region", "remove", A).returncode == 0
+        kms_client(cluster, B).update_primary_region(KeyId=key, PrimaryRegion=B)
+        eventually(lambda: re.search(f"keys.exchange.*{C}.*{key}", cluster.log_path(B).read_text()), every=0.1, what="the warning")
 
 
 @pytest.mark.tier_all
