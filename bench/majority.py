@@ -267,6 +267,7 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the moments of death and of the lost packets")
     parser.add_argument("--round-trip", type=float, default=80, help="in milliseconds")
     parser.add_argument("--loss", type=float, default=1, help="the percentage of packets that the part `loss` drops in each direction")
+    parser.add_argument("--congestion", default="cubic", help="TCP's congestion control between the regions")
     parser.add_argument("--secrets", type=int, default=5000, help="in each store")
     parser.add_argument("--seconds", type=float, default=3, help="of one turn of a load")
     parser.add_argument("--turns", type=int, default=1, help="of each load; the figures are the medians")
@@ -277,9 +278,9 @@ def main() -> int:
     begin("load", "wan")
     began = time.monotonic()
     results: dict[str, Figures] = {kind: {} for kind in STORES if kind in options.stores}
-    with stretched.wide_area_network(options.round_trip, options.seed) as wan:
+    with stretched.wide_area_network(options.round_trip, options.seed, options.congestion) as wan:
         round_trip_ms = wan.round_trip_ms()
-        print(f"seed {options.seed}, measured round trip {round_trip_ms:.2f} ms", flush=True)
+        print(f"seed {options.seed}, TCP with {options.congestion},  measured round trip {round_trip_ms:.2f} ms", flush=True)
         if results.keys() - {"etcd"}:
             with stretched.redoubt(wan, options.secrets) as (majority, one):
                 measure_all([("majority", majority), ("one", one)], options, results)

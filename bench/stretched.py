@@ -48,7 +48,7 @@ def enter_own_namespace() -> None:
 class Wan:
     """Routes the packets between the sites of `network` through the forwarder."""
 
-    def __init__(self, network: Network, forwarder: subprocess.Popen[str]) -> None:
+    def __init__(self, network: Network, forwarder: subprocess.Popen[str], congestion: str) -> None:
         self.network, self.forwarder = network, forwarder
         assert forwarder.stdout is not None and forwarder.stdout.readline() == "ready\n", "bench/wan did not start"
         for site in SITES:
@@ -56,7 +56,8 @@ class Wan:
             ip("link", "set", f"wan{site}", "netns", namespace)
             ip("link", "set", f"wan{site}", "txqueuelen", "10000", "up", namespace=namespace)
             for other in set(SITES) - {site}:
-                ip("route", "add", f"{network.address(other)}/32", "dev", f"wan{site}", "src", network.address(site), namespace=namespace)
+                ip("route", "add", f"{network.address(other)}/32", "dev", f"wan{site}", "src", network.address(site), "congctl", congestion,
+                   namespace=namespace)
 
     def set(self, loss: float = 0, isolated: int | None = None) -> list[int]:
         """Loses this part of all packets, and every packet from and to one site. Returns the forwarded, lost and overflowed packets so far."""
@@ -75,13 +76,13 @@ class Wan:
 
 
 @contextlib.contextmanager
-def wide_area_network(round_trip_ms: float, seed: int) -> Iterator[Wan]:
+def wide_area_network(round_trip_ms: float, seed: int, congestion: str) -> Iterator[Wan]:
     with contextlib.closing(Network(len(SITES))) as network:
         # Real links do not slow down when the servers are busy, so the forwarder has a higher priority than the servers.
         command = ["nice", "-n", "-15", str(ROOT / "build" / "bench" / "wan"), str(round(round_trip_ms * 500)), str(seed),
                    *(f"wan{site}={network.address(site)}" for site in SITES)]
         with subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as forwarder:
-            yield Wan(network, forwarder)
+            yield Wan(network, forwarder, congestion)
 
 
 async def post(address: tuple[str, int], path: str, body: bytes, headers: dict[str, str]) -> Any:

@@ -299,8 +299,9 @@ static void extend_chain(struct group_driver *driver, struct group_lane *lane,
     const size_t awaited = count_awaited(driver, lane, &groups);
 
     if (is_time(driver, group_window_next_ms(window, awaited, groups))) {
-        message->after =
-            group_window_after(window, message->to->cursor, window->latest.through < lane->head);
+        const bool is_loaded = window->latest.through < lane->head ||
+                               message->head > window->through + GROUP_WINDOW_OVERLAP / 2;
+        message->after = group_window_after(window, message->to->cursor, is_loaded);
         /* The names that the last round trip carried are still listed as pending. */
         message->sends_pending = message->sends_pending &&
                                  driver->shared.now_ms - lane->pending_ms > window->round_trip_ms;

@@ -61,9 +61,9 @@ uint64_t group_window_next_ms(const struct group_window *window, size_t awaited,
     return window->latest.sent_ms + (spacing_ms > SPACING_MIN_MS ? spacing_ms : SPACING_MIN_MS);
 }
 
-uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_behind) {
+uint64_t group_window_after(const struct group_window *window, uint64_t cursor, bool is_loaded) {
     const uint64_t overlap =
-        !is_behind && window->latest.bytes <= GROUP_WINDOW_SMALL_BYTES ? GROUP_WINDOW_OVERLAP : 0;
+        !is_loaded && window->latest.bytes <= GROUP_WINDOW_SMALL_BYTES ? GROUP_WINDOW_OVERLAP : 0;
     const bool is_chained = window->through > cursor + overlap;
 
     return is_chained ? window->through - overlap : cursor;

@@ -504,6 +504,9 @@ static enum errc take_group(struct work *work, struct err *err) {
     wire->group_items = NULL;
     wire->n_group_items = 0;
     work->is_group = true;
+    if (work->context->position != NULL) {
+        *work->context->position = page_position_of(wire->group, wire->page);
+    }
     return OK;
 }
 

@@ -11,6 +11,7 @@
 #include "base/world.h"
 #include "cluster/raft/node.h"
 #include "crypto/keyring.h"
+#include "replication/page_order.h"
 #include "storage/engine/engine.h"
 
 #include <stdbool.h>
@@ -25,6 +26,7 @@ struct inbound_context {
     const char *peer_region; /* whom the answer goes to; NULL: nothing is said of the lives */
     bool keeps_names;        /* whatever the sender forces, a standalone secret here stays */
     bool is_trusted;         /* the sender shares the identities, and may be in failover groups */
+    struct page_position *position; /* may be NULL; inbound_prepare sets it for a group's message */
 };
 
 /* Make a proposal of a batch. *ret_prerequisite: the proposal only creates a key that is missing,

@@ -14,6 +14,9 @@
 
 #define FOR_PATH "/v1/replicate/for?region="
 
+/* An early page waits this long for the page before it. A longer wait would outlast the repeat. */
+enum { EARLY_PAGE_MS = 100 };
+
 /* The state of one replication batch, from its arrival to the response. */
 struct delivery {
     struct waiter waiter; /* must be the first member */
@@ -25,6 +28,8 @@ struct delivery {
     struct proposal *proposal;
     bool is_prerequisite;
     unsigned prerequisites;
+    struct page_position position;
+    uint64_t held_until_ms;
     struct peer_call *call;
 };
 
@@ -129,10 +134,11 @@ static void delivery_committed(struct delivery *delivery) {
 
 static enum errc delivery_prepare(struct delivery *delivery) {
     const struct buf *body = &exchange_request(delivery->waiter.exchange)->body;
-    const struct inbound_context context = context_of(delivery);
+    struct inbound_context context = context_of(delivery);
     struct err err = {.code = OK};
     enum errc code;
 
+    context.position = &delivery->position;
     proposal_free(delivery->proposal);
     delivery->proposal = NULL;
     code = inbound_prepare(&context, delivery->region, body->data, body->len, &delivery->proposal,
@@ -142,6 +148,21 @@ static enum errc delivery_prepare(struct delivery *delivery) {
         return ERR_INTERNAL_SERVICE;
     }
     return code;
+}
+
+static void delivery_submit(struct delivery *delivery) {
+    const struct page_position position =
+        delivery->is_prerequisite ? (struct page_position){.stream = 0} : delivery->position;
+
+    if (page_is_early(&position) &&
+        world_mono_ms(delivery->waiter.service->world) < delivery->held_until_ms) {
+        delivery->then = delivery_submit;
+        waiter_pause(&delivery->waiter, 1);
+        return;
+    }
+    delivery->then = delivery_committed;
+    waiter_propose(&delivery->waiter, &delivery->proposal, 1);
+    page_note_proposed(&position); /* only now, so that the next page is proposed after this one */
 }
 
 /* Must run after a read barrier. The verdicts are computed from the local state, which must include
@@ -156,8 +177,8 @@ static void delivery_propose(struct delivery *delivery) {
         delivery_fail(delivery, code);
         return;
     }
-    delivery->then = delivery_committed;
-    waiter_propose(&delivery->waiter, &delivery->proposal, 1);
+    delivery->held_until_ms = world_mono_ms(delivery->waiter.service->world) + EARLY_PAGE_MS;
+    delivery_submit(delivery);
 }
 
 /* Relays the leader's response. A failure is not retried, because the shipper sends the batch
