@@ -1,4 +1,4 @@
-/* The drill's checks of a member's replication, recovery, level and identities. */
+/* The drill's checks of a member's replication, recovery, service, level and identities. */
 #include "api/admin/group_drill.h"
 #include "base/metrics.h"
 #include "replication/directory_page.h"
@@ -45,6 +45,23 @@ static void check_recovery(struct task *task, const Redoubt__Group *group,
                   "members have answered it, and it has stored every secret.");
     } else {
         DRILL_ADD(task, "recovery", DRILL_OK, "The region is not recovering from a restart.");
+    }
+}
+
+/* A region in either state keeps its copy, but the failure detector never lets it take over. */
+static void check_service(struct task *task) {
+    const struct trail *trail = task->service->trail;
+
+    if (task_status(task)->is_disk_full) {
+        DRILL_ADD(task, "service", DRILL_FAILED,
+                  "The leader's disk is full, so the region takes no writes. Free some space.");
+    } else if (trail != NULL && !trail_is_working(trail)) {
+        DRILL_ADD(task, "service", DRILL_FAILED,
+                  "The leader cannot write its audit trail, so the region refuses every request. "
+                  "Repair the audit file or the collector.");
+    } else {
+        DRILL_ADD(task, "service", DRILL_OK,
+                  "The leader has free disk space, and its audit trail has not failed.");
     }
 }
 
@@ -177,6 +194,7 @@ static enum errc poll_state(struct task *task) {
         check_lag(task, group, log, waited_ms);
     }
     check_recovery(task, group, log);
+    check_service(task);
     check_level(task);
     code = check_identities(task);
     return code == OK ? drill->lag->then(task) : code;

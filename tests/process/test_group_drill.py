@@ -3,6 +3,7 @@ import json
 import socket
 import subprocess
 
+import botocore.exceptions
 import pytest
 
 import account_copies as copies
@@ -86,7 +87,7 @@ def test_each_member_checks_its_own_keys_and_functions(deployment):
     groups.command(cluster, EAST, "failover-group", "update", "own", "--map-function", f"{EAST}=eastern,{WEST}=rotate,{EUROPE}=eastern")
     report = await_problems(cluster, "own", {})
     assert {check["check"] for check in report["members"][1]["checks"]} == {
-        "replication", "recovery", "level", "identities", "keys", "functions", "databases", "majority"}
+        "replication", "recovery", "service", "level", "identities", "keys", "functions", "databases", "majority"}
 
     kms[EUROPE].disable_key(KeyId=keys[EUROPE])
     report = await_problems(cluster, "own", {EUROPE: {"keys": "failed"}})
@@ -115,6 +116,22 @@ def test_a_member_that_stays_recovering_because_of_a_missing_key_is_not_ready():
         cluster.start(EUROPE)
         stuck = {EUROPE: dict.fromkeys(("replication", "recovery", "majority"), "failed"), WEST: {"majority": "failed"}}
         await_problems(cluster, groups.GROUP, stuck)
+
+
+def test_a_member_without_an_audit_trail_is_not_ready(deployment):
+    cluster, _ = deployment
+    groups.create(cluster, "audited", "audited/")
+    path = cluster.node_data(WEST) / "audit" / "events.log"
+    path.unlink()
+    path.mkdir()
+    try:
+        with pytest.raises(botocore.exceptions.ClientError, match="ServiceUnavailable"):
+            cluster.client(WEST).list_secrets()
+        report = await_problems(cluster, "audited", {WEST: {"service": "failed"}})
+        assert "audit trail" in details(report, WEST, "service")
+    finally:
+        path.rmdir()
+    await_problems(cluster, "audited", {})
 
 
 def test_the_drill_needs_its_own_action_in_every_member(deployment):
