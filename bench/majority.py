@@ -131,7 +131,7 @@ class Failure:
         await asyncio.to_thread(self.store.recover, self.living[0])
 
     async def run(self, after_seconds: float, first_key: int) -> None:
-        """Goes on for a second after writes have resumed, and then waits for the calls that have begun."""
+        """Goes on for a second after writes have resumed, and then gives the calls that have begun two more seconds."""
         tasks = [asyncio.create_task(self.destroy(after_seconds))]
         tick = 0
         while time.monotonic() < (self.resumed() or self.died + OUTAGE_SECONDS_MAX) + 1 and not (tasks[0].done() and tasks[0].exception()):
@@ -141,7 +141,8 @@ class Failure:
                 tasks += [asyncio.create_task(self.perform(Call(kind, site, number, time.monotonic()))) for kind in kinds]
             tick += 1
             await asyncio.sleep(TICK_SECONDS)
-        await asyncio.gather(*tasks)
+        await asyncio.wait(tasks, timeout=2)  # asyncio.run cancels the rest, which count as failures
+        await tasks[0]
 
     async def count_lost(self) -> int:
         """Counts the acknowledged writes that a living site lacks. The victim is still down, and replication gets two seconds."""
@@ -166,8 +167,8 @@ def destroy_once(store: Store, primary: int, failure: Failure, rng: random.Rando
     acknowledged = sum(call.kind == "write" and bool(call.result) for call in failure.calls)
     counts: Figures = {"lost": asyncio.run(failure.count_lost()), "acknowledged": acknowledged,
                        **failure.count("write"), **failure.count("read"), **failure.count("linearizable")}
-    print(f"{REGIONS[failure.victim]}, {'the primary' if failure.victim == primary else 'a member':11}, "
-          f"{'black hole' if failure.is_silent else 'kill -9':10}: next write after {outage:5.2f} s, "
+    print(f"{REGIONS[failure.victim]}, {'the primary' if failure.victim == primary else 'a member'}, "
+          f"{'black hole' if failure.is_silent else 'kill -9'}: next write after {outage:5.2f} s, "
           f"lost {counts['lost']} of {counts['acknowledged']}; failed in living regions: "
           + ", ".join(f"{counts[kind + ' failures']} of {counts[kind + ' calls']} {name}"
                       for kind, name in (("write", "writes"), ("read", "reads"), ("linearizable", "linearizable reads"))), flush=True)
@@ -256,7 +257,7 @@ def print_table(results: dict[str, Figures], round_trip_ms: float, loss: float) 
 def measure_all(stores: Sequence[tuple[str, Store]], options: argparse.Namespace, results: dict[str, Figures]) -> None:
     for part in options.parts:
         for kind, store in stores:
-            if kind in results:
+            if kind in results and (kind, part) != ("one", "loss"):  # its writes do not wait for the link
                 results[kind] |= measure(store, kind, part, options)
 
 
@@ -280,7 +281,7 @@ def main() -> int:
     results: dict[str, Figures] = {kind: {} for kind in STORES if kind in options.stores}
     with stretched.wide_area_network(options.round_trip, options.seed, options.congestion) as wan:
         round_trip_ms = wan.round_trip_ms()
-        print(f"seed {options.seed}, TCP with {options.congestion},  measured round trip {round_trip_ms:.2f} ms", flush=True)
+        print(f"seed {options.seed}, TCP with {options.congestion}, measured round trip {round_trip_ms:.2f} ms", flush=True)
         if results.keys() - {"etcd"}:
             with stretched.redoubt(wan, options.secrets) as (majority, one):
                 measure_all([("majority", majority), ("one", one)], options, results)
