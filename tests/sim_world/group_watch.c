@@ -408,6 +408,9 @@ static void count_transitions(struct region *region, const Redoubt__Group *was,
     group_note(&region->group, 0, "epoch %" PRIu64 ".%" PRIu64 " of %s", now->epoch->number,
                now->epoch->round, now->epoch->region);
     if (!group_is_led_by(now, region->group.name)) {
+        if (world->majority != NULL) {
+            majority_followed(region);
+        }
         return;
     }
     if (world->majority != NULL) {

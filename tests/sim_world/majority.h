@@ -102,6 +102,8 @@ struct plot *plot_new(void);
 uint64_t majority_fault(struct sim_world *world);
 /* The region has just become the primary. */
 void majority_took_over(struct region *region);
+/* The region has just adopted the epoch of another region. */
+void majority_followed(struct region *region);
 
 /* --- majority_scenes.c: the checks of availability --- */
 

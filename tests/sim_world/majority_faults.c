@@ -20,12 +20,13 @@ enum {
     RESTORE_PER_MILLE = 60,
     WIPE_PER_MILLE = 200,     /* a damaged region loses all its data */
     DETECTOR_PER_MILLE = 300, /* an automatic group gets no order in step 3 */
+    REWIND_PER_MILLE = 450,   /* a successor is lost as soon as the former primary follows it */
     ORDER_WAIT_MS = 900,
     DETECTOR_WAIT_MS = 4500,
     POLL_MS = 3,
 };
 
-enum act { ACT_NONE, ACT_LOSE_PRIMARY, ACT_ORDER, ACT_AWAIT_TAKEOVER };
+enum act { ACT_NONE, ACT_LOSE_PRIMARY, ACT_ORDER, ACT_AWAIT_TAKEOVER, ACT_AWAIT_REWIND };
 
 struct plot {
     enum act next;
@@ -43,8 +44,31 @@ struct plot *plot_new(void) {
     return plot;
 }
 
+/* These two functions cut the links at once, because the next page would end the danger. The
+ * laggard gets nothing from the successor, and the former primary only rewinds. */
 void majority_took_over(struct region *region) {
-    region->world->majority->plot->successor = region->id;
+    struct sim_world *world = region->world;
+    struct plot *plot = world->majority->plot;
+
+    plot->successor = region->id;
+    if (!world->is_calm && plot->next == ACT_AWAIT_TAKEOVER && region->id != plot->laggard &&
+        dice_chance(&world->dice, REWIND_PER_MILLE)) {
+        world_mend(world);
+        world_cut(world, region->id, plot->laggard);
+        plot->next = ACT_AWAIT_REWIND;
+        plot->deadline_us = world->now_us + (uint64_t)ORDER_WAIT_MS * MS;
+    }
+}
+
+void majority_followed(struct region *region) {
+    struct sim_world *world = region->world;
+    struct plot *plot = world->majority->plot;
+
+    if (!world->is_calm && plot->next == ACT_AWAIT_REWIND && region->id == plot->primary) {
+        world_isolate(world, plot->successor);
+        plot->primary = plot->successor;
+        plot->next = ACT_ORDER;
+    }
 }
 
 static uint64_t some_ms(struct sim_world *world, uint64_t least, uint64_t most) {
@@ -77,11 +101,18 @@ static bool takes_part(const struct sim_world *world, unsigned id) {
     return false;
 }
 
+/* Returns the smallest number of voters that may hold an acknowledged write. A removed voter may
+ * have been one of its majority. */
+static size_t count_holders(const Redoubt__GroupConfig *config) {
+    return config->n_former_members > 0 ? (group_count_voters(config) + 1) / 2
+                                        : group_majority(config);
+}
+
 /* No protocol keeps a write if all regions that have stored it lose their disks. Fewer regions
- * than the smallest majority may therefore be damaged at a time. */
+ * than that may therefore be damaged at a time. */
 static bool may_damage(struct sim_world *world, unsigned id) {
     struct plot *plot = world->majority->plot;
-    size_t majority = WORLD_REGIONS;
+    size_t holders = WORLD_REGIONS;
     size_t damaged = 1;
 
     for (unsigned i = 0; i < world->n_regions; i++) {
@@ -91,11 +122,11 @@ static bool may_damage(struct sim_world *world, unsigned id) {
             plot->is_damaged[i] = false;
         }
         damaged += plot->is_damaged[i] && i != id ? 1 : 0;
-        if (group != NULL && group_majority(group->config) < majority) {
-            majority = group_majority(group->config);
+        if (group != NULL && count_holders(group->config) < holders) {
+            holders = count_holders(group->config);
         }
     }
-    return world->past != NULL && world->majority->is_armed && damaged < majority;
+    return world->past != NULL && world->majority->is_armed && damaged < holders;
 }
 
 static void copy_region(struct sim_world *world, unsigned id) {
@@ -195,7 +226,7 @@ static uint64_t meet_former_primary(struct sim_world *world, struct plot *plot) 
 }
 
 static uint64_t await_takeover(struct sim_world *world, struct plot *plot) {
-    if (plot->successor == WORLD_REGIONS) {
+    if (plot->successor == WORLD_REGIONS || plot->next == ACT_AWAIT_REWIND) {
         if (world->now_us >= plot->deadline_us) {
             plot->next = ACT_NONE;
             world_mend(world);
@@ -249,6 +280,7 @@ uint64_t majority_fault(struct sim_world *world) {
     case ACT_ORDER:
         return order_failover(world, plot);
     case ACT_AWAIT_TAKEOVER:
+    case ACT_AWAIT_REWIND:
         return await_takeover(world, plot);
     case ACT_NONE:
         break;

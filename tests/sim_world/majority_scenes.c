@@ -171,7 +171,7 @@ static void destroy(struct sim_world *world, struct region *region) {
 
 static void play_loss(struct sim_world *world, struct region *primary, size_t voters) {
     struct region *member = any_follower(world, primary);
-    struct region *lost = dice_chance(&world->dice, 750) ? primary : member;
+    struct region *lost = world->seed % 8 == 4 || dice_chance(&world->dice, 700) ? primary : member;
     uint64_t number = group_watch_group(primary)->epoch->number;
 
     /* An administrator would have to look for the member that has the missing key. */
