@@ -28,6 +28,12 @@ static struct {
 
 /* --- Fakes of api/task.h --- */
 
+/* These tests have no failover group that needs a majority. */
+enum errc task_depend_on(struct task *task, const struct view *view, const char *account,
+                         const char *name) {
+    return OK;
+}
+
 void *task_work_new(struct task *task, size_t size, void (*fini)(void *work)) {
     task->work = arena_alloc(task->arena, size);
     assert_non_null(task->work);
