@@ -128,6 +128,11 @@ bool kms_region_counts(const struct view *view, const Redoubt__KeyRegion *entry)
     return !is_removed;
 }
 
+bool kms_awaits_primary(const struct kms_site *site, const Redoubt__Key *key) {
+    return key->state == REDOUBT__KEY_STATE__KEY_CREATING &&
+           kms_region_counts(site->view, kms_region_find(key, key->multi_region->primary));
+}
+
 const Redoubt__KeyVersion *kms_pending_version(const Redoubt__Key *key) {
     for (size_t i = 1; key->multi_region != NULL && i < key->n_versions; i++) {
         if (rotation_to(key, key->versions[i]->number) == NULL) {

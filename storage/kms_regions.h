@@ -58,6 +58,8 @@ Redoubt__KeyRegion *kms_region_find(const Redoubt__Key *key, const char *region)
 /* Returns true if the region has a related key, and no administrator has removed it as a peer.
  * `entry` may be NULL. */
 bool kms_region_counts(const struct view *view, const Redoubt__KeyRegion *entry);
+/* Returns true for a replica key that is Creating, unless its primary key is known to be gone. */
+bool kms_awaits_primary(const struct kms_site *site, const Redoubt__Key *key);
 /* Returns a version that no region encrypts with yet, because its rotation is not complete. */
 const Redoubt__KeyVersion *kms_pending_version(const Redoubt__Key *key);
 /* Returns true if kms_regions_advance would change the key. */

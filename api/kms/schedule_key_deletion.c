@@ -47,11 +47,16 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (code != OK) {
         return code;
     }
+    const struct kms_site site = kms_site_of(context);
+
+    /* CancelKeyDeletion and EnableKey must not enable a key that its primary does not list. */
+    if (kms_awaits_primary(&site, key)) {
+        return kms_refuse(context, ERR_KMS_INVALID_STATE, key, "is creating.");
+    }
     key->state = REDOUBT__KEY_STATE__KEY_PENDING_DELETION;
     key->has_deletion_ms = true;
     key->deletion_ms = context->now_ms + window(in) * OP_DAY_MS;
     if (key->multi_region != NULL) {
-        const struct kms_site site = kms_site_of(context);
         key->has_pending_window_days = true;
         key->pending_window_days = window(in);
         kms_regions_settle(&site, key);

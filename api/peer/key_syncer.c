@@ -3,6 +3,7 @@
 #include "api/kms/op_kms_regions.h"
 #include "api/peer/key_changes.h"
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/ticker.h"
 #include "cluster/raft/decide.h"
 
@@ -23,7 +24,9 @@ struct partner {
     char name[LIMIT_REGION_NAME + 1];
     uint64_t compare_ms; /* monotonic; from this time on, a turn exchanges all keys */
     uint64_t retry_ms;   /* monotonic; nothing is sent before this time */
+    uint64_t failed_ms;  /* monotonic; the time of the first failure, if `is_failing` is set */
     bool is_failing;     /* the failure has been logged */
+    bool is_needed;      /* in this turn: the region shares a key, and may be called */
     bool is_used;        /* in this turn */
     bool has_failed;     /* in this turn */
 };
@@ -36,7 +39,7 @@ struct key_name {
 struct key_syncer {
     const struct service *service;
     struct ticker ticker;
-    struct partner partners[2 * LIMIT_PEERS];
+    struct partner partners[METRIC_PLACES_KEY_REGION]; /* in the order of the metric's labels */
     size_t n_partners;
     /* The remaining members belong to the current turn. */
     struct kms_site site;
@@ -62,8 +65,9 @@ static struct partner *partner_of(struct key_syncer *syncer, const char *region)
     if (syncer->n_partners == ARRAY_LEN(syncer->partners)) {
         return NULL;
     }
-    struct partner *partner = &syncer->partners[syncer->n_partners++];
+    struct partner *partner = &syncer->partners[syncer->n_partners];
 
+    metrics_label(METRIC_BY_KEY_REGION, (unsigned)syncer->n_partners++, region);
     *partner = (struct partner){.is_failing = false};
     (void)snprintf(partner->name, sizeof(partner->name), "%s", region);
     return partner;
@@ -78,9 +82,13 @@ static bool needs_exchange(struct key_syncer *syncer, const Redoubt__Key *key,
         peer_regions_is_paused(service->regions, entry->name)) {
         return false;
     }
-    const struct partner *partner = partner_of(syncer, entry->name);
+    struct partner *partner = partner_of(syncer, entry->name);
 
-    return partner != NULL && partner->retry_ms <= syncer->began_ms &&
+    if (partner == NULL) {
+        return false;
+    }
+    partner->is_needed = true;
+    return partner->retry_ms <= syncer->began_ms &&
            (partner->compare_ms <= syncer->began_ms || entry->confirmed != kms_shared_digest(key) ||
             key->state == REDOUBT__KEY_STATE__KEY_CREATING);
 }
@@ -89,16 +97,19 @@ static void note_failure(struct key_syncer *syncer, struct partner *partner, con
     if (!partner->is_failing) {
         LOG_WARN("keys.exchange", F_STR("region", partner->name), F_STR("key", key_id),
                  F_STR("error", syncer->err.message));
+        partner->failed_ms = world_mono_ms(syncer->service->world);
     }
     partner->is_failing = partner->has_failed = true;
 }
 
-/* Logs a region that the primary key depends on, but is not allowed to exchange keys with. */
+/* Reports a region that the key depends on, but is not allowed to exchange keys with. A primary key
+ * depends on all of its replicas, and a new replica key depends on its primary. */
 static void check_trust(struct key_syncer *syncer, const Redoubt__Key *key,
                         const Redoubt__KeyRegion *entry) {
     const char *here = syncer->site.region;
+    const bool is_new = kms_is_primary(key, entry->name) && kms_awaits_primary(&syncer->site, key);
 
-    if (!kms_is_primary(key, here) || strcmp(entry->name, here) == 0 ||
+    if (!(is_new || kms_is_primary(key, here)) || strcmp(entry->name, here) == 0 ||
         key_change_trusts(syncer->service, entry->name) ||
         !kms_region_counts(syncer->site.view, entry)) {
         return;
@@ -107,9 +118,11 @@ static void check_trust(struct key_syncer *syncer, const Redoubt__Key *key,
 
     if (partner != NULL) {
         (void)err_set(&syncer->err, ERR_KMS_UNSUPPORTED,
-                      "%s has a replica key, but is not a peer that shares its identities with %s, "
-                      "so no rotation of the key can complete. Make it such a peer.",
-                      entry->name, here);
+                      "%s has a related key, but is not a peer that shares its identities with %s, "
+                      "so %s. Make it such a peer.",
+                      entry->name, here,
+                      is_new ? "the replica key stays in the state Creating"
+                             : "no rotation of the key can complete");
         note_failure(syncer, partner, key->id);
     }
 }
@@ -295,6 +308,7 @@ static enum errc run_round(struct key_syncer *syncer, struct exchange_round *rou
     if (send_round(syncer, round, &response) != OK) {
         note_failure(syncer, round->partner, round->names[0]->id);
         round->partner->retry_ms = world_mono_ms(syncer->service->world) + REST_MS;
+        round->partner->compare_ms = 0; /* the first response can then end the failure */
         return OK;
     }
     const enum errc code = renew_view(syncer);
@@ -344,6 +358,16 @@ static enum errc run_batch(struct key_syncer *syncer) {
     return code;
 }
 
+/* The gauge grows only when an attempt fails. A single failure therefore stays short, however long
+ * the wait for the comparison that clears it. */
+static void publish_failure(const struct partner *partner, unsigned place, uint64_t now_ms) {
+    if (!partner->is_failing) {
+        metric_set_at(METRIC_KEY_EXCHANGE_FAILING, place, 0);
+    } else if (partner->has_failed) {
+        metric_set_at(METRIC_KEY_EXCHANGE_FAILING, place, (int64_t)(now_ms - partner->failed_ms));
+    }
+}
+
 static void end_turn(struct key_syncer *syncer) {
     const uint64_t now_ms = world_mono_ms(syncer->service->world);
     const uint64_t rest_ms = (now_ms - syncer->began_ms) * REST_FACTOR;
@@ -359,7 +383,10 @@ static void end_turn(struct key_syncer *syncer) {
                 partner->is_failing = false;
             }
         }
-        partner->is_used = partner->has_failed = false;
+        /* A failure also ends when the region is removed or paused, or shares no key any more. */
+        partner->is_failing = partner->is_failing && (partner->is_needed || partner->has_failed);
+        publish_failure(partner, (unsigned)i, now_ms);
+        partner->is_needed = partner->is_used = partner->has_failed = false;
     }
 }
 
@@ -384,9 +411,11 @@ static uint64_t turn(void *arg) {
     syncer->site.view = NULL;
     if (code != OK) {
         LOG_ERROR("keys.synchronize", F_STR("error", syncer->err.message));
+        return REST_MS;
     }
-    if (code != OK || !syncer->is_at_end) {
+    if (!syncer->is_at_end) {
         syncer->n_partners = 0;
+        metric_unset(METRIC_KEY_EXCHANGE_FAILING);
         return REST_MS;
     }
     end_turn(syncer);

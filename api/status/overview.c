@@ -64,6 +64,14 @@ static const struct json_member peer_members[] = {
 static const struct json_struct peer_json = JSON_STRUCT(peer_members);
 #undef SELF
 
+#define SELF struct overview_key_failure
+static const struct json_member key_failure_members[] = {
+    {"region", MEMBER_TEXT, NEEDED(region)},
+    {"failing_ms", MEMBER_COUNT, AT(failing_ms)},
+};
+static const struct json_struct key_failure_json = JSON_STRUCT(key_failure_members);
+#undef SELF
+
 #define SELF struct overview_checks
 static const struct json_member checks_members[] = {
     {"reported", MEMBER_FLAG, AT(is_there)},
@@ -85,6 +93,8 @@ static const struct json_member checks_members[] = {
     {"backup_interval_ms", MEMBER_POSITIVE, AT(backup_interval_ms)},
     {"verify_interval_ms", MEMBER_POSITIVE, AT(verify_interval_ms)},
     {"peers", MEMBER_LIST, AT(peers), COUNT(n_peers), .of = &peer_json},
+    {"key_exchange_failures", MEMBER_LIST, AT(key_failures), COUNT(n_key_failures),
+     .of = &key_failure_json},
 };
 static const struct json_struct checks_json = JSON_STRUCT(checks_members);
 #undef SELF

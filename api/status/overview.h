@@ -64,6 +64,12 @@ struct overview_peer {
     int64_t cloud_delay_ms; /* the delay to expect, given the polling settings */
 };
 
+/* A region with which the leader cannot exchange multi-Region KMS keys. It need not be a peer. */
+struct overview_key_failure {
+    char region[LIMIT_REGION_NAME + 1];
+    int64_t failing_ms; /* from the first failed attempt to the latest one */
+};
+
 /* Facts that only a region's leader reports. Releases 0.2.0 and earlier report none of them. */
 struct overview_checks {
     bool is_there;      /* false if the leader did not report */
@@ -82,6 +88,8 @@ struct overview_checks {
     int64_t backup_interval_ms, verify_interval_ms;
     struct overview_peer peers[LIMIT_PEERS];
     size_t n_peers;
+    struct overview_key_failure key_failures[LIMIT_PEERS];
+    size_t n_key_failures;
 };
 
 struct overview_region {

@@ -163,6 +163,19 @@ static void add_census(const struct census_result *result, struct overview_check
     }
 }
 
+static void add_key_failures(struct overview_checks *checks) {
+    for (unsigned i = 0;
+         i < METRIC_PLACES_KEY_REGION && checks->n_key_failures < ARRAY_LEN(checks->key_failures);
+         i++) {
+        struct overview_key_failure *failure = &checks->key_failures[checks->n_key_failures];
+        failure->failing_ms = metric_now_at(METRIC_KEY_EXCHANGE_FAILING, i, 0);
+        if (failure->failing_ms > 0 &&
+            metrics_label_text(METRIC_BY_KEY_REGION, i, failure->region)) {
+            checks->n_key_failures++;
+        }
+    }
+}
+
 static void add_backups(const struct service *service, struct overview_checks *checks) {
     struct backup_status status = {.leads = false};
 
@@ -203,6 +216,7 @@ enum errc overview_region_checks_read(const struct service *service,
         group_summaries_read(service->engine, &result->conflicts, world_wall_ms(service->world),
                              &region->groups, &region->n_groups);
     free(result);
+    add_key_failures(checks);
     add_backups(service, checks);
     return code;
 }

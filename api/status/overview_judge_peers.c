@@ -8,6 +8,7 @@
 /* The thresholds follow packaging/monitoring/alerts.yml. */
 enum {
     LAG_MAX_MS = MINUTE_MS,
+    KEY_FAILURE_MAX_MS = MINUTE_MS,
     IDENTITIES_STALE_MS = 5 * MINUTE_MS,
     CLOUD_STALE_MS = 30 * MINUTE_MS
 };
@@ -89,6 +90,15 @@ static void explain_waiting(struct judge *judge, const char *from,
     }
 }
 
+static bool has_key_failure(const struct overview_checks *checks, const char *region) {
+    for (size_t i = 0; i < checks->n_key_failures; i++) {
+        if (strcmp(checks->key_failures[i].region, region) == 0) {
+            return checks->key_failures[i].failing_ms > KEY_FAILURE_MAX_MS;
+        }
+    }
+    return false;
+}
+
 void judge_explain_effects(struct judge *judge) {
     const struct overview *overview = judge->overview;
 
@@ -99,6 +109,10 @@ void judge_explain_effects(struct judge *judge) {
             find_failed_home(overview, peer) == judge->region) {
             EXPLAIN(judge, " %s cannot update its users, keys and policies from this home region.",
                     peer->region);
+        }
+        if (has_key_failure(&peer->checks, judge->region->region)) {
+            EXPLAIN(judge, " %s cannot exchange multi-Region KMS keys with %s.", peer->region,
+                    judge->region->region);
         }
     }
     judge_explain_group_effects(judge);
@@ -287,6 +301,24 @@ static void judge_link(struct judge *judge, const struct replication_region *to)
     judge_peer(judge, to);
 }
 
+static void judge_key_failure(struct judge *judge, const struct overview_key_failure *failure) {
+    const char *own = judge->region->region;
+
+    if (failure->failing_ms <= KEY_FAILURE_MAX_MS ||
+        judge_is_out_of_service(judge_find_region(judge->overview, failure->region))) {
+        return;
+    }
+    REPORT(judge, PROBLEM_KEY_EXCHANGE_FAILING,
+           "The exchange of multi-Region KMS keys with %s has been failing for %" PRId64
+           " s. Rotations and new replica keys may be waiting for it.",
+           failure->region, failure->failing_ms / 1000);
+    ADVISE(judge,
+           "The event keys.exchange in the leader's log names a key and the reason. Check that %s "
+           "answers, and is a peer that shares its identities with %s. If it is lost for good: "
+           "redoubt region remove %s",
+           failure->region, own, failure->region);
+}
+
 void judge_peers(struct judge *judge) {
     const struct overview_checks *checks = &judge->region->checks;
 
@@ -295,6 +327,9 @@ void judge_peers(struct judge *judge) {
                "The region cannot update its users, keys and policies from their home region.");
         ADVISE(judge, "The leader's log gives the reason. If the home region is lost, run "
                       "`redoubt region move-home REGION --force`.");
+    }
+    for (size_t i = 0; i < checks->n_key_failures; i++) {
+        judge_key_failure(judge, &checks->key_failures[i]);
     }
     for (size_t i = 0; i < judge->region->n_others; i++) {
         judge_link(judge, &judge->region->others[i]);

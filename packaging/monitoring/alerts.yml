@@ -369,6 +369,20 @@ groups:
           summary: Region {{ $labels.region }} gets no changes of users, keys and policies from their home region.
           description: Access keys that were revoked since then still work here. The leader's log gives the reason. If the home is lost, follow docs/disasters.md.
 
+      - alert: RedoubtKeyExchangeFailing
+        expr: |
+          max by (job, region, peer) (
+            label_replace(max_over_time(redoubt_key_exchange_failing_seconds[1m]), "peer", "$1", "region", "(.*)")
+            * on (job, instance) group_left (region) redoubt:node
+          ) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          problems: key_exchange_failing
+          summary: Region {{ $labels.region }} cannot exchange multi-Region KMS keys with {{ $labels.peer }}.
+          description: Rotations and new replica keys may be waiting. The event keys.exchange in the leader's log names a key and the reason.
+
       - alert: RedoubtCloudRegionStale
         expr: |
           time() - max by (job, region, peer) (

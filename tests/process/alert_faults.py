@@ -26,6 +26,7 @@ from releases import release_binary
 from runbook import region_command
 from test_compare import restore_an_old_copy, set_interval
 from test_group_status import CUT, discard_conflicts
+from test_kms import kms_client
 from test_metrics import get
 from test_root_key import key
 from test_runbooks_machines import RESERVE_MIB, Disks
@@ -216,10 +217,14 @@ def a_region_dies(watch):
     """It is the home of the identities. The survivor restarts meanwhile, and then has no age of its copy."""
     with Cluster([EAST, WEST]) as cluster:
         watch.begin(cluster.start())
+        kms = kms_client(cluster, WEST)
+        shared = kms.create_key(MultiRegion=True)["KeyMetadata"]["KeyId"]
+        kms.replicate_key(KeyId=shared, ReplicaRegion=EAST)
         cluster.kill(EAST)
+        kms.enable_key_rotation(KeyId=shared)
         cluster.client(WEST).create_secret(Name="waits", SecretString="value", AddReplicaRegions=[{"Region": EAST}])
         alerts = (f"NodeDown {EAST}", f"RegionDown {EAST}", f"PeerUnreachable {WEST}>{EAST}", f"ReplicationLag {WEST}>{EAST}",
-                  f"IdentitiesStale {WEST}")
+                  f"IdentitiesStale {WEST}", f"KeyExchangeFailing {WEST}>{EAST}")
         watch.expect(*alerts)
         restart(cluster, WEST)
         age = f'redoubt_identity_copy_age_seconds{{job="{watch.job}"}}[3s]'

@@ -81,6 +81,16 @@ def events(cluster, region, name, key):
     return [event for event in records(cluster) if (event["awsRegion"], event["eventName"]) == (region, name) and key in json.dumps(event)]
 
 
+def failing_seconds(cluster, region, other):
+    return cluster.metric(region, f'redoubt_key_exchange_failing_seconds{{region="{other}"}}')
+
+
+def key_failures(cluster, region):
+    """Returns the regions with which `region` cannot exchange keys, according to `redoubt status`."""
+    report, = (row for row in json.loads(groups.run(cluster, region, "status", "--json").stdout)["regions"] if row["region"] == region)
+    return [row["region"] for row in report["checks"]["key_exchange_failures"]]
+
+
 def policy(*statements):
     return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Resource": "*", **statement} for statement in statements]})
 
@@ -233,12 +243,15 @@ def test_a_rotation_waits_for_a_region_that_is_away(cluster):
     assert call(cluster, B, "GetKeyRotationStatus", KeyId=key) == call(cluster, A, "GetKeyRotationStatus", KeyId=key)
     assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == "ConflictException"
     assert [version_of(encrypt(cluster, region, key)) for region in (A, B)] == [1, 1] and not events(cluster, A, "RotateKey", key)
+    eventually(lambda: failing_seconds(cluster, A, C), every=0.1, what="a lasting failure")
+    assert key_failures(cluster, A) == [C]
 
     kms_client(cluster, A).update_primary_region(KeyId=key, PrimaryRegion=B)
     cluster.kill(B)
     cluster.start(B, C)
     wait_rotations(cluster, key, 1, A, B, C)
     assert "OnDemandRotationStartDate" not in call(cluster, A, "GetKeyRotationStatus", KeyId=key)
+    eventually(lambda: failing_seconds(cluster, A, C) == 0, every=0.1, what="the end of the failure")
     assert layout(cluster, C, key) == ("REPLICA", B, {A, C})
     eventually(lambda: all(events(cluster, region, "RotateKey", key) for region in REGIONS), what="a record of the rotation in each region")
     assert any(event["serviceEventDetails"].get("requestedBy") == ROOT for event in events(cluster, C, "SynchronizeMultiRegionKey", key))
@@ -312,6 +325,7 @@ def test_the_primary_must_be_a_peer_of_every_replica():
         assert groups.run(cluster, B, "region", "remove", A).returncode == 0
         kms_client(cluster, B).update_primary_region(KeyId=key, PrimaryRegion=B)
         eventually(lambda: re.search(f"keys.exchange.*{C}.*{key}", cluster.log_path(B).read_text()), every=0.1, what="the warning")
+        eventually(lambda: key_failures(cluster, B) == [C], every=0.1, what="the failure in the status")
 
 
 @pytest.mark.tier_all

@@ -120,6 +120,7 @@ TIMES = {
     "SecretsLocked": (5, 1, {"secrets_locked": steps(0, 1)}),
     "AccountCopiesFailed": (5, 1, {"account_copies_failed": steps(0, 1)}),
     "IdentitiesStale": (5, 0, {"identity_home": always(0), "identity_copy_age_seconds": steps(300, 301)}),
+    "KeyExchangeFailing": (5, 1, {"key_exchange_failing_seconds" + PEER: steps(0, 1)}),
     "CloudRegionStale": (10, 0, {"cloud_last_seen_timestamp_seconds" + PEER: steps(ago(1800), ago(1801))}),
     "CloudSecretsUnreadable": (5, 1, {"cloud_unreadable_secrets" + PEER: steps(0, 1)}),
     "GroupWithoutPrimary": (2, 1, {"failover_group_without_primary" + GROUP: steps(0, 1)}),

@@ -6,6 +6,7 @@
 #include "api/access/access_target.h"
 #include "api/kms/op_kms_regions.h"
 #include "crypto/tls/tls.h"
+#include "storage/groups.h"
 
 #define ARN        "arn:aws:kms:" BENCH_REGION ":" BENCH_ACCOUNT ":"
 #define NOBODYS    "11111111-2222-4333-8444-555555555555"
@@ -661,6 +662,45 @@ static void only_redoubt_regions_of_the_partition_share_a_key(void **state) {
     peer_regions_free(context.regions);
 }
 
+static void store_key(struct bench *bench, const Redoubt__Key *key) {
+    struct txn *txn = txn_new(bench->engine);
+
+    txn_put_key(txn, BENCH_ACCOUNT, key);
+    txn_commit(txn, ++bench->index);
+    txn_free(txn);
+}
+
+static void a_new_replica_key_is_deleted_only_without_its_primary(void **state) {
+    struct bench *bench = *state;
+    struct arena arena;
+    struct kms_site site = {.region = "us-east-1",
+                            .account = BENCH_ACCOUNT,
+                            .keyring = bench->keyring,
+                            .world = &bench->world,
+                            .arena = &arena,
+                            .err = &bench->err};
+    Redoubt__Key *key = NULL;
+
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    bench_raise_level(bench);
+    assert_int_equal(kms_regions_create(&site, NULL, &key), OK);
+    site.region = BENCH_REGION;
+    assert_int_equal(kms_regions_join(&site, key, NULL), OK);
+    key->state = REDOUBT__KEY_STATE__KEY_CREATING;
+    FIELD_SET(key, revision, 1);
+    store_key(bench, key);
+    refuse_key(bench, "ScheduleKeyDeletion", key->id, ERR_KMS_INVALID_STATE,
+               ARN "key/%s is creating.");
+
+    Redoubt__KeyRegion *primary = kms_region_find(key, "us-east-1");
+
+    FIELD_SET(primary, is_deleted, true);
+    store_key(bench, key);
+    bench_do(bench, "ScheduleKeyDeletion", fill(KEY(""), key->id));
+    assert_string_equal(state_of(bench, key->id), "PendingDeletion");
+    arena_fini(&arena);
+}
+
 static int setup(void **state) {
     int failed = bench_setup(state);
 
@@ -690,6 +730,7 @@ int main(void) {
         TEST(the_services_own_key_is_its_own),
         TEST(secrets_follow_their_key),
         TEST(only_redoubt_regions_of_the_partition_share_a_key),
+        TEST(a_new_replica_key_is_deleted_only_without_its_primary),
     };
     tls_global_init();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -319,6 +319,14 @@ static void test_a_failed_node_is_one_problem(void **state) {
           region.backup.newest_ms = region.backup.proven_ms = 1);
 }
 
+static void fail_key_exchange(const char *with, int64_t failing_ms) {
+    struct overview_key_failure *failure = &region.checks.key_failures[0];
+
+    (void)snprintf(failure->region, sizeof(failure->region), "%s", with);
+    failure->failing_ms = failing_ms;
+    region.checks.n_key_failures = 1;
+}
+
 static void test_failures_that_the_leader_finds(void **state) {
     struct overview_checks *const checks = &region.checks;
     struct overview_peer *const peer = &checks->peers[0];
@@ -335,6 +343,10 @@ static void test_failures_that_the_leader_finds(void **state) {
     FINDS("", checks->copies_identities = true; checks->identity_age_ms = 300000);
     FINDS("identities_stale", checks->copies_identities = true; checks->identity_age_ms = 300001);
     FINDS("identities_stale", checks->copies_identities = true; checks->identity_age_ms = -1);
+    FINDS("", fail_key_exchange("eu-west-1", 60000));
+    FINDS("key_exchange_failing", fail_key_exchange("eu-west-1", 60001));
+    FINDS("key_exchange_failing", fail_key_exchange("ap-south-1", 60001));
+    FINDS("region_down", lose_the_west(); fail_key_exchange("eu-west-1", 60001));
     FINDS("cloud_stale", peer->is_cloud = true);
     FINDS("cloud_stale", peer->is_cloud = true; peer->cloud_seen_ms = NOW_MS - 1800001);
     FINDS("", peer->is_cloud = true; peer->cloud_seen_ms = NOW_MS - 1800001;
