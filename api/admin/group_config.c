@@ -286,11 +286,12 @@ static enum errc majority_polled(struct task *task) {
         }
     }
     if (world_mono_ms(task->service->world) >= change->until_ms) {
-        return err_set(task->err, ERR_UNAVAILABLE,
-                       "The change is saved, but a majority of the group %s does not have it and "
-                       "all earlier writes yet. A failover could still lose them. Repeat the "
-                       "command to go on waiting, and see: redoubt failover-group show %s",
-                       survey->name, survey->name);
+        return err_set(
+            task->err, ERR_UNAVAILABLE,
+            "The change is saved, but a majority of the group %s does not have it and "
+            "all earlier writes yet. A failover could still lose them. To go on waiting, "
+            "run: redoubt failover-group update %s --acks majority",
+            survey->name, survey->name);
     }
     return task_pause(task, GROUP_POLL_MS, poll_majority);
 }
@@ -302,11 +303,16 @@ static enum errc poll_majority(struct task *task) {
 /* --- Committing a configuration --- */
 
 static enum errc reply_changed(struct task *task) {
+    const struct in *in = task->in;
     struct change *change = task->work;
+    /* A removed member may have been the only one besides the primary that has some writes. */
+    const bool changes_majority =
+        strcmp(in->acks, "majority") == 0 ||
+        (in->remove_region[0] != '\0' && change->checks.config->acks_majority);
 
     ((struct out *)task->out)->is_changed = op_bool(true);
     /* The other members of a new group are still joining, so its caller waits for their copies. */
-    if (change->before == NULL || strcmp(((const struct in *)task->in)->acks, "majority") != 0) {
+    if (change->before == NULL || !changes_majority) {
         return OK;
     }
     change->until_ms = world_mono_ms(task->service->world) + MAJORITY_WAIT_MS;

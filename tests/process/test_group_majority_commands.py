@@ -168,3 +168,18 @@ def test_every_member_needs_the_level():
             eventually(lambda: f"{second} is below level 10" in refusal(folder, first, *words), every=0.1)
         eventually(lambda: run(folder, second, "node", "raise-level").returncode == 0, every=0.1)
         assert command(folder, first, *update)["acks"] == "majority"
+
+
+@pytest.mark.tier_all
+def test_a_removal_succeeds_only_when_the_remaining_members_have_the_writes():
+    with Cluster() as cluster:
+        cluster.start()
+        groups.create(cluster, options=MAJORITY)
+        update = ("failover-group", "update", groups.GROUP)
+        cluster.stop(WEST)
+        cluster.client(EAST).create_secret(Name="app/db", SecretString="confirmed by the member that leaves")
+        assert "A failover could still lose them" in refusal(cluster, EAST, *update, "--remove-region", EUROPE)
+
+        cluster.start(WEST)
+        command(cluster, EAST, *update, *MAJORITY)
+        assert cluster.client(WEST).get_secret_value(SecretId="app/db")["SecretString"] == "confirmed by the member that leaves"
