@@ -564,6 +564,7 @@ def dies_with_its_backups(cluster, client):
     victim.dies()
     victim = Armed(cluster, REGION, "BACKUP_NAMED")
     cluster.wait_ready(REGION)
+    wait_safe(cluster, REGION)  # otherwise the log can end before the new backup, and the verification reports that gap
     with pytest.raises(AssertionError, match="backup"):
         run_backup(cluster, "create")
     victim.dies()
