@@ -194,7 +194,7 @@ WRAPPED = {"PolicyArns": lambda x: [{"arn": x}], "AddReplicaRegions": lambda x: 
 SAMPLES = {"SecretId": "mallory", "SecretString": "v", "ResourcePolicy": allow("secretsmanager:GetSecretValue"), "AliasName": "alias/mallory",
            "PolicyDocument": allow("s3:GetObject"), "AddReplicaRegions": [{"Region": WEST}], "RemoveReplicaRegions": [WEST], "TagKeys": ["k"],
            "RoleArn": f"arn:aws:iam::{THEIRS}:role/mallory", "AssumeRolePolicyDocument": trust(THEIRS), "NumberOfBytes": 32, "Status": "Inactive",
-           "VersionStage": "AWSCURRENT", "VersionId": "v1", "Policy": "{}", "PolicyName": "default"}
+           "VersionStage": "AWSCURRENT", "VersionId": "v1", "Policy": "{}", "PolicyName": "default", "ReplicaRegion": WEST, "PrimaryRegion": WEST}
 OF_KIND = {"string": "mallory", "blob": b"x", "integer": 1, "boolean": False, "list": [], "map": {}, "structure": {}}
 NEEDS = {"PutSecretValue": ["SecretString"], "GenerateDataKey": ["NumberOfBytes"], "GenerateDataKeyWithoutPlaintext": ["NumberOfBytes"],
          "RetireGrant": ["GrantId"]}
