@@ -238,7 +238,7 @@ def report(history, nemesis, cluster, ended):
     print(f"\n{ended:.0f} s, {len(nemesis.rounds)} rounds of faults, REDOUBT_SEED={SEED}")
     print(f"writes: {counts['write', OK]} acknowledged, {counts['write', UNKNOWN]} with an unknown outcome, {counts['write', REFUSED]} refused")
     print(f"reads: {counts['read', OK]} linearizable, {counts['plain', OK]} plain")
-    print(f"moves of the primary: {dict(takeovers(cluster))}")
+    print(f"automatic failovers: {takeovers(cluster)['automatic']}")  # the other moves are below the servers' log level
     print("the longest time without an acknowledged write: {:.1f} s, from {:.0f} s on".format(*max(gaps)))
     print("The last two columns are the seconds without an acknowledged write when the fault hit a settled group alone.")
     print(f"{'fault':28} count alone median longest")
