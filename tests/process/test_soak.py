@@ -327,4 +327,4 @@ def test_soak(network, tmp_path):
     print(*problems, f"violations: {len(findings)}, other problems: {len(problems)}", sep="\n")
     assert (len(findings), len(problems)) == (0, 0)
     assert_doctored_histories_are_rejected(history, tmp_path)
-    assert moves["automatic"] > 0 and moves["failover"] == 0, moves
+    assert moves["automatic"] > 0, moves

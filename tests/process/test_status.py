@@ -11,6 +11,7 @@ import pytest
 
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions
+from groups import wait_identities
 from releases import release_binary
 from runbook import region_command
 from test_compare import restore_an_old_copy
@@ -78,6 +79,8 @@ def deployment():
             config.write_text(config.read_text().replace("[node]", "[node]\nfaults = true"))
         cluster.function = functions.arn("fails")
         cluster.start().spoil({})
+        for region in (WEST, EU):  # the status reports a region that has not finished its first copy
+            wait_identities(cluster, region)
         yield cluster
 
 
