@@ -302,17 +302,19 @@ static enum errc poll_majority(struct task *task) {
 
 /* --- Committing a configuration --- */
 
+/* `in` must be an update. A removed member may have been the only one besides the primary that has
+ * some writes. */
+static bool changes_majority(const struct in *in, const Redoubt__GroupConfig *config) {
+    return strcmp(in->acks, "majority") == 0 ||
+           (in->remove_region[0] != '\0' && config->acks_majority);
+}
+
 static enum errc reply_changed(struct task *task) {
-    const struct in *in = task->in;
     struct change *change = task->work;
-    /* A removed member may have been the only one besides the primary that has some writes. */
-    const bool changes_majority =
-        strcmp(in->acks, "majority") == 0 ||
-        (in->remove_region[0] != '\0' && change->checks.config->acks_majority);
 
     ((struct out *)task->out)->is_changed = op_bool(true);
     /* The other members of a new group are still joining, so its caller waits for their copies. */
-    if (change->before == NULL || !changes_majority) {
+    if (change->before == NULL || !changes_majority(task->in, change->checks.config)) {
         return OK;
     }
     change->until_ms = world_mono_ms(task->service->world) + MAJORITY_WAIT_MS;
