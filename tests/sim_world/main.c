@@ -283,6 +283,7 @@ static void run_list(void) {
 
     if (kind == WORLD_MAJORITY) {
         run_seeds(1, MAJORITY_SEEDS, MAJORITY_MS);
+        run_seeds(701, 701, MAJORITY_MS); /* the candidate cannot store two secrets */
         return;
     }
     if (kind == WORLD_GROUPS) {

@@ -340,16 +340,21 @@ void majority_rescue(struct sim_world *world) {
         const bool is_able = !member->is_joining && group_watch_has_recovered(region);
         has_blank = has_blank || (!member->is_joining && !has_copy(region));
         able += is_able ? 1 : 0;
-        target = has_copy(region) && (target == NULL || is_able) ? region : target;
+        if (has_copy(region) && (target == NULL || is_able || group_watch_has_failed(target))) {
+            target = region;
+        }
     }
     if (target == NULL || group_usable_leader(target) == NULL) {
         return;
     }
     const struct region *promised = &world->regions[region_of_name(group->promised->region)];
     const bool has_majority = able >= group_majority(group->config);
+    /* A candidate that cannot store a secret waits for a failover to a member that can. */
+    const bool is_stuck =
+        has_blank || (group_watch_has_failed(promised) && !group_watch_has_failed(target));
 
     if ((has_copy(promised) &&
-         (!has_blank || group_is_led_by(group_watch_group(promised), promised->group.name))) ||
+         (!is_stuck || group_is_led_by(group_watch_group(promised), promised->group.name))) ||
         (has_majority && group->config->is_automatic)) {
         return;
     }
