@@ -194,16 +194,11 @@ static enum group_suspicion suspect_other(struct group_watch *watch,
 
 /* ---- The pre-vote, and the order of the candidates ---- */
 
-static bool has_joined(const Redoubt__Group *group, const char *region) {
-    const Redoubt__GroupMember *member = group_find_member(group->config, region);
-
-    return member != NULL && !member->is_joining;
-}
-
 static bool is_voter(const struct group_scene *scene, const struct group_witness *witness) {
     const Redoubt__GroupOpinion *opinion = current_opinion(scene, witness);
 
-    return opinion != NULL && opinion->is_voter && has_joined(scene->group, witness->region);
+    return opinion != NULL && opinion->is_voter &&
+           group_has_voter(scene->group->config, witness->region);
 }
 
 /* A vote must answer a probe that was sent after the suspicion began. A paused link cannot carry
@@ -310,7 +305,7 @@ bool group_health_evaluate(struct group_watch *watch, const struct group_scene *
     ret->promised = group->promised;
     FIELD_SET(ret, id, group->id);
     FIELD_SET(ret, is_voter,
-              group->has_copy && has_joined(group, scene->region) &&
+              group->has_copy && group_has_voter(group->config, scene->region) &&
                   !group_is_recovering(group, scene->log));
     FIELD_SET(ret, has_failed, scene->log->failed > 0);
     FIELD_SET(ret, is_missing, suspicion != SUSPICION_NONE && suspicion != SUSPICION_FENCED);

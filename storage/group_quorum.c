@@ -17,10 +17,14 @@ size_t group_majority(const Redoubt__GroupConfig *config) {
     return group_count_voters(config) / 2 + 1;
 }
 
-bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
-    const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
+bool group_has_voter(const Redoubt__GroupConfig *config, const char *region) {
+    const Redoubt__GroupMember *member = group_find_member(config, region);
 
-    return member != NULL && !member->is_joining && peer->has_copy && !peer->has_left;
+    return member != NULL && !member->is_joining;
+}
+
+bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {
+    return group_has_voter(group->config, peer->region) && peer->has_copy && !peer->has_left;
 }
 
 bool group_peer_acknowledges(const Redoubt__Group *group, const Redoubt__GroupPeer *peer) {

@@ -13,6 +13,8 @@
 size_t group_count_voters(const Redoubt__GroupConfig *config);
 /* Returns the smallest number of voters that is a majority. */
 size_t group_majority(const Redoubt__GroupConfig *config);
+/* Returns true if `region` is a member that has finished joining. */
+bool group_has_voter(const Redoubt__GroupConfig *config, const char *region);
 /* Returns true if the peer has joined, and has not left. */
 bool group_peer_is_voter(const Redoubt__Group *group, const Redoubt__GroupPeer *peer);
 /* Returns true if the peer is a voter that cannot have forgotten a promise. It then counts for the

@@ -257,9 +257,7 @@ static void resume_recovery(struct group_work *work, const Redoubt__GroupEpoch *
         return;
     }
     for (size_t i = 0; i < log->n_peers; i++) {
-        const Redoubt__GroupMember *member =
-            group_find_member(group->config, log->peers[i]->region);
-        if (member != NULL && !member->is_joining && !log->peers[i]->has_answered) {
+        if (group_has_voter(group->config, log->peers[i]->region) && !log->peers[i]->has_answered) {
             log->is_recovering = true;
         }
     }
@@ -422,14 +420,12 @@ bool group_needs_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *lo
  * too, and a member that seems to be joining may be the only one that knows better. */
 static bool has_pulled_quorum(const Redoubt__Group *group, const Redoubt__GroupLog *log,
                               const char *region) {
-    const Redoubt__GroupMember *self = group_find_member(group->config, region);
-    size_t pulled = self != NULL && !self->is_joining ? 1 : 0;
+    size_t pulled = group_has_voter(group->config, region) ? 1 : 0;
     size_t votes = pulled;
 
     for (size_t i = 0; i < log->n_peers; i++) {
         const Redoubt__GroupPeer *peer = log->peers[i];
-        const Redoubt__GroupMember *member = group_find_member(group->config, peer->region);
-        pulled += peer->is_pulled && member != NULL && !member->is_joining ? 1 : 0;
+        pulled += peer->is_pulled && group_has_voter(group->config, peer->region) ? 1 : 0;
         votes += peer->is_pulled && group_peer_counts(group, peer) ? 1 : 0;
     }
     const bool has_all = pulled == group_count_voters(group->config);

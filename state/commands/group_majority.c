@@ -29,8 +29,7 @@ static bool match_voters(Redoubt__GroupReceipts *receipts, const Redoubt__GroupC
     size_t n = 0;
 
     for (size_t i = 0; i < receipts->n_items; i++) {
-        const Redoubt__GroupMember *member = group_find_member(config, receipts->items[i]->region);
-        if (member != NULL && !member->is_joining) {
+        if (group_has_voter(config, receipts->items[i]->region)) {
             receipts->items[n++] = receipts->items[i];
         } else {
             redoubt__group_receipt__free_unpacked(receipts->items[i], NULL);
@@ -56,10 +55,7 @@ static bool match_voters(Redoubt__GroupReceipts *receipts, const Redoubt__GroupC
 
 /* A member that has its first copy can take over before any primary has made it a voter. */
 static size_t count_own_vote(const struct group_work *work) {
-    const Redoubt__GroupMember *self =
-        group_find_member(work->group->config, work->context->region);
-
-    return self != NULL && !self->is_joining ? 1 : 0;
+    return group_has_voter(work->group->config, work->context->region) ? 1 : 0;
 }
 
 void group_receipts_sync(struct group_work *work) {
