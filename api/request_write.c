@@ -45,7 +45,8 @@ static enum errc admit_write(struct request *request, const struct view *view) {
     return OK;
 }
 
-/* Sets request->proposal, or else request->region_call or request->probe. */
+/* Lets the operation build its command in request->proposal. The operation may first need a call to
+ * another region (request->region_call) or a test of a rotation function (request->probe). */
 static enum errc prepare_proposal(struct request *request) {
     struct op_command command = {.message = NULL};
     struct view *view = view_new(request->service->engine);

@@ -119,7 +119,8 @@ MUSTCHECK enum errc task_root(struct task *task, enum root_ask_kind kind, const 
 /* Tests whether a rotation function can be called. `then` must check task->probe.code. */
 MUSTCHECK enum errc task_probe(struct task *task, const char *account, const char *function,
                                task_fn *then);
-/* Probes a database of `account`, and borrows both. `then` must check task->probe.code. */
+/* Tests whether a database can be reached on behalf of `account`. Borrows `account` and `probe`
+ * until `then` runs. `then` must check task->probe.code. */
 MUSTCHECK enum errc task_probe_database(struct task *task, const char *account,
                                         struct database_probe *probe, task_fn *then);
 /* Pass this function as `then` if nothing remains to be done after a wait. */

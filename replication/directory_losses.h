@@ -4,8 +4,9 @@
 
 #include "replication/directory_page.h"
 
-/* Call this before `region` follows the move in `page`. It logs nothing unless the region still is
- * the home and the move has another source. */
+/* Logs the changes that only `region` has. Call this function before the region adopts the new home
+ * that `page` announces. It logs nothing if the region is not the former home, or if the new home
+ * copies its identities from this region. */
 void directory_log_losses(const struct view *view, const char *region,
                           const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);
 

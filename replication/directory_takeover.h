@@ -1,5 +1,6 @@
-/* Decides when the primary of an automatic failover group takes over the identities from a lost
- * home (PROTOCOL.md, "An automatic move"). Runs on the leader, in the tick of directory_news.c.
+/* One region, the home, accepts all changes of IAM identities. If the home is lost, the primary of
+ * an automatic failover group becomes the new home. This module decides when (PROTOCOL.md, "An
+ * automatic move"). It runs on the leader, in the tick of directory_news.c.
  *
  * The observations are kept only in memory, so a new leader starts the wait again. */
 #ifndef REPLICATION_DIRECTORY_TAKEOVER_H

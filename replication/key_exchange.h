@@ -27,7 +27,8 @@ MUSTCHECK enum errc shared_key_accept(const struct kms_site *site, Redoubt__Key 
 MUSTCHECK enum errc shared_key_accept_response(const struct kms_site *site, Redoubt__Key *key,
                                                const Redoubt__Key *sent, const char *from,
                                                const Redoubt__SharedKey *response);
-/* Returns the refusal in a response, or OK. */
+/* Returns the error with which the other region refused the key, and copies its reason into `err`.
+ * Returns OK if the region did not refuse. */
 MUSTCHECK enum errc shared_key_refusal(const Redoubt__SharedKey *response, struct err *err);
 /* Returns true if the other region lacks one of the versions of `key`. */
 bool shared_key_lacks_version(const Redoubt__Key *theirs, const Redoubt__Key *key);

@@ -28,7 +28,7 @@ DECLARE_SHAPE_STRUCT(group_options_in, GROUP_OPTIONS_IN)
                   .n = (config)->n_preferred},                                                     \
     .reads = (config)->reads_linearizable ? "linearizable" : "local"
 
-/* Returns true if the request names an option. */
+/* Returns true if the request sets --acks, --automatic, --prefer or --reads. */
 bool group_options_are_given(const struct group_options_in *in);
 /* Returns true if every member of the group has to be at LEVEL_OF_MAJORITIES. */
 bool group_options_are_used(const Redoubt__GroupConfig *config);

@@ -18,7 +18,8 @@ MUSTCHECK enum errc key_change_begin(const struct kms_site *site, const char *ke
                                      struct key_change *ret);
 /* Sets change->proposal, unless the key is unchanged. */
 MUSTCHECK enum errc key_change_propose(const struct kms_site *site, struct key_change *change);
-/* Returns true, and writes the audit events, if the proposal was applied. */
+/* Writes the audit events for a change of a multi-Region key. Returns false, and writes nothing, if
+ * the change's proposal was not applied. */
 bool key_change_report(const struct service *service, const struct key_change *change);
 
 /* Returns true if multi-Region keys may be shared with `region`. */

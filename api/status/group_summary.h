@@ -76,7 +76,8 @@ bool group_summary_needs_majority(const struct group_summary *report);
 
 /* Counts the member if it is a voter that answers the primary. */
 void group_member_add_vote(const struct group_member_summary *member, struct group_votes *votes);
-/* Sets the report's conclusions. `has_primary` says that `votes` includes a working primary. */
+/* Derives the report's `has_majority`, `spare` and `can_fail_over` from the available members.
+ * `has_primary` is true if `votes` includes a working primary. */
 void group_summary_conclude(struct group_summary *report, const struct group_votes *votes,
                             bool has_primary);
 

@@ -246,8 +246,10 @@ void group_end_rewind(struct group_work *work) {
     history_free(&work->log->abandoned, &work->log->n_abandoned);
 }
 
-/* A member that was listed as joining has recovered without asking the others. Its primary may have
- * been deposed, and a later one may have made this region a voter before a restore. */
+/* Marks this region as recovering again when the primary changes and some voter has not answered.
+ * A joining member ends its recovery without asking the other members. That is unsafe if it learned
+ * its status from a deposed primary: this region may have become a voter since, and a restore may
+ * have erased its promises. */
 static void resume_recovery(struct group_work *work, const Redoubt__GroupEpoch *epoch) {
     const Redoubt__Group *group = work->group;
     Redoubt__GroupLog *log = work->log;

@@ -10,7 +10,8 @@ enum { GROUP_UNAUDITED_MAX = 8 };
 
 /* Must be called before the promised epoch begins. */
 void group_takeover_note(struct group_work *work);
-/* Removes the takeovers up to `audited`, which may be NULL. */
+/* Removes the takeovers that the audit trail has recorded from GroupLog.unaudited. `audited` is the
+ * epoch of the latest recorded takeover. If it is NULL, nothing is removed. */
 void group_takeovers_drop(struct group_work *work, const Redoubt__GroupEpoch *audited);
 
 #endif
