@@ -92,7 +92,7 @@ enum errc http_url_read(const char *url, struct http_url *ret, struct err *err) 
 
 /* --- calls --- */
 
-enum { CA_KEPT_MS = 60 * 1000 };
+enum { CA_KEPT_MS = 60 * 1000, POLL_IDLE_S = 15 };
 
 struct http_connections {
     CURLM *multi; /* owned */
@@ -202,6 +202,9 @@ static bool set_up(CURL *easy, struct calling *calling, struct curl_slist *heade
     return curl_library_set_up_call(easy, call->url) && set_request(easy, call, headers) &&
            /* A rotation function can be silent for minutes, and firewalls drop idle connections. */
            curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK &&
+           (!call->is_long_poll ||
+            (curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, (long)POLL_IDLE_S) == CURLE_OK &&
+             curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 1L) == CURLE_OK)) &&
            curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, calling) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take) == CURLE_OK &&

@@ -68,6 +68,7 @@ struct http_call {
     const struct http_tls *tls;           /* may be NULL */
     const struct proxy *proxy;            /* NULL: the process's proxy for the URL, if it has one */
     bool is_direct;                       /* no proxy is used, whatever the process has */
+    bool is_long_poll; /* TCP probes notice within half a minute that the server's host is gone */
 };
 
 enum { HTTP_ASKED = 128 };

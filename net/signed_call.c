@@ -51,7 +51,8 @@ enum errc signed_call(const struct signed_call *call, const struct sigv4_signer 
                                    .timeout_ms = call->timeout_ms,
                                    .is_cancelled = call->is_cancelled,
                                    .connections = call->connections,
-                                   .is_direct = call->is_direct};
+                                   .is_direct = call->is_direct,
+                                   .is_long_poll = call->is_long_poll};
     code = http_call(&http, ret, err);
     wipe(&lines, sizeof(lines));
     return code;

@@ -18,6 +18,7 @@ struct signed_call {
     const atomic_bool *is_cancelled;      /* may be NULL */
     struct http_connections *connections; /* may be NULL */
     bool is_direct;                       /* no proxy is used */
+    bool is_long_poll;                    /* see struct http_call */
 };
 
 /* The results and errors are those of http_call. */

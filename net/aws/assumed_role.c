@@ -106,6 +106,7 @@ static void begin_form(struct buf *form, const char *action, const struct aws_ro
 static enum errc post(const struct sts_place *sts, const char *endpoint, const struct aws_key *own,
                       const struct buf *form, struct http_answer *answer, struct err *err) {
     static const char *const headers[] = {"Content-Type: application/x-www-form-urlencoded", NULL};
+    const unsigned timeout_ms = sts->timeout_ms != 0 ? sts->timeout_ms : TIMEOUT_MS;
 
     if (form->failed) {
         return err_default(err, ERR_NO_MEMORY);
@@ -118,7 +119,7 @@ static enum errc post(const struct sts_place *sts, const char *endpoint, const s
                                          .body = form->data,
                                          .len = form->len,
                                          .ca = sts->ca,
-                                         .timeout_ms = TIMEOUT_MS,
+                                         .timeout_ms = timeout_ms,
                                          .is_cancelled = sts->is_cancelled};
         return signed_call(&call, &signer, answer, err);
     }
@@ -128,7 +129,7 @@ static enum errc post(const struct sts_place *sts, const char *endpoint, const s
                                    .len = form->len,
                                    .networks = HTTP_ANY_NETWORK,
                                    .ca = sts->ca,
-                                   .timeout_ms = TIMEOUT_MS,
+                                   .timeout_ms = timeout_ms,
                                    .is_cancelled = sts->is_cancelled};
     return http_call(&call, answer, err);
 }

@@ -17,6 +17,7 @@ struct sts_place {
     const char *region;
     const char *ca;                  /* CA file; NULL: the system's CAs */
     const atomic_bool *is_cancelled; /* may be NULL */
+    unsigned timeout_ms;             /* 0: 20 seconds */
 };
 
 /* For both functions, *ret must be empty, and is owned by the caller after OK. ERR_UNAVAILABLE: a

@@ -67,6 +67,15 @@ void aws_credentials_free(struct aws_credentials *credentials) {
     }
 }
 
+void aws_credentials_redirect(struct aws_credentials *credentials, const char *endpoint,
+                              const char *region, unsigned timeout_ms) {
+    CHECK(pthread_mutex_lock(&credentials->fetch_lock) == 0);
+    credentials->options.endpoint = endpoint;
+    credentials->options.region = region;
+    credentials->options.timeout_ms = timeout_ms;
+    CHECK(pthread_mutex_unlock(&credentials->fetch_lock) == 0);
+}
+
 /* The caller holds `lock`. */
 static void schedule(struct aws_credentials *credentials, bool is_stored) {
     const int64_t now_ms = world_wall_ms(world_system());

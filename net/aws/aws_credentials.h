@@ -23,6 +23,11 @@ struct aws_credentials *aws_credentials_new(const struct credential_options *opt
 /* Accepts NULL. */
 void aws_credentials_free(struct aws_credentials *credentials);
 
+/* Directs later fetches to another endpoint, for a caller that fails over. The key stays valid. The
+ * strings are borrowed until the next call, and `region` may be NULL. */
+void aws_credentials_redirect(struct aws_credentials *credentials, const char *endpoint,
+                              const char *region, unsigned timeout_ms);
+
 /* Copies the key to *ret. The caller must call aws_key_fini on *ret, even after an error.
  * `is_cancelled` may be NULL. The errors are those of credential_fetch. */
 MUSTCHECK enum errc aws_credentials_get(struct aws_credentials *credentials,

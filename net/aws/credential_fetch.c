@@ -111,6 +111,11 @@ static enum errc find_sts(struct fetching *fetching, struct err *err) {
         !is_aws(fetching->configured)) {
         fetching->configured = NULL;
     }
+    if (options->is_failover && fetching->service != NULL && fetching->configured != NULL &&
+        strcmp(profile->sts_endpoint, profile->endpoint) == 0) {
+        fetching->configured = fetching->service;
+    }
+    fetching->sts.timeout_ms = options->timeout_ms;
     return code;
 }
 

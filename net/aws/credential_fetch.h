@@ -17,6 +17,10 @@ struct credential_options {
     const char *endpoint;      /* endpoint of the service that the key is for; NULL: AWS */
     const char *region;        /* NULL: the profile's region */
     const char *ca;            /* NULL: the profile's CA bundle */
+    /* `endpoint` is one of several, and the caller tries the next after ERR_UNAVAILABLE. It then
+     * also replaces an endpoint that AWS's settings name for all services. */
+    bool is_failover;
+    unsigned timeout_ms; /* for each request; 0 selects the default */
 };
 
 /* Sets whether the user may be prompted for an MFA code. The default is false. Call this before

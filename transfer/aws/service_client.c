@@ -3,6 +3,7 @@
 #include "base/world.h"
 #include "model/json_guard.h"
 #include "model/json_text.h"
+#include "net/aws/aws_refusal.h"
 #include "net/signed_call.h"
 
 #include <stdio.h>
@@ -69,59 +70,14 @@ static enum errc post(struct service_client *client, const char *operation, cons
     return signed_call(&call, &signer, answer, err);
 }
 
-/* Extracts "Name" from a __type such as "com.amazon.coral.availability#Name:...". */
-static void write_name(const json_t *body, char out[SERVICE_ERROR]) {
-    const char *type = json_string_value(json_object_get(body, "__type"));
-    const char *name = type != NULL && strchr(type, '#') != NULL ? strchr(type, '#') + 1 : type;
-
-    (void)snprintf(out, SERVICE_ERROR, "%.*s", name != NULL ? (int)strcspn(name, ":") : 0,
-                   name != NULL ? name : "");
-}
-
-/* Also accepts the names that other AWS services and older API versions use for the same errors. */
-static enum errc code_of(const char *name, long status) {
-    static const struct {
-        const char *name;
-        enum errc code;
-    } others[] = {
-        {"Throttling", ERR_THROTTLING},
-        {"RequestLimitExceeded", ERR_THROTTLING},
-        {"TooManyRequestsException", ERR_THROTTLING},
-        {"ExpiredToken", ERR_EXPIRED_TOKEN},
-        {"RequestExpired", ERR_EXPIRED_TOKEN},
-        {"InvalidClientTokenId", ERR_UNRECOGNIZED_CLIENT},
-        {"AccessDenied", ERR_ACCESS_DENIED},
-        {"InternalFailure", ERR_INTERNAL_SERVICE},
-        {"ServiceUnavailable", ERR_INTERNAL_SERVICE},
-    };
-    const enum errc code = errc_of_name(name);
-
-    if (code != OK) {
-        return code;
-    }
-    for (size_t i = 0; i < ARRAY_LEN(others); i++) {
-        if (strcmp(others[i].name, name) == 0) {
-            return others[i].code;
-        }
-    }
-    return status == 429   ? ERR_THROTTLING
-           : status >= 500 ? ERR_INTERNAL_SERVICE
-                           : ERR_INVALID_REQUEST;
-}
-
-/* Converts an error response. The service's message is safe to include in `err`, because it may
- * name secrets but never contains their values. */
 static enum errc read_refusal(const char *operation, const struct http_answer *answer,
                               const json_t *body, struct err *err) {
-    const char *message = json_string_value(json_object_get(body, "Message"));
-    char name[SERVICE_ERROR];
+    const struct aws_refusal refusal = aws_refusal_read(answer->status, body);
+    const char *message = refusal.message;
 
-    if (message == NULL) {
-        message = json_string_value(json_object_get(body, "message"));
-    }
-    write_name(body, name);
-    return err_set(err, code_of(name, answer->status), "%s: %s%s%.*s", operation,
-                   name[0] != '\0' ? name : "the response is not from Secrets Manager",
+    return err_set(err, refusal.code, "%s: %s%s%.*s", operation,
+                   refusal.name[0] != '\0' ? refusal.name
+                                           : "the response is not from Secrets Manager",
                    message != NULL ? ": " : "", SENTENCE, message != NULL ? message : "");
 }
 

@@ -22,8 +22,6 @@ void service_client_guard(struct service_client *client, service_guard_fn *guard
 
 const char *service_client_region(const struct service_client *client);
 
-enum { SERVICE_ERROR = 64 };
-
 /* Returns true if the error would also make the calls for all other secrets fail. */
 static inline bool service_ends_all(enum errc code) {
     return code == ERR_EXPIRED_TOKEN || code == ERR_UNAVAILABLE || code == ERR_THROTTLING ||

@@ -1,0 +1,67 @@
+#include "server/app/app_settings.h"
+
+#include "model/secret_id.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static enum errc add_from(struct app_settings *settings, const char *origin, const char *list,
+                          struct err *err) {
+    struct err why;
+
+    return endpoints_add(&settings->endpoints, list, &why) == OK
+               ? OK
+               : err_set(err, ERR_INVALID_PARAMETER, "%s: %.600s", origin, why.message);
+}
+
+static enum errc choose_endpoints(const struct app_options *options,
+                                  const struct aws_profile *profile, struct app_settings *settings,
+                                  struct err *err) {
+    const char *variable = aws_variable(ENDPOINTS_VARIABLE);
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < options->n_endpoints; i++) {
+        code = endpoints_add(&settings->endpoints, options->endpoints[i], err);
+    }
+    if (options->n_endpoints > 0) {
+        return code;
+    }
+    if (variable != NULL) {
+        return add_from(settings, ENDPOINTS_VARIABLE, variable, err);
+    }
+    if (profile->endpoint[0] != '\0') {
+        return add_from(settings, "AWS's settings", profile->endpoint, err);
+    }
+    return err_set(err, ERR_INVALID_PARAMETER,
+                   "no server is set. Use --endpoint URL, or set " ENDPOINTS_VARIABLE
+                   " or AWS_ENDPOINT_URL");
+}
+
+enum errc app_settings_find(const struct app_options *options, struct app_settings *ret,
+                            struct err *err) {
+    const struct aws_profile_choice choice = {.name = options->profile};
+    struct aws_profile profile;
+    const char *region;
+    enum errc code = aws_profile_read(&choice, &profile, err);
+
+    if (code != OK) {
+        return code;
+    }
+    if (snprintf(ret->ca, sizeof(ret->ca), "%s", options->ca != NULL ? options->ca : profile.ca) >=
+        (int)sizeof(ret->ca)) {
+        return err_set(err, ERR_INVALID_PARAMETER, "the path of the CA file is too long");
+    }
+    code = choose_endpoints(options, &profile, ret, err);
+    if (code != OK) {
+        return code;
+    }
+    region = options->region != NULL     ? options->region
+             : profile.region[0] != '\0' ? profile.region
+                                         : ret->endpoints.all[0].region;
+    if (region[0] != '\0' && !region_name_is_valid(region)) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "the region '%.200s' is not a name such as us-east-1", region);
+    }
+    memcpy(ret->region, region, strlen(region) + 1);
+    return OK;
+}

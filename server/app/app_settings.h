@@ -1,0 +1,17 @@
+/* Decides the endpoints, the region and the authorities of a client. */
+#ifndef SERVER_APP_APP_SETTINGS_H
+#define SERVER_APP_APP_SETTINGS_H
+
+#include "server/app/app_client.h"
+
+struct app_settings {
+    struct endpoints endpoints;
+    char region[LIMIT_REGION_NAME + 1]; /* "" if only a server can tell */
+    char ca[PATH_MAX];                  /* "" selects the system's authorities */
+};
+
+/* Fills the zeroed *ret. Returns ERR_INVALID_PARAMETER if a setting is invalid or missing. */
+MUSTCHECK enum errc app_settings_find(const struct app_options *options, struct app_settings *ret,
+                                      struct err *err);
+
+#endif
