@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Runs the usual linters. They read the files that were added after BEGAN; a file that was only moved is not new.
 
-clang reads old files too, because it compiles them with the warnings that gcc has. clang and clang-tidy are slow, so they read only the files
-that changed since the previous release, unless --unchanged is given.
+clang compiles the old files with the warnings that gcc has, and clang-tidy reports those warnings for the new files. Both are slow, so they read
+only the files that changed since the previous release, unless --unchanged is given.
 """
 import argparse
 import concurrent.futures
@@ -75,7 +75,7 @@ def c_sources(options: argparse.Namespace) -> set[str]:
 
 
 def clang(options: argparse.Namespace) -> int:
-    sources = {str(ROOT / path) for path in c_sources(options)}
+    sources = {str(ROOT / path) for path in c_sources(options) - new_files()}
     entries = json.loads((options.build / "compile_commands.json").read_text())
     return report([["sh", "-c", f"clang-14 -fsyntax-only {GCC_ONLY} {entry['command'].split(' ', 1)[1]}", entry["file"]]
                    for entry in entries if entry["file"] in sources], options.build)

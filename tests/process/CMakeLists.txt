@@ -42,6 +42,7 @@ set(ALL backup_drill cut_off helm history_groups history_regions import_vault in
 # These files would take the tier full beyond 30 minutes. Run them before a release, and when you change their subject.
 list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
     root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
+list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -53,7 +54,7 @@ set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_pa
     guarantees soak tools_vault upgrade)
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
-# These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
+# These files also run under ThreadSanitizer, in the tier all: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, and the tests' helpers.
 set(WITH_THREADS any_node harness kit_front reload status)
 
@@ -126,7 +127,7 @@ foreach(source ${PROCESS_SOURCES})
     list(APPEND more DEV ${tier})
   endif()
   if(what IN_LIST WITH_THREADS)
-    list(APPEND more TSAN ${tier})
+    list(APPEND more TSAN all)
   endif()
 
   set(cost ${COST_OF_MOST})

@@ -19,7 +19,7 @@ from build import Build, BuildError, Stage
 from summary import Summary
 
 TIERS = ("quick", "full", "all")
-PRESETS = {"release": "quick", "dev": "full", "tsan": "full", "clang": "all"}  # each build, and the lowest tier that uses it
+PRESETS = {"release": "quick", "dev": "full", "tsan": "all", "clang": "all"}  # each build, and the lowest tier that uses it
 SELECTORS = ("-R", "--tests-regex", "-L", "--label-regex", "-I", "--tests-information", "--rerun-failed")
 
 

@@ -78,7 +78,7 @@ def project(tmp_path):
 @pytest.fixture
 def tiered(project):
     project.define("suite_test(a/quick COMMAND true RELEASE quick DEV full PACKAGES small)",
-                   "suite_test(a/full COMMAND true RELEASE full TSAN full PACKAGES browser)",
+                   "suite_test(a/full COMMAND true RELEASE full TSAN all PACKAGES browser)",
                    "suite_test(a/all COMMAND true RELEASE all PACKAGES chart)",
                    "if(REDOUBT_FUZZ)", "suite_test(a/live COMMAND true CLANG all)", "endif()")
     return project
@@ -88,11 +88,11 @@ def test_each_tier_adds_tests_and_packages(tiered):
     assert tiered.run().endswith("1 passed, 0 failed, 0 skipped\n")
     assert tiered.ran() == ["quick, release: a/quick"] and tiered.installed() == {"small"}
     assert not (tiered.folder / "build-dev").exists()
-    rest = ["full, release: a/full", "full, dev: a/quick", "full, tsan: a/full"]
+    rest = ["full, release: a/full", "full, dev: a/quick"]
     tiered.run("full", "--rest")
     assert tiered.ran() == rest and tiered.installed() == {"small", "browser", "lld"}
     tiered.run("all")
-    assert tiered.ran() == ["quick, release: a/quick", *rest, "all, release: a/all", "all, clang: a/live"]
+    assert tiered.ran() == ["quick, release: a/quick", *rest, "all, release: a/all", "all, tsan: a/full", "all, clang: a/live"]
 
 
 def test_selections(tiered):
@@ -103,7 +103,7 @@ def test_selections(tiered):
     tiered.run("full", "-R", "a/quick")
     assert tiered.ran() == ["quick, release: a/quick", "full, dev: a/quick"]
     tiered.run(REDOUBT_TEST_PRESETS="tsan")
-    assert tiered.ran() == ["full, tsan: a/full"]
+    assert tiered.ran() == ["all, tsan: a/full"]
     tiered.run("-R", "a/all", REDOUBT_TEST_PRESETS="dev tsan")
     assert tiered.ran() == ["dev: a/all", "tsan: a/all"]
 
