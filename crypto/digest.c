@@ -142,6 +142,18 @@ void base64_encode(struct buf *out, const void *data, size_t len) {
     out->len += out_len;
 }
 
+void base64url_encode(struct buf *out, const void *data, size_t len) {
+    const size_t start = out->len;
+
+    base64_encode(out, data, len);
+    while (out->len > start && out->data[out->len - 1] == '=') {
+        out->len--;
+    }
+    for (size_t i = start; i < out->len; i++) {
+        out->data[i] = out->data[i] == '+' ? '-' : out->data[i] == '/' ? '_' : out->data[i];
+    }
+}
+
 /* 0 to 63, or -1. The alphabets differ in their last two. */
 static int value_of(char c, const char last[2]) {
     if (c >= 'A' && c <= 'Z') {

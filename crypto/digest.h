@@ -38,6 +38,8 @@ MUSTCHECK bool digest_equal(const void *a, const void *b, size_t len);
 
 /* Standard alphabet with padding. Appends (look at out->failed). */
 void base64_encode(struct buf *out, const void *data, size_t len);
+/* Appends the text in the alphabet for URLs, without padding. */
+void base64url_encode(struct buf *out, const void *data, size_t len);
 /* Strict: no white space, right padding, no bits left over. Writes at most len / 4 * 3 bytes to
  * `out`; false otherwise. */
 MUSTCHECK bool base64_decode(const char *text, size_t len, uint8_t *out, size_t *ret_len);

@@ -14,11 +14,11 @@ enum {
     SESSION_BYTES = TOKEN_BYTES - TOKEN_HEAD - GCM_OVERHEAD,
     ID_RANDOM = 16,     /* characters behind "ASIA" */
     SECRET_RANDOM = 30, /* 40 characters of base64 */
+    SECRET_FIELD = 42,  /* the packed secret, with its tag and length */
 };
 
-static struct gcm_binding binding_of(const char *access_key_id, uint32_t number) {
-    return (struct gcm_binding){
-        .label = "session token", .texts = {access_key_id}, .n_texts = 1, .number = number};
+static struct gcm_binding binding_of(const char *access_key_id) {
+    return (struct gcm_binding){.label = "session token", .texts = {access_key_id}, .n_texts = 1};
 }
 
 /* --- session keys --- */
@@ -112,55 +112,77 @@ static char *new_secret(struct op_context *context) {
     return text;
 }
 
-/* The message under the key, behind its head. */
-static enum errc seal(struct op_context *context, const Redoubt__Session *session, size_t size,
-                      const char *access_key_id, uint32_t number, struct buf *out) {
-    struct gcm_binding binding = binding_of(access_key_id, number);
-    uint8_t *plain = arena_alloc(context->arena, size);
+/* Appends the head and the ciphertext. The binding's number selects the session key. */
+static enum errc seal(struct op_context *context, const struct gcm_binding *binding,
+                      const void *plain, size_t size, struct buf *out) {
     struct secret key = {NULL, 0};
-    enum errc code;
+    enum errc code = open_key(context->view, context->keyring, binding->number, &key);
 
-    if (plain == NULL) {
-        return ERR_NO_MEMORY;
-    }
-    (void)redoubt__session__pack(session, plain);
-    code = open_key(context->view, context->keyring, number, &key);
     if (code == OK) {
         buf_append_u8(out, TOKEN_VERSION);
-        buf_append_le32(out, number);
-        code = gcm_seal(context->world, key.data, &binding, plain, size, out);
+        buf_append_le32(out, binding->number);
+        code = gcm_seal(context->world, key.data, binding, plain, size, out);
     }
     secret_fini(&key);
     return code;
 }
 
+enum errc session_seal_bytes(struct op_context *context, const char *label, const void *data,
+                             size_t len, struct buf *out) {
+    struct gcm_binding binding = {.label = label};
+    enum errc code = choose_key(context, &binding.number);
+
+    if (code != OK) {
+        return code;
+    }
+    code = seal(context, &binding, data, len, out);
+    return code == OK ? OK : err_default(context->err, code);
+}
+
+static unsigned percent_of(size_t size) {
+    return (unsigned)((size * 100 + SESSION_BYTES - 1) / SESSION_BYTES);
+}
+
+static enum errc check_size(struct op_context *context, size_t size) {
+    if (size > SESSION_BYTES) {
+        return err_set(context->err, ERR_PACKED_POLICY,
+                       "Packed policy and tags consume %u%% of the allotted space, please use a "
+                       "smaller policy or fewer tags.",
+                       percent_of(size));
+    }
+    return OK;
+}
+
+enum errc session_check_size(struct op_context *context, const Redoubt__Session *session) {
+    return check_size(context, redoubt__session__get_packed_size(session) + SECRET_FIELD);
+}
+
 enum errc session_seal(struct op_context *context, Redoubt__Session *session,
                        struct session_credentials *ret) {
     const char *access_key_id = op_new_id(context, "ASIA", ID_RANDOM);
+    struct gcm_binding binding = binding_of(access_key_id);
     struct buf sealed;
-    uint32_t number = 0;
-    size_t size;
-    enum errc code = choose_key(context, &number);
+    enum errc code = choose_key(context, &binding.number);
 
     if (code != OK) {
         return code;
     }
     session->secret = new_secret(context);
-    if (access_key_id == NULL || session->secret == NULL) {
+    const size_t size = redoubt__session__get_packed_size(session);
+    uint8_t *plain = arena_alloc(context->arena, size);
+
+    if (access_key_id == NULL || session->secret == NULL || plain == NULL) {
         return op_no_memory(context);
     }
-    size = redoubt__session__get_packed_size(session);
-    *ret = (struct session_credentials){
-        .access_key_id = access_key_id,
-        .packed_percent = (unsigned)((size * 100 + SESSION_BYTES - 1) / SESSION_BYTES)};
-    if (size > SESSION_BYTES) {
-        return err_set(context->err, ERR_PACKED_POLICY,
-                       "Packed policy and tags consume %u%% of the allotted space, please use a "
-                       "smaller policy or fewer tags.",
-                       ret->packed_percent);
+    *ret = (struct session_credentials){.access_key_id = access_key_id,
+                                        .packed_percent = percent_of(size)};
+    code = check_size(context, size);
+    if (code != OK) {
+        return code;
     }
+    (void)redoubt__session__pack(session, plain);
     buf_init(&sealed, TOKEN_BYTES);
-    code = seal(context, session, size, access_key_id, number, &sealed);
+    code = seal(context, &binding, plain, size, &sealed);
     if (code == OK) {
         ret->token = text_of(context, sealed.data, sealed.len);
         code = ret->token != NULL ? OK : ERR_NO_MEMORY;
@@ -177,35 +199,53 @@ static bool is_whole(const Redoubt__Session *session) {
            session->transitive_tags <= session->n_tags;
 }
 
+static enum errc unseal(const struct view *view, struct keyring *keyring,
+                        struct gcm_binding binding, const uint8_t *sealed, size_t len,
+                        struct arena *arena, uint8_t **ret, size_t *ret_len) {
+    struct secret key = {NULL, 0};
+
+    if (len < TOKEN_HEAD + GCM_OVERHEAD || sealed[0] != TOKEN_VERSION) {
+        return ERR_UNRECOGNIZED_CLIENT;
+    }
+    binding.number = get_le32(sealed + 1);
+    enum errc code = open_key(view, keyring, binding.number, &key);
+
+    if (code != OK) {
+        return code;
+    }
+    *ret = arena_alloc(arena, len - TOKEN_HEAD);
+    *ret_len = len - TOKEN_HEAD - GCM_OVERHEAD;
+    code = *ret == NULL ? ERR_NO_MEMORY
+                        : gcm_open(key.data, &binding, sealed + TOKEN_HEAD, len - TOKEN_HEAD, *ret);
+    secret_fini(&key);
+    return code == ERR_CRYPTO ? ERR_UNRECOGNIZED_CLIENT : code;
+}
+
+enum errc session_open_bytes(const struct view *view, struct keyring *keyring, const char *label,
+                             const uint8_t *sealed, size_t len, struct arena *arena, uint8_t **ret,
+                             size_t *ret_len) {
+    return unseal(view, keyring, (struct gcm_binding){.label = label}, sealed, len, arena, ret,
+                  ret_len);
+}
+
 enum errc session_open(const struct view *view, struct keyring *keyring, const char *access_key_id,
                        const char *token, size_t len, struct arena *arena,
                        const Redoubt__Session **ret) {
     ProtobufCAllocator allocator = op_allocator(arena);
     uint8_t sealed[TOKEN_BYTES];
-    struct gcm_binding binding;
-    struct secret key = {NULL, 0};
-    uint8_t *plain;
+    uint8_t *plain = NULL;
     size_t size;
-    enum errc code;
 
-    if (len > SIGV4_TOKEN_MAX || !base64_decode(token, len, sealed, &size) ||
-        size < TOKEN_HEAD + GCM_OVERHEAD || sealed[0] != TOKEN_VERSION) {
+    if (len > SIGV4_TOKEN_MAX || !base64_decode(token, len, sealed, &size)) {
         return ERR_UNRECOGNIZED_CLIENT;
     }
-    binding = binding_of(access_key_id, get_le32(sealed + 1));
-    code = open_key(view, keyring, binding.number, &key);
+    const enum errc code =
+        unseal(view, keyring, binding_of(access_key_id), sealed, size, arena, &plain, &size);
+
     if (code != OK) {
         return code;
     }
-    size -= TOKEN_HEAD;
-    plain = arena_alloc(arena, size);
-    code = plain == NULL ? ERR_NO_MEMORY
-                         : gcm_open(key.data, &binding, sealed + TOKEN_HEAD, size, plain);
-    secret_fini(&key);
-    if (code != OK) {
-        return code == ERR_CRYPTO ? ERR_UNRECOGNIZED_CLIENT : code;
-    }
-    *ret = redoubt__session__unpack(&allocator, size - GCM_OVERHEAD, plain);
+    *ret = redoubt__session__unpack(&allocator, size, plain);
     if (*ret == NULL) {
         return arena->failed ? ERR_NO_MEMORY : ERR_UNRECOGNIZED_CLIENT;
     }

@@ -25,10 +25,23 @@ struct session_credentials {
 MUSTCHECK enum errc session_seal(struct op_context *context, Redoubt__Session *session,
                                  struct session_credentials *ret);
 
+/* Returns ERR_PACKED_POLICY if session_seal would. The session must not have its secret yet. */
+MUSTCHECK enum errc session_check_size(struct op_context *context, const Redoubt__Session *session);
+
 /* *ret lives in the arena. ERR_UNRECOGNIZED_CLIENT for whatever is no token of this access key, and
  * for one whose session key is gone; whether the session has ended is the caller's question. */
 MUSTCHECK enum errc session_open(const struct view *view, struct keyring *keyring,
                                  const char *access_key_id, const char *token, size_t len,
                                  struct arena *arena, const Redoubt__Session **ret);
+
+/* Encrypts other data under the session key, and appends the result to `out`. Only the same `label`
+ * decrypts it, and it is never a session token. Sets context->err. */
+MUSTCHECK enum errc session_seal_bytes(struct op_context *context, const char *label,
+                                       const void *data, size_t len, struct buf *out);
+/* *ret lives in the arena. Returns ERR_UNRECOGNIZED_CLIENT unless the bytes were sealed with this
+ * label, under a session key that still exists. */
+MUSTCHECK enum errc session_open_bytes(const struct view *view, struct keyring *keyring,
+                                       const char *label, const uint8_t *sealed, size_t len,
+                                       struct arena *arena, uint8_t **ret, size_t *ret_len);
 
 #endif
