@@ -26,6 +26,19 @@ MUSTCHECK bool sigv4_canonical_request(const struct sigv4_request *request,
 void sigv4_signature(const struct sigv4_claim *claim, const char *terminator,
                      const uint8_t signing_key[32], const struct buf *canonical, uint8_t out[32]);
 
+/* A family of algorithms whose signatures are not an HMAC. */
+struct sigv4_scheme {
+    const char *const *algorithms; /* ends with NULL */
+    /* sigv4_parse_scheme sets the remaining members. */
+    size_t algorithm;      /* an index into `algorithms` */
+    const char *signature; /* still encoded; borrowed from the request */
+    size_t signature_len;
+};
+/* Works like sigv4_parse, but reads only the header form, and leaves ret->signature empty. */
+MUSTCHECK enum errc sigv4_parse_scheme(const struct sigv4_request *request,
+                                       struct sigv4_scheme *scheme, struct sigv4_claim *ret,
+                                       struct err *err);
+
 /* How often the header is there (any case); *ret is the first one, NULL if none. */
 size_t sigv4_header_find(const struct sigv4_request *request, const char *name, size_t name_len,
                          const struct sigv4_header **ret);

@@ -153,6 +153,7 @@ struct parts {
     struct text credential, signed_headers, signature, date, token;
     size_t tokens;
     bool date_may_be_http;
+    struct sigv4_scheme *scheme; /* NULL for AWS4-HMAC-SHA256 */
 };
 
 static enum errc parse_parts(const struct parts *parts, struct sigv4_claim *claim,
@@ -162,7 +163,10 @@ static enum errc parse_parts(const struct parts *parts, struct sigv4_claim *clai
     if (errc == OK) {
         errc = parse_date(parts->date, parts->date_may_be_http, claim, err);
     }
-    if (errc == OK) {
+    if (errc == OK && parts->scheme != NULL) {
+        parts->scheme->signature = parts->signature.at;
+        parts->scheme->signature_len = parts->signature.len;
+    } else if (errc == OK) {
         errc = parse_signature(parts->signature, claim, err);
     }
     if (errc == OK) {
@@ -215,6 +219,19 @@ static enum errc put_part(struct text key, struct text value, struct parts *part
     return OK;
 }
 
+static bool find_algorithm(struct text name, struct sigv4_scheme *scheme) {
+    if (scheme == NULL) {
+        return text_is(name, SIGV4_ALGORITHM);
+    }
+    for (size_t i = 0; scheme->algorithms[i] != NULL; i++) {
+        if (text_is(name, scheme->algorithms[i])) {
+            scheme->algorithm = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum errc split_authorization(struct text authorization, struct parts *parts,
                                      struct err *err) {
     struct text rest = authorization, algorithm;
@@ -222,7 +239,7 @@ static enum errc split_authorization(struct text authorization, struct parts *pa
     enum errc errc = OK;
 
     algorithm = cut(&rest, ' ');
-    if (!text_is(algorithm, SIGV4_ALGORITHM)) {
+    if (!find_algorithm(algorithm, parts->scheme)) {
         if (rest.at == NULL) {
             algorithm.len = 0; /* a lone word is no algorithm, and may be a password */
         }
@@ -270,10 +287,11 @@ static enum errc check_parts(struct text authorization, const struct parts *part
 }
 
 static enum errc parse_header_form(const struct sigv4_request *request, struct text authorization,
-                                   struct sigv4_claim *claim, struct err *err) {
+                                   struct sigv4_scheme *scheme, struct sigv4_claim *claim,
+                                   struct err *err) {
     const struct sigv4_header *date, *token;
     size_t dates = sigv4_header_find(request, "x-amz-date", 10, &date);
-    struct parts parts = {.date_may_be_http = dates == 0};
+    struct parts parts = {.date_may_be_http = dates == 0, .scheme = scheme};
     enum errc errc;
 
     if (dates == 0) {
@@ -470,6 +488,11 @@ static bool query_has_signature(const struct sigv4_request *request) {
 
 enum errc sigv4_parse(const struct sigv4_request *request, struct sigv4_claim *ret,
                       struct err *err) {
+    return sigv4_parse_scheme(request, NULL, ret, err);
+}
+
+enum errc sigv4_parse_scheme(const struct sigv4_request *request, struct sigv4_scheme *scheme,
+                             struct sigv4_claim *ret, struct err *err) {
     const struct sigv4_header *header;
     size_t n = sigv4_header_find(request, "authorization", 13, &header);
     struct text authorization = header_text(header);
@@ -481,8 +504,8 @@ enum errc sigv4_parse(const struct sigv4_request *request, struct sigv4_claim *r
         return err_set(err, ERR_INCOMPLETE_SIGNATURE, "The Authorization header is repeated.");
     }
     if (authorization.len > 0) {
-        errc = parse_header_form(request, authorization, &claim, err);
-    } else if (query_has_signature(request)) {
+        errc = parse_header_form(request, authorization, scheme, &claim, err);
+    } else if (scheme == NULL && query_has_signature(request)) {
         claim.query_form = true;
         errc = parse_query_form(request, &claim, err);
     } else {

@@ -36,7 +36,7 @@ MAY_USE = {
 }
 # And within one: each of these may use those before it.
 LAYERS = {
-    "crypto": ["crypto", "crypto/sigv4", "crypto/tls", "crypto/root_key"],
+    "crypto": ["crypto", "crypto/pki", "crypto/sigv4", "crypto/tls", "crypto/root_key"],
     "storage": ["storage/engine", "storage", "storage/checkpoint"],
     "net": ["net", "net/aws"],
     "state": ["state/commands", "state"],
