@@ -61,7 +61,9 @@ struct group_monitor;
 struct backup_manager;
 struct console_links;
 struct shipper;
+struct sign_in_calls;
 struct telemetry;
+struct used_keys;
 struct watched_reads;
 
 /* The state that all requests of a node share. A reload of the configuration replaces the atomic
@@ -79,6 +81,7 @@ struct service {
     const char *identity_home;           /* the home region; NULL: identities are not shared */
     struct signing_cache *signing_cache; /* caches signing keys of IAM access keys */
     struct web_providers *web_providers; /* the trusted OIDC providers, or NULL */
+    struct sign_in_calls *sign_ins;      /* NULL: no provider has the code flow */
     struct peer_client *peers;
     struct shipper *shipper;               /* answers the probes of failover groups */
     struct key_syncer *_Atomic key_syncer; /* NULL until the node serves */
@@ -101,6 +104,7 @@ struct service {
     struct throttle *_Atomic throttle; /* NULL: no rate limits */
     struct policy_cache *policies;     /* caches compiled policies; may be NULL */
     struct first_reads *first_reads;   /* deduplicates LastAccessedDate writes; may be NULL */
+    struct used_keys *used_keys;       /* collects the uses of access keys; may be NULL */
     struct functions *functions;       /* the rotation functions; NULL: none can be called */
     struct mailbox *rotations; /* wakes the rotation runner (rotation/runner.h); may be NULL */
     struct event_hook *rotation_events;        /* receives rotation events; may be NULL */
@@ -112,6 +116,8 @@ struct service {
     const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
     const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
     const char *peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
+    const char *_Atomic api_url;  /* at which machines reach this node; may be NULL */
+    const char *_Atomic api_cert; /* the path of the API's certificate chain; "" without TLS */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
 };

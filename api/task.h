@@ -123,6 +123,10 @@ MUSTCHECK enum errc task_probe(struct task *task, const char *account, const cha
  * until `then` runs. `then` must check task->probe.code. */
 MUSTCHECK enum errc task_probe_database(struct task *task, const char *account,
                                         struct database_probe *probe, task_fn *then);
+/* Calls an identity provider (api/sign_in_calls.h), and borrows `call`. `then` must check
+ * call->code. */
+struct sign_in_call;
+MUSTCHECK enum errc task_sign_in(struct task *task, struct sign_in_call *call, task_fn *then);
 /* Pass this function as `then` if nothing remains to be done after a wait. */
 task_fn task_done;
 

@@ -22,6 +22,7 @@
 
 struct majority_wait;
 struct service;
+struct sign_in_call;
 struct waiter;
 typedef void waiter_fn(struct waiter *waiter);
 
@@ -88,6 +89,7 @@ void waiter_call(struct waiter *waiter, struct peer_call *call);
 void waiter_calls(struct waiter *waiter, struct peer_call **calls, size_t n);
 void waiter_probe(struct waiter *waiter, struct function_probe *probe);
 void waiter_root(struct waiter *waiter, struct root_ask *ask);
+void waiter_sign_in(struct waiter *waiter, struct sign_in_call *call);
 /* Waits for a majority of a failover group's members (api/group_monitor.h). An item that is still
  * GROUP_ACK_WAITING afterwards has not been confirmed within `ms` milliseconds. */
 void waiter_majority(struct waiter *waiter, struct majority_wait *wait, unsigned ms);

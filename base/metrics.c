@@ -54,7 +54,7 @@ enum {
     CELLS_SIZES = ARRAY_LEN(sizes_bounds) + 2,
 };
 enum {
-    PLACES_MOST = 224,
+    PLACES_MOST = 256,
 };
 #define D(symbol, label, size)                                                                     \
     _Static_assert((int)(size) <= (int)PLACES_MOST,                                                \

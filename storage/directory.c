@@ -1,5 +1,6 @@
 #include "storage/directory.h"
 
+#include "storage/access_key_uses.h"
 #include "storage/txn_inner.h"
 
 #include <stdio.h>
@@ -63,8 +64,37 @@ struct parts {
     const char *name;
 };
 
+const Redoubt__AnywhereResource *directory_anywhere_resource(const Redoubt__DirectoryEntry *entry,
+                                                             enum directory_kind *ret_kind) {
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_TRUST_ANCHOR) {
+        *ret_kind = DIRECTORY_TRUST_ANCHOR;
+        return entry->trust_anchor->resource;
+    }
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ANYWHERE_PROFILE) {
+        *ret_kind = DIRECTORY_ANYWHERE_PROFILE;
+        return entry->anywhere_profile->resource;
+    }
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_REVOCATION_LIST) {
+        *ret_kind = DIRECTORY_REVOCATION_LIST;
+        return entry->revocation_list->resource;
+    }
+    return NULL;
+}
+
+size_t directory_entry_max(const Redoubt__DirectoryEntry *entry) {
+    enum directory_kind kind;
+
+    return directory_anywhere_resource(entry, &kind) != NULL ? DIRECTORY_LARGE_ENTRY
+                                                             : LIMIT_DIRECTORY_ENTRY;
+}
+
 static void newer_parts_of(const Redoubt__DirectoryEntry *entry, struct parts *ret) {
-    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_GROUP) {
+    enum directory_kind kind;
+    const Redoubt__AnywhereResource *resource = directory_anywhere_resource(entry, &kind);
+
+    if (resource != NULL) {
+        *ret = (struct parts){kind, resource->account, resource->id};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_GROUP) {
         *ret = (struct parts){DIRECTORY_GROUP, entry->group->account, entry->group->name};
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_GROUP_ID) {
         *ret = (struct parts){DIRECTORY_GROUP_ID, "", entry->group_id->id};
@@ -170,11 +200,39 @@ static bool open_id_provider_is_whole(const Redoubt__OpenIdProvider *provider) {
     return provider->url != NULL && tags_are_whole(provider->tags, provider->n_tags);
 }
 
+/* Returns true for an entry of any other kind. */
+static bool anywhere_is_whole(const Redoubt__DirectoryEntry *entry) {
+    enum directory_kind kind;
+    const Redoubt__AnywhereResource *resource = directory_anywhere_resource(entry, &kind);
+
+    if (resource == NULL) {
+        return true;
+    }
+    if (resource->arn == NULL || resource->name == NULL ||
+        !tags_are_whole(resource->tags, resource->n_tags)) {
+        return false;
+    }
+    if (kind == DIRECTORY_TRUST_ANCHOR) {
+        return entry->trust_anchor->certificates != NULL;
+    }
+    if (kind == DIRECTORY_REVOCATION_LIST) {
+        const Redoubt__RevocationList *list = entry->revocation_list;
+
+        return list->trust_anchor_id != NULL && list->trust_anchor_arn != NULL && list->has_data;
+    }
+    for (size_t i = 0; i < entry->anywhere_profile->n_mappings; i++) {
+        if (entry->anywhere_profile->mappings[i]->field == NULL) {
+            return false;
+        }
+    }
+    return entry->anywhere_profile->has_duration_seconds;
+}
+
 bool directory_entry_is_whole(const Redoubt__DirectoryEntry *entry) {
     const Redoubt__DirectoryEntry__WhoCase who = entry->who_case;
     struct directory_name name;
 
-    return directory_name_of(&name, entry) &&
+    return directory_name_of(&name, entry) && anywhere_is_whole(entry) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY ||
             entry->access_key->account != NULL) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_USER || user_is_whole(entry->user)) &&
@@ -354,6 +412,9 @@ void txn_delete_directory_entry(struct txn *txn, const char *name, uint64_t revi
     CHECK(key_directory_entry(&key, name));
     txn_delete(txn, &key);
     put_row(txn, true, revision, name);
+    if (directory_kind_of(name) == DIRECTORY_ACCESS_KEY) {
+        txn_delete_access_key_use(txn, strchr(name, '/') + 1);
+    }
 }
 
 void txn_forget_directory_deletion(struct txn *txn, uint64_t revision) {

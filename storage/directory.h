@@ -41,6 +41,16 @@ enum directory_kind directory_kind_of(const char *name);
  * neither read nor copy them. Pure. */
 unsigned directory_kind_level(enum directory_kind kind);
 
+/* Returns the common members of a trust anchor, a profile or a revocation list, and sets *ret_kind.
+ * Returns NULL for any other entry. The result is borrowed. Pure. */
+const Redoubt__AnywhereResource *directory_anywhere_resource(const Redoubt__DirectoryEntry *entry,
+                                                             enum directory_kind *ret_kind);
+
+/* A revocation list has up to 300,000 bytes, and a profile up to 250 ARNs of roles. */
+enum { DIRECTORY_LARGE_ENTRY = 384 * 1024 };
+/* Returns the maximum packed size for an entry of this kind. Pure. */
+size_t directory_entry_max(const Redoubt__DirectoryEntry *entry);
+
 /* What an entry keeps sealed under the region's root key (keyring_seal_own). */
 struct directory_secret {
     const char *what;

@@ -37,8 +37,14 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__directory_entry__descriptor;
     case RECORD_DIRECTORY_ROW:
         return &redoubt__directory_row__descriptor;
+    case RECORD_ACCESS_KEY_USE:
+        return &redoubt__access_key_use__descriptor;
+    case RECORD_ACCESS_KEY_USE_HEAD:
+        return &redoubt__access_key_use_head__descriptor;
     case RECORD_DEACTIVATIONS:
         return &redoubt__deactivations__descriptor;
+    case RECORD_SIGN_OUTS:
+        return &redoubt__sign_outs__descriptor;
     case RECORD_ROOT:
         return &redoubt__root__descriptor;
     case RECORD_LIVES:

@@ -54,6 +54,9 @@ enum record_kind {
     RECORD_GROUP_CHANGE = 54,
     RECORD_GROUP_PENDING = 55,
     RECORD_DEACTIVATIONS = 60,
+    RECORD_SIGN_OUTS = 68,
+    RECORD_ACCESS_KEY_USE = 70,
+    RECORD_ACCESS_KEY_USE_HEAD = 71,
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

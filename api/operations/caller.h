@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct Redoubt__Session;
+
 enum caller_kind {
     CALLER_ROOT, /* of an account: no identity policies bind it */
     CALLER_USER,
@@ -40,10 +42,13 @@ struct caller {
     const char *entry;     /* the directory's entry that holds the permissions; NULL: likewise */
     uint64_t epoch;        /* of the directory, when the caller was found in it */
     uint64_t revision;     /* likewise; 0: the caller is not in the directory */
+    uint64_t sign_outs;    /* the digest of the ended sessions, when the caller was found */
     bool has_boundary;     /* the user or the role has a permissions boundary */
 
     /* Of temporary credentials. */
     bool is_temporary;
+    /* The content of the session token. It is NULL for a session of the credentials file. */
+    const struct Redoubt__Session *session;
     /* The credentials come from GetSessionToken or GetFederationToken. As in AWS, they cannot use
      * IAM, so that a stolen session cannot be turned into a permanent key. */
     bool is_restricted;

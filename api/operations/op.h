@@ -22,10 +22,14 @@
 #include "state/commands/command.h"
 #include "storage/view.h"
 
+struct http_request;
 struct json_struct;
 struct peer_call;
 struct pending_changes;
+struct pki_certificate;
 struct task;
+struct watch_pass;
+struct used_keys;
 struct web_identity;
 struct web_providers;
 
@@ -106,7 +110,10 @@ struct op_context {
      * NULL. */
     const char *target;
     const struct web_identity *vouched; /* the verified identity of an unsigned caller, or NULL */
-    const struct op_key_use *key_uses;  /* the most recent use, or NULL */
+    /* The principal that an unsigned caller has proved to be, for the audit trail, or NULL. */
+    const struct caller *proven;
+    struct credentials *credentials;   /* the keys of [api] credentials */
+    const struct op_key_use *key_uses; /* the most recent use, or NULL */
     const char *accepted; /* the ARN of the cross-account copy being associated, or NULL */
     bool lacks_principal; /* the request names a principal that this region does not know */
     /* A READ sets this to the versions that had not been read yet today, or leaves it NULL. The
@@ -115,7 +122,7 @@ struct op_context {
     /* The request has failed only because a group that needs a majority has yet to send a state. */
     bool awaits_group;
     /* A READ of several secrets sets this to the ids of those that the caller may read. */
-    const char *const *read_ids;
+    const char **read_ids;
     size_t n_read_ids;
     /* A READ sets `next_turn` if it returns OK before its reply is complete. It must not do so in
      * the last turn, which comes when the time is up or the client has disconnected. */
@@ -127,11 +134,23 @@ struct op_context {
     /* The value of op_command.made, for the function that builds the reply. */
     const void *made;
     const char *request_id;
-    bool shares_identities; /* [identity] home is set */
+    bool shares_identities;      /* [identity] home is set */
+    struct used_keys *used_keys; /* the uses of access keys that this node has seen, or NULL */
+    /* The region in the signature of a REST-JSON request. It is NULL for other requests. */
+    const char *claimed_region;
+    /* A failing REST-JSON operation may set this static text for the member "error" of the body. */
+    const char *error_detail;
     /* The outcome of the latest op_command.call, or NULL, and the number of calls so far. */
     const struct peer_call *answer;
     unsigned n_answers;
     bool skips_event; /* the event of op.event has not happened yet, and is recorded later */
+    struct watch_pass *watch; /* NULL unless op.is_watch is set (api/feed/watch_pass.h) */
+    /* The request as it arrived, for an operation with `is_unsigned` that authenticates it. */
+    const struct http_request *http;
+    /* The certificate that an X.509 signature presents, or NULL. The account is that of the trust
+     * anchor, and stays NULL until the certificate's chain has been verified. */
+    const struct pki_certificate *certificate;
+    const char *certificate_account;
 };
 
 /* A call to the peer listener of another region. The members are in the arena. */
@@ -249,6 +268,18 @@ struct op_admin {
     bool allows_sealed_sender;
 };
 
+/* The members of struct op that only the operations of a REST-JSON service use. */
+struct op_rest {
+    const char *route; /* the method and the path, such as "POST /profile/{profileId}/enable" */
+    int status;        /* of a success; 0 means 200 */
+    /* If set, this function sees the decoded request and returns the operation that handles it,
+     * which has the same name and shapes. It may also name the region that has to handle it. */
+    const struct op *(*dispatch)(const void *in, char ret_region[LIMIT_REGION_NAME + 1]);
+    /* This WRITE of a service that is not regional runs in the region that receives it, instead of
+     * the home of the identities. */
+    bool skips_home;
+};
+
 struct op {
     const char *name;
     enum aws_service_id service;
@@ -267,6 +298,9 @@ struct op {
     /* Returns true if the request needs only the versions that have a staging label. If the pointer
      * is NULL, all versions are loaded. */
     bool (*looks_at_labelled)(const void *in);
+    /* A READ without a SecretId sets this if it can name secrets. Returns the id of the secret with
+     * this index, or NULL if the request names fewer. The result may point into `room`. */
+    const char *(*secret_at)(const void *in, size_t index, char room[LIMIT_SECRET_ID + 1]);
     const struct shape *in;
     const struct shape *out; /* NULL: the reply has no members */
     const enum errc *errors; /* the modelled exceptions that it may return; ends with OK */
@@ -275,11 +309,15 @@ struct op {
     op_reply_fn *reply; /* NULL: the reply has no members */
     op_event_fn *event; /* may be NULL */
     /* If set, the audit trail also gets an event of this name for each secret in the reply's first
-     * list (BatchGetSecretValue). */
+     * member, which is a list or a structure. */
     const char *each;
     /* This READ issues credentials, so it never uses stale state. The audit trail records the
      * members of its reply that are not secret. */
     bool gives_credentials;
+    /* This READ can wait for changes of secrets (api/request_watch.h). It checks the caller's
+     * permissions itself. */
+    bool is_watch;
+    struct op_rest rest;   /* only with a service that speaks REST-JSON */
     struct op_admin admin; /* only with the service AWS_REDOUBT */
     /* Whoever may call this administrative operation can become the root of any account. The caller
      * also needs `iam:*` on every resource (api/access/admin_access.h). */
@@ -377,7 +415,10 @@ const char *op_admin_path(const struct op *op);
     OP_NAMED(service, name), .class = OP_WRITE, .in = &request##_shape, .prepare = prepare_any
 #define OP_SERVICE_secretsmanager AWS_SECRETSMANAGER
 #define OP_SERVICE_sts            AWS_STS
+#define OP_SERVICE_ssm            AWS_SSM
 #define OP_SERVICE_kms            AWS_KMS
+#define OP_SERVICE_rolesanywhere  AWS_ROLESANYWHERE
+#define OP_SERVICE_signin         AWS_SIGNIN
 #define OP_SERVICE_redoubt        AWS_REDOUBT
 
 /* --- character sets for the patterns in AWS's service models --- */

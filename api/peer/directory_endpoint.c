@@ -8,7 +8,9 @@
 
 /* The page limit is soft: add room for the entry that crosses it, for the page's own fields, and
  * for the deactivation records. */
-enum { ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + 6 * LIMIT_DIRECTORY_ENTRY };
+enum {
+    ANSWER_MAX = LIMIT_DIRECTORY_PAGE_BYTES + DIRECTORY_LARGE_ENTRY + 5 * LIMIT_DIRECTORY_ENTRY
+};
 
 static enum errc write_page(const struct waiter *waiter, struct buf *page) {
     const struct service *service = waiter->service;

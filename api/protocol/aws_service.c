@@ -12,5 +12,9 @@ const struct aws_service aws_services[AWS_SERVICES] = {
 };
 
 bool aws_service_speaks_xml(enum aws_service_id id) {
-    return aws_services[id].target[0] == '\0';
+    return aws_services[id].xml_namespace[0] != '\0';
+}
+
+bool aws_service_speaks_rest(enum aws_service_id id) {
+    return aws_services[id].target[0] == '\0' && !aws_service_speaks_xml(id);
 }

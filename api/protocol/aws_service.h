@@ -15,7 +15,7 @@ enum aws_service_id {
 
 struct aws_service {
     const char *name;
-    const char *target; /* "" for a service of the Query protocol */
+    const char *target; /* "" for a service of the Query or the REST-JSON protocol */
     const char *version;
     const char *xml_namespace;
     bool is_regional;
@@ -23,7 +23,15 @@ struct aws_service {
 
 extern const struct aws_service aws_services[AWS_SERVICES];
 
+/* Returns true if the service's operations read secrets, so that the rules of failover groups and
+ * of restored regions apply to them. */
+static inline bool aws_service_has_secrets(enum aws_service_id id) {
+    return id == AWS_SECRETSMANAGER || id == AWS_SSM;
+}
+
 /* Replies and errors are XML. */
 bool aws_service_speaks_xml(enum aws_service_id id);
+/* Returns true if the method and the path name the operation (api/protocol/rest.h). */
+bool aws_service_speaks_rest(enum aws_service_id id);
 
 #endif

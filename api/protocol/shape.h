@@ -102,6 +102,10 @@ enum field_flags {
     /* The next two flags are for administrative operations (api/request_admin.c). */
     F_HEX_ID = 8192, /* a STR of 16 hexadecimal digits, such as a node's id */
     F_LOCAL = 16384, /* a STR that is ignored unless it comes from the socket or another node */
+    /* The next three flags are for REST-JSON (api/protocol/rest.h). */
+    F_IN_PATH = 32768,  /* a STR that the label {wire name} of the operation's route holds */
+    F_IN_QUERY = 65536, /* a STR, INT or STRS that may be in the query instead of the body */
+    F_ISO = 131072,     /* a TIME that goes out as an ISO 8601 string */
 };
 
 struct str_rule {

@@ -267,11 +267,16 @@ const struct setting settings_table[] = {
 #undef T
 #undef B
 /* The description of each [throttle] setting, selected by the service column of throttle.def. */
-#define RATE_OF_SECRETSMANAGER(...) #__VA_ARGS__ "."
-#define RATE_OF_STS(all)            "All operations of STS."
-#define RATE_OF_IAM(all)            "All operations of IAM."
-#define RATE_OF_KMS(all)            "All operations of KMS."
-#define RATE_OF_REDOUBT(all)        "All operations of administrators."
+#define RATE_OF_SECRETSMANAGER(...)    #__VA_ARGS__ "."
+#define RATE_OF_STS(all)               "All operations of STS."
+#define RATE_OF_IAM(all)               "All operations of IAM."
+#define RATE_OF_KMS(all)               "All operations of KMS."
+#define RATE_OF_SSM(all)               "GetParameter and GetParameters of SSM."
+#define RATE_OF_ROLESANYWHERE(which)   RATE_OF_ANYWHERE_##which
+#define RATE_OF_ANYWHERE_CreateSession "CreateSession of IAM Roles Anywhere."
+#define RATE_OF_ANYWHERE_all           "The other operations of IAM Roles Anywhere."
+#define RATE_OF_SIGNIN(all)            "The operations behind `aws login` and signing out."
+#define RATE_OF_REDOUBT(all)           "All operations of administrators."
 #define X(group, rate, service, ...)                                                               \
     N("throttle", #group, rates.group, (rate), 1, LIMIT_THROTTLE_RATE, "requests a second",        \
       RELOAD, RATE_OF_##service(__VA_ARGS__))

@@ -211,7 +211,7 @@ static bool put_is_valid(const struct names *names, const Redoubt__DirectoryEntr
     struct directory_name name;
 
     return !entry->has_revision && !entry->has_epoch && directory_name_of(&name, entry) &&
-           redoubt__directory_entry__get_packed_size(entry) <= LIMIT_DIRECTORY_ENTRY &&
+           redoubt__directory_entry__get_packed_size(entry) <= directory_entry_max(entry) &&
            is_expected(names, name.text);
 }
 
@@ -353,7 +353,7 @@ static bool copy_is_valid(const Redoubt__DirectoryCopy *copy) {
     for (size_t i = 0; i < copy->n_puts; i++) {
         const Redoubt__DirectoryEntry *entry = copy->puts[i];
         if (entry->has_revision || entry->has_epoch || !directory_name_of(&name, entry) ||
-            redoubt__directory_entry__get_packed_size(entry) > LIMIT_DIRECTORY_ENTRY) {
+            redoubt__directory_entry__get_packed_size(entry) > directory_entry_max(entry)) {
             return false;
         }
     }

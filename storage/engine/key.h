@@ -9,6 +9,8 @@
  * zero byte. FORMAT.md has the details. A new layout gets a new letter, and a letter is never
  * reused. */
 enum key_space {
+    KEY_SPACE_SIGN_OUTS = 'S',   /* identity-id */
+    KEY_SPACE_KEY_USE = 'U',     /* see storage/access_key_uses.c */
     KEY_SPACE_ALIAS = 'a',       /* account alias */
     KEY_SPACE_LIVES = 'b',       /* a single row */
     KEY_SPACE_DIRECTORY = 'c',   /* a single row */
