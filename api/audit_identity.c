@@ -9,6 +9,7 @@
 
 /* The parts are of a token, but for the provider's name. */
 enum { VOUCHED_ID = 2 * LIMIT_WEB_TOKEN };
+enum { CERTIFICATE_NAME_MAX = 1024 };
 
 static bool is_federated(const struct caller *caller) {
     return caller->kind == CALLER_USER && caller->session_name != NULL;
@@ -80,8 +81,32 @@ static void write_vouched(struct buf *out, const struct web_identity *vouched) {
     buf_fini(&id);
 }
 
+static void write_name(struct buf *out, const char *before, const char *name) {
+    buf_append_str(out, before);
+    audit_text_write(out, name, strlen(name), CERTIFICATE_NAME_MAX);
+}
+
+/* Anybody can present any certificate. Only the holder of a verified one gets a user name. */
+static void write_certificate(struct buf *out, const struct pki_certificate *certificate,
+                              const char *account) {
+    if (account != NULL) {
+        audit_member_write(
+            out, "{\"type\":\"X509Certificate\",\"principalId\":", certificate->serial_hex);
+        audit_member_write(out, ",\"accountId\":", account);
+        write_name(out, ",\"userName\":", certificate->subject);
+    } else {
+        buf_append_str(out, "{\"type\":\"Unknown\"");
+    }
+    write_name(out, ",\"certificate\":{\"subject\":", certificate->subject);
+    write_name(out, ",\"issuer\":", certificate->issuer);
+    buf_printf(out, ",\"serialNumber\":\"%s\",\"sha256\":\"%s\"}}", certificate->serial_hex,
+               certificate->sha256);
+}
+
 void audit_identity_write(struct buf *out, const struct audit_identity *identity) {
-    if (identity->vouched != NULL) {
+    if (identity->certificate != NULL) {
+        write_certificate(out, identity->certificate, identity->certificate_account);
+    } else if (identity->vouched != NULL) {
         write_vouched(out, identity->vouched);
     } else if (identity->caller == NULL || identity->caller->kind == CALLER_NOBODY) {
         buf_append_str(out, "{\"type\":\"Unknown\"");

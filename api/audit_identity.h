@@ -5,6 +5,7 @@
 #include "api/access/web_identity.h"
 #include "api/operations/caller.h"
 #include "base/buf.h"
+#include "crypto/pki/pki_certificate.h"
 
 /* All borrowed. */
 struct audit_identity {
@@ -13,6 +14,9 @@ struct audit_identity {
     const char *invoked_by;             /* the service that called for the caller; NULL: none did */
     const struct web_identity *vouched; /* of CALLER_NOBODY: whom a provider's token names; NULL:
                                            none that is believed */
+    /* These two members are those of struct op_context. */
+    const struct pki_certificate *certificate;
+    const char *certificate_account;
 };
 
 /* Appends an object. */

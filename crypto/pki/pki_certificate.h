@@ -42,7 +42,7 @@ struct pki_certificate {
     enum pki_key_type key_type;
     const char *serial_hex; /* lower case, with an even number of digits */
     const char *serial_decimal;
-    const char *subject; /* as in RFC 2253, with all bytes outside ASCII escaped */
+    const char *subject; /* in the form of RFC 2253, with all bytes outside ASCII escaped */
     const char *issuer;
     char sha256[2 * DIGEST_SIZE + 1]; /* the fingerprint, in lower-case hexadecimal */
     int64_t not_before_ms;

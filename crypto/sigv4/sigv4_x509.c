@@ -126,6 +126,12 @@ static enum errc read_certificates(const struct sigv4_request *request, struct a
     return code == OK && chain != NULL ? read_chain(chain, arena, &claim->chain, err) : code;
 }
 
+bool sigv4_x509_parse_scope(const struct sigv4_request *request, struct sigv4_claim *ret) {
+    struct sigv4_scheme scheme = {.algorithms = algorithms};
+
+    return sigv4_parse_scheme(request, &scheme, ret, NULL) == OK;
+}
+
 enum errc sigv4_x509_parse(const struct sigv4_request *request, struct arena *arena,
                            struct sigv4_x509_claim *ret, struct err *err) {
     struct sigv4_scheme scheme = {.algorithms = algorithms};

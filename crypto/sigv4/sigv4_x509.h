@@ -19,6 +19,9 @@ struct sigv4_x509_claim {
 MUSTCHECK enum errc sigv4_x509_parse(const struct sigv4_request *request, struct arena *arena,
                                      struct sigv4_x509_claim *ret, struct err *err);
 
+/* Reads only the Authorization header. Returns false if it is not an X.509 signature. */
+MUSTCHECK bool sigv4_x509_parse_scope(const struct sigv4_request *request, struct sigv4_claim *ret);
+
 /* Verifies that the holder of the certificate's key has signed the request, with its body and its
  * certificates. This says nothing about who issued the certificate. Fails with
  * ERR_INVALID_SIGNATURE or ERR_NO_MEMORY. */
