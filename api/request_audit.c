@@ -169,21 +169,23 @@ static const char *arn_of(const struct shape *shape, const void *in) {
     return NULL;
 }
 
-/* A batch read also gets one event for each secret that it returns. */
+/* A read of several secrets, or through another service, also gets one event of Secrets Manager for
+ * each secret that it returns. */
 static void write_each(struct buf *out, const struct request *request, const void *reply) {
-    const struct shape *shape = request->op->out;
-    const struct field *field = shape->fields;
-    const struct act act = {request->wire.service, request->op->each, .is_read = true};
-    const struct shape_list *list;
+    const struct field *field = request->op->out->fields;
+    const struct shape *element = field->extra;
+    const void *member = (const char *)reply + field->offset;
+    const struct shape_list list =
+        field->kind == FIELD_LIST ? *(const struct shape_list *)member
+                                  : (struct shape_list){.items = *(void *const *)member, .n = 1};
+    const struct act act = {.service = AWS_SECRETSMANAGER,
+                            .name = request->op->each,
+                            .is_read = true,
+                            .by = request->wire.service == AWS_SSM ? "ssm.amazonaws.com" : NULL};
 
-    while (field->kind != FIELD_LIST) {
-        field++;
-        CHECK(field < shape->fields + shape->n_fields);
-    }
-    list = (const void *)((const char *)reply + field->offset);
-    for (size_t i = 0; i < list->n; i++) {
-        const struct shape *element = field->extra;
-        const char *arn = arn_of(element, (const char *)list->items + i * element->size);
+    CHECK(field->kind == FIELD_LIST || field->kind == FIELD_STRUCT);
+    for (size_t i = 0; i < list.n; i++) {
+        const char *arn = arn_of(element, (const char *)list.items + i * element->size);
         write_head(out, request, &act);
         write_ids(out, request, &act);
         audit_resource_write(out, arn);

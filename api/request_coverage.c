@@ -21,14 +21,20 @@ static const void *member_named(const struct request *request, const char *wire)
     return NULL;
 }
 
+/* Returns one of the ids of a request that names several secrets, or NULL. */
+static const char *listed_id(const struct request *request, size_t index,
+                             char room[LIMIT_SECRET_ID + 1]) {
+    return request->op->secret_at != NULL ? request->op->secret_at(request->in, index, room) : NULL;
+}
+
 /* Returns the filters of a request that lists secrets, and NULL for any other request. */
 static const struct shape_list *filters_of(const struct request *request) {
     if (request->op->service != AWS_SECRETSMANAGER || request->op->resource != RESOURCE_ANY) {
         return NULL;
     }
-    const struct str_list *ids = member_named(request, "SecretIdList");
+    char room[LIMIT_SECRET_ID + 1];
 
-    return ids != NULL && ids->present ? NULL : member_named(request, "Filters");
+    return listed_id(request, 0, room) != NULL ? NULL : member_named(request, "Filters");
 }
 
 /* Returns the SecretId, or the name of a new secret, or NULL. */
@@ -164,7 +170,7 @@ enum errc request_coverage(const struct request *request, const struct view *vie
                            enum coverage *ret) {
     const char *secret_id = secret_id_of(request);
     const struct shape_list *filters = filters_of(request);
-    const struct str_list *ids = member_named(request, "SecretIdList");
+    char room[LIMIT_SECRET_ID + 1];
     enum errc code = OK;
 
     *ret = COVERAGE_NONE;
@@ -174,15 +180,19 @@ enum errc request_coverage(const struct request *request, const struct view *vie
     if (filters != NULL) {
         return cover_list(request, view, filters, ret);
     }
-    if (ids == NULL) { /* the request is about no secret, like GetRandomPassword */
+    if (request->op->secret_at == NULL) { /* GetRandomPassword is about no secret */
         *ret = request->op->class == OP_READ ? COVERAGE_FALLBACK : COVERAGE_NONE;
         return OK;
     }
     *ret = COVERAGE_FULL;
-    for (size_t i = 0; code == OK && *ret != COVERAGE_NONE && i < ids->n; i++) {
+    for (size_t i = 0; code == OK && *ret != COVERAGE_NONE; i++) {
+        const char *id = listed_id(request, i, room);
         enum coverage one;
 
-        code = cover_secret(request, view, ids->items[i], &one);
+        if (id == NULL) {
+            break;
+        }
+        code = cover_secret(request, view, id, &one);
         *ret = one < *ret ? one : *ret;
     }
     return code;
@@ -303,14 +313,19 @@ enum errc request_each_group_read(const struct request *request, const struct vi
                                   const Redoubt__Groups *groups, group_read_fn *visit, void *arg) {
     const char *secret_id = secret_id_of(request);
     const struct shape_list *filters = filters_of(request);
-    const struct str_list *ids = member_named(request, "SecretIdList");
+    char room[LIMIT_SECRET_ID + 1];
     enum errc code = OK;
 
     if (secret_id != NULL) {
         return visit_secret(request, view, groups, secret_id, visit, arg);
     }
-    for (size_t i = 0; code == OK && ids != NULL && i < ids->n; i++) {
-        code = visit_secret(request, view, groups, ids->items[i], visit, arg);
+    for (size_t i = 0; code == OK; i++) {
+        const char *id = listed_id(request, i, room);
+
+        if (id == NULL) {
+            break;
+        }
+        code = visit_secret(request, view, groups, id, visit, arg);
     }
     for (size_t i = 0; filters != NULL && i < groups->n_items; i++) {
         if (may_list_group(request, filters, groups->items[i])) {

@@ -18,7 +18,7 @@ static inline bool request_may_be_current(const struct request *request) {
                 ? request->origin.is_for_primary ||
                       group_monitor_has_linearizable_reads(request->service->group_monitor)
                 : request->consistency == CONSISTENCY_LINEARIZABLE) &&
-           request->op->service == AWS_SECRETSMANAGER && request->op->class == OP_READ &&
+           aws_service_has_secrets(request->op->service) && request->op->class == OP_READ &&
            !request->op->stateless;
 }
 

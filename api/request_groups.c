@@ -57,7 +57,7 @@ enum errc request_find_member(struct request *request, const char *region) {
     const enum aws_service_id service = request->wire.service;
 
     request->signed_region = NULL;
-    if ((service != AWS_SECRETSMANAGER && service != AWS_STS) ||
+    if ((!aws_service_has_secrets(service) && service != AWS_STS) ||
         strcmp(region, request->service->region) == 0 ||
         !peer_regions_know(request->service->regions, region)) {
         return OK;

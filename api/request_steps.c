@@ -55,7 +55,12 @@ static enum errc unknown_operation(const struct wire *wire, struct err *err) {
     }
     const enum errc code = wire->is_action ? ERR_INVALID_ACTION : ERR_UNKNOWN_OPERATION;
 
-    /* Unlike Secrets Manager, KMS is served only in part, so the name is probably no mistake. */
+    /* KMS and SSM are served only in part, so the name is probably no mistake. */
+    if (wire->service == AWS_SSM) {
+        return err_set(err, code,
+                       "This server stores no parameters. Of the service ssm it has only "
+                       "GetParameter and GetParameters, for /aws/reference/secretsmanager/NAME.");
+    }
     if (wire->service == AWS_KMS && op_is_made_of(wire->op_name, LETTERS_AND_DIGITS)) {
         return err_set(err, code,
                        "This server does not have the KMS operation %s. It supports only some "
@@ -539,7 +544,7 @@ static bool is_to_be_noted(const struct request *request) {
 static bool waits_for_regions(const struct request *request) {
     const struct service *service = request->service;
 
-    return request->op->service == AWS_SECRETSMANAGER && !request->op->stateless &&
+    return aws_service_has_secrets(request->op->service) && !request->op->stateless &&
            !request->context.stale &&
            !confirmation_is_over(service->confirmation, service->engine, service->regions,
                                  service->world);

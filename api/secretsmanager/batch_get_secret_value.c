@@ -4,7 +4,6 @@
  * Errors with the code and the sentence of that operation, and the call succeeds. What is the
  * service's own fault (5xx) fails the call, which can be repeated. All first reads of a day are
  * noted by one command. */
-#include "api/access/authorize.h"
 #include "api/secretsmanager/list_page.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
@@ -32,11 +31,18 @@ OP_PART(FAILURE)
 OP_OUT(OUT)
 OP_READS(in, out)
 
+static const char *secret_at(const void *in, size_t index, char room[LIMIT_SECRET_ID + 1]) {
+    const struct str_list *ids = &((const struct in *)in)->secret_ids;
+
+    return index < ids->n ? ids->items[index] : NULL;
+}
+
 const struct op op_secretsmanager_batch_get_secret_value = {
     READS(secretsmanager, "BatchGetSecretValue", in, out),
     .iam_besides = BESIDES({.action = "secretsmanager:ListSecrets", .member = "Filters"}),
     .summary = "The current values of many secrets",
     .resource = RESOURCE_ANY,
+    .secret_at = secret_at,
     .errors = ERRS(ERR_RESOURCE_NOT_FOUND, ERR_INVALID_PARAMETER, ERR_INVALID_REQUEST,
                    ERR_DECRYPTION_FAILURE, ERR_INTERNAL_SERVICE, ERR_INVALID_NEXT_TOKEN),
     .each = "GetSecretValue",
@@ -48,7 +54,6 @@ struct batch {
     struct out *out;
     const char *ids[LIMIT_BATCH_GET]; /* of the secrets to read, in order */
     size_t n_ids;
-    const char *allowed[LIMIT_BATCH_GET]; /* the ids that have passed authorization */
     struct secret_value values[LIMIT_BATCH_GET];
     size_t n_values;
     struct part failures[LIMIT_BATCH_GET];
@@ -84,12 +89,8 @@ static enum errc read_value(struct batch *batch, const char *secret_id) {
     const Redoubt__Secret *secret = NULL;
     const Redoubt__Version *version = NULL;
     /* Reading a value is GetSecretValue's business, for each secret anew. */
-    enum errc rc = authorize_secret(context, "secretsmanager:GetSecretValue", secret_id);
+    enum errc rc = secret_value_admit(context, secret_id, &secret);
 
-    if (rc == OK) {
-        batch->allowed[context->n_read_ids++] = secret_id;
-        rc = op_find_secret(context, secret_id, &secret);
-    }
     if (rc == OK) {
         rc = secret_value_find(context, secret, NULL, NULL, &version);
     }
@@ -180,8 +181,6 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     }
     batch->context = context;
     batch->out = out;
-    context->read_ids = batch->allowed;
-    context->n_read_ids = 0;
     for (size_t i = 0; i < in->secret_ids.n; i++) {
         batch->ids[batch->n_ids++] = in->secret_ids.items[i];
     }

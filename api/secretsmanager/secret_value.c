@@ -1,5 +1,6 @@
 #include "api/secretsmanager/secret_value.h"
 
+#include "api/access/authorize.h"
 #include "api/access/key_access.h"
 #include "api/secretsmanager/op_support.h"
 #include "model/stages.h"
@@ -58,6 +59,25 @@ static enum errc find_by_stage(struct op_context *context, const Redoubt__Secret
 
 const Redoubt__Version *secret_value_current(const Redoubt__Secret *secret) {
     return version_at(secret, STAGE_CURRENT);
+}
+
+enum errc secret_value_admit(struct op_context *context, const char *secret_id,
+                             const Redoubt__Secret **ret) {
+    const enum errc rc = authorize_secret(context, "secretsmanager:GetSecretValue", secret_id);
+
+    if (rc != OK) {
+        return rc;
+    }
+    if (context->read_ids == NULL) {
+        context->read_ids = arena_alloc(context->arena, LIMIT_BATCH_GET * sizeof(const char *));
+    }
+    const char *id = arena_strdup(context->arena, secret_id);
+    if (context->read_ids == NULL || id == NULL) {
+        return op_no_memory(context);
+    }
+    CHECK(context->n_read_ids < LIMIT_BATCH_GET);
+    context->read_ids[context->n_read_ids++] = id;
+    return op_find_secret(context, secret_id, ret);
 }
 
 enum errc secret_value_find(struct op_context *context, const Redoubt__Secret *secret,

@@ -181,7 +181,8 @@ KMS_NOT_HERE = {  # Replies lack these members, because asymmetric and external 
 OTHER_ACTIONS = {"ReEncrypt": "ReEncryptFrom"}
 
 # As botocore's folders name them. Of services other than the first there is only a part.
-VERSIONS = {"secretsmanager": "2017-10-17", "sts": "2011-06-15", "iam": "2010-05-08", "kms": "2014-11-01"}
+VERSIONS = {"secretsmanager": "2017-10-17", "sts": "2011-06-15", "iam": "2010-05-08", "kms": "2014-11-01",
+            "ssm": "2014-11-06"}
 
 
 class Comparison:
@@ -201,6 +202,8 @@ class Comparison:
     def is_not_here(self, operation, side, path):
         if side == "input" and (operation, side, path) not in NOT_YET:
             return False  # served or refused
+        if self.service == "ssm":
+            return path.endswith(".DataType")  # a reference to a secret has none
         if self.service == "kms":
             return path in KMS_NOT_HERE
         return (operation, side, path) in NOT_YET or (self.service == "iam" and path.split(".")[-1] in UNKNOWN_HERE)
@@ -229,7 +232,7 @@ class Comparison:
         if shape["type"] not in (kinds if isinstance(kinds, tuple) else (kinds,)):
             self.problem(where, f"is {ours['kind']}, the model says {shape['type']}")
             return
-        self.rule(where, path, "sensitive", shape.get("sensitive", False), ours["sensitive"])
+        self.rule(where, path, "sensitive", shape.get("sensitive", path.endswith(".SourceResult")), ours["sensitive"])  # SourceResult has the value
         token = bool(installed.get("idempotencyToken"))
         self.rule(where, path, "idempotency_token", token, ours.get("idempotency_token", False))
         if side == "input":  # the bounds of replies are the service's promise, not a check
@@ -275,7 +278,7 @@ class Comparison:
             return
         theirs = {error["shape"] for error in installed.get("errors", [])}
         self.seen |= {(name, error) for error in ours["errors"]}
-        if self.service == "kms":
+        if self.service in ("kms", "ssm"):
             theirs &= set(ours["errors"])  # many are of what only AWS has: hardware, key stores, grants
         differences = theirs ^ set(ours["errors"])
         if self.service in ("iam", "sts"):  # codes, and many that nothing here gives

@@ -63,9 +63,9 @@ def test_dev_from_first_start_to_second():
             eventually(lambda: client(env, "us-east-1").describe_secret(SecretId="kept")["ReplicationStatus"][0]["Status"] == "InSync")
 
             # Clients of other services are led here by the same variables: each is told in the form that it reads.
-            for service, operation in (("ssm", "describe_parameters"), ("lambda", "list_functions"), ("s3", "list_buckets"),
+            for service, operation in (("logs", "describe_log_groups"), ("lambda", "list_functions"), ("s3", "list_buckets"),
                                        ("ec2", "describe_regions"), ("sns", "list_topics"), ("dynamodb", "list_tables")):
-                with pytest.raises(ClientError, match=f"This server does not have the service {service}, only secretsmanager, sts, iam and kms"):
+                with pytest.raises(ClientError, match=f"This server does not have the service {service}, only secretsmanager, sts, "):
                     getattr(client(env, "us-east-1", service), operation)()
 
             # A region that dies comes back by itself.

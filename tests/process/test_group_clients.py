@@ -207,6 +207,9 @@ def test_a_member_answers_for_a_dead_member(cluster):
 
     assert client.get_secret_value(SecretId=arn)["SecretString"] == "before"
     assert [value["ARN"] for value in batch_get(cluster, EAST, WEST, [arn]).json["SecretValues"]] == [arn]
+    ssm = cluster.client(EAST, via=WEST, service="ssm")
+    assert ssm.get_parameter(Name="/aws/reference/secretsmanager/app/survivor", WithDecryption=True)["Parameter"]["ARN"] == arn
+    assert outcome(ssm.get_parameters, Names=["/aws/reference/secretsmanager/local/own"], WithDecryption=True) == "ServiceUnavailable"
     listed = client.list_secrets(Filters=[{"Key": "name", "Values": ["app/surv"]}])
     assert [secret["ARN"] for secret in listed["SecretList"]] == [arn] and answered_by(listed) == WEST
     assert outcome(client.get_secret_value, SecretId="app/missing") == "ResourceNotFoundException"

@@ -94,6 +94,8 @@ def test_batches_and_lists_need_one_primary(cluster):
         assert names(call(cluster, EUROPE, operation, Filters=by_name("west/"))) == (["west/db"], "linearizable")
         assert call(cluster, EUROPE, operation, Filters=by_name("east/", "west/")).headers[HEADER] == "local"
     assert call(cluster, EAST, "ListSecrets").headers[HEADER] == "local"
+    reference = cluster.client(EUROPE, service="ssm").get_parameter(Name="/aws/reference/secretsmanager/west/db", WithDecryption=True)
+    assert reference["ResponseMetadata"]["HTTPHeaders"][HEADER] == "linearizable"
     for refused in (call(cluster, EUROPE, "BatchGetSecretValue", SecretIdList=["east/db", "west/db"]),
                     call(cluster, EUROPE, "BatchGetSecretValue", SecretIdList=["east/db", "outside"]),
                     call(cluster, EUROPE, "ListSecrets", "linearizable")):

@@ -3,6 +3,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/protocol/query.h"
 #include "api/protocol/wire.h"
+#include "api/ssm/secret_reference.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
 
@@ -24,6 +25,8 @@ static const char *const allowed_members[] = {
     "Region", "RemoveFromVersionId", "RemoveReplicaRegions", "RotationLambdaARN", "RotationRules",
     "ScheduleExpression", "SecretId", "SecretIdList", "SortBy", "SortOrder", "TagKeys", "VersionId",
     "VersionStage", "VersionStages",
+    /* SSM */
+    "Names",
     /* KMS */
     "AliasName", "DestinationKeyId", "KeyId", "KeySpec", "PrimaryRegion", "ReplicaRegion",
     "SourceKeyId", "TargetKeyId",
@@ -39,6 +42,7 @@ struct draft {
     struct sigv4_claim claim;
     json_t *parameters;
     const char *secrets[LIMIT_BATCH_GET];
+    char references[PARAMETERS_MAX][LIMIT_SECRET_ID + 1]; /* the secrets of a call to SSM */
 };
 
 /* ---- parameters ---- */
@@ -54,7 +58,7 @@ bool api_call_can_name_secret(const struct op *op) {
             return true;
         }
     }
-    return false;
+    return op->service == AWS_SSM;
 }
 
 static bool is_allowed(const struct field *field) {
@@ -175,8 +179,13 @@ static json_t *read_parameters(const struct http_request *http, const struct wir
 }
 
 static void add_secret(struct draft *draft, const json_t *value) {
-    if (json_is_string(value) && draft->call.n_secrets < ARRAY_LEN(draft->secrets)) {
-        draft->secrets[draft->call.n_secrets++] = json_string_value(value);
+    const bool is_reference = draft->call.op->service == AWS_SSM;
+    const char *text = json_string_value(value);
+    const size_t n = draft->call.n_secrets;
+
+    if (text != NULL && n < (is_reference ? PARAMETERS_MAX : ARRAY_LEN(draft->secrets))) {
+        draft->secrets[n] = is_reference ? secret_reference_name(text, draft->references[n]) : text;
+        draft->call.n_secrets++;
     }
 }
 
@@ -189,7 +198,7 @@ static void describe_parameters(struct draft *draft, const struct http_request *
     for (size_t i = 0; i < shape->n_fields; i++) {
         const json_t *value = json_object_get(draft->parameters, shape->fields[i].wire);
 
-        if (value != NULL && names_secret(&shape->fields[i])) {
+        if (names_secret(&shape->fields[i]) || draft->call.op->service == AWS_SSM) {
             add_secret(draft, value);
             for (size_t k = 0; k < json_array_size(value); k++) {
                 add_secret(draft, json_array_get(value, k));

@@ -12,7 +12,8 @@
 #include <string.h>
 
 #define SENTENCE(service)                                                                          \
-    "This server does not have the service " service ", only secretsmanager, sts, iam and kms."
+    "This server does not have the service " service                                               \
+    ", only secretsmanager, sts, iam, kms, ssm, rolesanywhere and signin."
 #define JSON(service)                                                                              \
     "{\"__type\":\"UnknownOperationException\",\"message\":\"" SENTENCE(service) "\"}"
 #define FORM "Content-Type: application/x-www-form-urlencoded; charset=utf-8\r\n"
@@ -59,8 +60,8 @@ static void test_in_the_clients_form(void **state) {
     static const struct {
         const char *line, *service, *more, *type, *body;
     } rows[] = {
-        {"POST /", "ssm", "X-Amz-Target: AmazonSSM.GetParameter\r\n", "application/x-amz-json-1.1",
-         JSON("ssm")},
+        {"POST /", "logs", "X-Amz-Target: Logs_20140328.DescribeLogGroups\r\n",
+         "application/x-amz-json-1.1", JSON("logs")},
         {"GET /2015-03-31/functions", "lambda", "", "application/json", JSON("lambda")},
         {"POST /", "sqs", FORM, "text/xml",
          "<ErrorResponse><Error><Type>Sender</Type><Code>InvalidAction</Code><Message>" SENTENCE(
@@ -73,7 +74,7 @@ static void test_in_the_clients_form(void **state) {
              "s3") "</Message><RequestId>id</RequestId></Error>"},
         {"POST /service/GraniteServiceVersion20100801/operation/ListMetrics", "monitoring",
          "smithy-protocol: rpc-v2-cbor\r\n", "application/cbor",
-         "\xA2\x78\x06__type\x78\x19UnknownOperationException\x78\x07message\x78\x58" SENTENCE(
+         "\xA2\x78\x06__type\x78\x19UnknownOperationException\x78\x07message\x78\x74" SENTENCE(
              "monitoring")},
     };
 
