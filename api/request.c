@@ -5,6 +5,7 @@
 #include "api/node_trust.h"
 #include "api/peer_status.h"
 #include "api/protocol/error_body.h"
+#include "api/protocol/rest.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_current.h"
 #include "api/request_groups.h"
@@ -190,6 +191,11 @@ static void send_error(struct request *request, struct exchange *exchange) {
         } else {
             xml_error_write_json(&request->body, code, message, request->id);
         }
+    } else if (request->wire.route != NULL) {
+        response.status = rest_error_status(code);
+        response.error_type = errc_name(code);
+        response.is_plain_json = true;
+        rest_error_write(&request->body, message, request->context.error_detail);
     } else {
         response.error_type = errc_name(code);
         error_body_write(&request->body, code, message);
@@ -211,18 +217,19 @@ static void send_error(struct request *request, struct exchange *exchange) {
 static void send_success(const struct request *request, struct exchange *exchange) {
     const bool is_query = aws_service_speaks_xml(request->wire.service);
     char outcome[GROUP_OUTCOME];
-    const struct response response = {.status = 200,
-                                      .request_id = request->id,
-                                      .region = answering_region(request),
-                                      .group_outcome = request_group_outcome(request, outcome),
-                                      .consistency = request_consistency_header(request),
-                                      .is_stale = request->is_stale,
-                                      .applied = request->applied,
-                                      .age_ms = request->age_ms,
-                                      .is_xml = is_query && !request->wire.wants_json,
-                                      .is_plain_json = is_query && request->wire.wants_json,
-                                      .body = request->body.data,
-                                      .body_len = request->body.len};
+    const struct response response = {
+        .status = request->op->rest.status != 0 ? request->op->rest.status : 200,
+        .request_id = request->id,
+        .region = answering_region(request),
+        .group_outcome = request_group_outcome(request, outcome),
+        .consistency = request_consistency_header(request),
+        .is_stale = request->is_stale,
+        .applied = request->applied,
+        .age_ms = request->age_ms,
+        .is_xml = is_query && !request->wire.wants_json,
+        .is_plain_json = is_query ? request->wire.wants_json : request->wire.route != NULL,
+        .body = request->body.data,
+        .body_len = request->body.len};
 
     response_send(exchange, request->from != FROM_CLIENT, request->service->world, &response);
 }

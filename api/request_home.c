@@ -104,7 +104,7 @@ static bool has_home_failed(const struct request *request) {
 
 bool request_retries_home(struct request *request) {
     if ((request->code == OK && request->call == NULL) || request->op == NULL ||
-        request->op->class != OP_WRITE || request->skips_home ||
+        request->op->class != OP_WRITE || request->skips_home || request->op->rest.skips_home ||
         (request->task != NULL ? request->task->site != RUNS_AT_HOME || !request->task->is_admitted
                                : aws_services[request->wire.service].is_regional) ||
         !is_first_node(request)) {

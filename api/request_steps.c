@@ -3,6 +3,8 @@
 #include "api/access/authenticate.h"
 #include "api/access/authorize.h"
 #include "api/access/group_access.h"
+#include "api/access/used_keys.h"
+#include "api/operations/op_route.h"
 #include "api/protocol/xml_reply.h"
 #include "api/request_audit.h"
 #include "api/request_coverage.h"
@@ -88,6 +90,9 @@ enum step_result step_route(struct request *request) {
         if (request->op == NULL) {
             code = unknown_operation(wire, &request->err);
         }
+    } else if (code == ERR_UNKNOWN_PROTOCOL) {
+        request->op = op_find_route(request->http, wire);
+        code = request->op != NULL ? OK : code;
     }
     if (code != OK) {
         wire->op_name[0] = '\0'; /* the name is arbitrary client input, so it is not logged */
@@ -114,7 +119,8 @@ static const struct caller nobody = {.kind = CALLER_NOBODY,
                                      .user_id = ""};
 
 static bool changes_identities(const struct request *request) {
-    return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE;
+    return !aws_services[request->wire.service].is_regional && request->op->class == OP_WRITE &&
+           !request->op->rest.skips_home;
 }
 
 /* Returns true for a change of identities that a trusted peer has forwarded to this home region.
@@ -143,10 +149,15 @@ static enum errc check_signature(struct request *request, const struct sigv4_req
                                     .keyring = service->keyring,
                                     .cache = service->signing_cache,
                                     .clock_shift_ms = world_shift_ms(service->world)};
+    const enum errc code = authenticate_caller(&signers, aws_services[request->wire.service].name,
+                                               view, claim, request->origin.taken_ms,
+                                               &request->arena, &request->caller, &request->err);
 
-    return authenticate_caller(&signers, aws_services[request->wire.service].name, view, claim,
-                               request->origin.taken_ms, &request->arena, &request->caller,
-                               &request->err);
+    if (code == OK && request->caller->revision != 0 && !request->caller->is_temporary) {
+        used_keys_note(service->used_keys, request->caller->access_key_id, request->wire.service,
+                       request->now_ms);
+    }
+    return code;
 }
 
 /* Sets request->signed_region or *ret_forward if the request is signed for another region. */
@@ -191,6 +202,9 @@ enum step_result step_authenticate(struct request *request) {
         return request_fail(request, code);
     }
     request_audit_claim(request, claim.access_key_id);
+    if (request->wire.route != NULL) {
+        request->context.claimed_region = arena_strdup(&request->arena, claim.region);
+    }
     if (!is_sent_home(request, &claim)) {
         code = check_region(request, &claim, &forward);
     }
@@ -474,6 +488,10 @@ void request_context_fill(struct request *request, const struct view *view) {
         .probe_code = request->probe.code,
         .request_id = request->id,
         .shares_identities = service->identity_home != NULL,
+        .used_keys = service->used_keys,
+        .credentials = service->credentials,
+        .claimed_region = request->context.claimed_region,
+        .http = request->http,
     };
 }
 

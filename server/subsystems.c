@@ -1,5 +1,6 @@
 #include "server/subsystems.h"
 
+#include "api/access/used_keys.h"
 #include "api/copies/copier.h"
 #include "api/first_reads.h"
 #include "api/group_monitor.h"
@@ -9,6 +10,7 @@
 #include "api/listeners/peer_listener.h"
 #include "api/listeners/test_listener.h"
 #include "api/peer/key_syncer.h"
+#include "api/peer/key_use_recorder.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
@@ -175,9 +177,11 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->signing_cache = signing_cache_new();
     service->policies = policy_cache_new();
     service->first_reads = first_reads_new();
+    service->used_keys = used_keys_new();
     service->group_monitor = group_monitor_new(service->engine);
     if (service->signing_cache == NULL || service->policies == NULL ||
-        service->first_reads == NULL || service->group_monitor == NULL) {
+        service->first_reads == NULL || service->used_keys == NULL ||
+        service->group_monitor == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
@@ -206,6 +210,7 @@ static void free_service(struct parts *parts) {
     administrators_close(service);
     group_monitor_free(service->group_monitor);
     first_reads_free(service->first_reads);
+    used_keys_free(service->used_keys);
     policy_cache_free(service->policies);
     signing_cache_free(service->signing_cache);
 }
@@ -528,6 +533,7 @@ static void stop_node(struct parts *parts) {
     jobs_free(parts->jobs);
     copier_join(parts->copier);
     key_syncer_free(parts->key_syncer);
+    key_use_recorder_free(parts->key_use_recorder);
     runner_join(parts->runner);
     backup_manager_join(parts->service.backups);
     root_key_manager_join(parts->service.manager);
@@ -570,6 +576,10 @@ static enum errc serve(struct parts *parts, struct err *err) {
         parts->service.key_syncer = parts->key_syncer;
         code = made(parts->key_syncer, err);
     }
+    if (code == OK) {
+        parts->key_use_recorder = key_use_recorder_start(&parts->service);
+        code = made(parts->key_use_recorder, err);
+    }
     if (code == OK && parts->due_work != NULL) {
         due_work_start(parts->due_work,
                        &(struct due_workers){parts->jobs, parts->runner, parts->key_syncer});
@@ -580,6 +590,7 @@ static enum errc serve(struct parts *parts, struct err *err) {
 static void drain(struct parts *parts) {
     /* A request can outlast the grace period, and must then not wake a syncer that was freed. */
     parts->service.key_syncer = NULL;
+    key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
 }
 

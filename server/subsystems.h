@@ -33,6 +33,7 @@ struct parts {
     struct jobs *jobs;
     struct copier *copier;
     struct key_syncer *key_syncer;
+    struct key_use_recorder *key_use_recorder;
     struct backlog *backlog;
     struct runner *runner;
     struct world test_world;   /* the service's world in a node of `redoubt dev --test` */

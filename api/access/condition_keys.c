@@ -311,6 +311,9 @@ static const char *passed_to(const struct subject *subject) {
     if (!is_action(subject, "iam:PassRole")) {
         return NULL;
     }
+    if (op != NULL && op->service == AWS_ROLESANYWHERE) {
+        return "rolesanywhere.amazonaws.com";
+    }
     return op != NULL && op->service == AWS_IAM ? "ec2.amazonaws.com"
                                                 : "secretsmanager.amazonaws.com";
 }
@@ -597,10 +600,18 @@ static void put_tag(const struct tag_keys *keys, const char *key, const char *va
     put(writer, arena_printf(writer->arena, "%s%s", keys->prefix, key), value);
 }
 
+/* The members of IAM Roles Anywhere begin with a small letter. */
+static bool has_small_members(const struct access_question *question) {
+    static const char service[] = "rolesanywhere:";
+
+    return question->action[0] == service[0] &&
+           strncmp(question->action, service, sizeof(service) - 1) == 0;
+}
+
 /* The tags that the request would give; NULL: it gives none. */
 static const struct shape_list *tags_of(const struct access_question *question,
                                         const struct field **ret) {
-    const void *at = member_of(question, "Tags", ret);
+    const void *at = member_of(question, has_small_members(question) ? "tags" : "Tags", ret);
 
     return at != NULL && (*ret)->kind == FIELD_LIST ? at : NULL;
 }
@@ -621,7 +632,8 @@ static size_t tags_looked_at(const struct access_question *question) {
  */
 static void put_request_tags(struct writer *writer, const struct access_question *question) {
     const struct field *field;
-    const void *at = member_of(question, "TagKeys", &field);
+    const void *at =
+        member_of(question, has_small_members(question) ? "tagKeys" : "TagKeys", &field);
     const size_t n = tags_looked_at(question);
     const struct shape_list *tags;
     const struct shape *shape;

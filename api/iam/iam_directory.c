@@ -179,10 +179,11 @@ enum errc iam_check_policy_known(struct op_context *context, const char *arn) {
 enum errc iam_propose(struct op_context *context, struct iam_change *change, const void *made,
                       struct op_command *ret) {
     for (size_t i = 0; i < change->message.n_puts; i++) {
-        if (redoubt__directory_entry__get_packed_size(change->puts[i]) > LIMIT_DIRECTORY_ENTRY) {
+        const size_t max = directory_entry_max(change->puts[i]);
+
+        if (redoubt__directory_entry__get_packed_size(change->puts[i]) > max) {
             return err_set(context->err, ERR_IAM_LIMIT_EXCEEDED,
-                           "The entity and its policies together are larger than %d bytes.",
-                           LIMIT_DIRECTORY_ENTRY);
+                           "The entity and its policies together are larger than %zu bytes.", max);
         }
     }
     if (context->arena->failed) {

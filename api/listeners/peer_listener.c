@@ -5,6 +5,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -112,6 +113,8 @@ const struct peer_path peer_paths[] = {
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
+    {"POST", KEY_USES_PATH, PEER_REGIONS, .handle = key_uses_page_handle},
+    {"POST", KEY_USES_STORE_PATH, PEER_NODES, .handle = key_uses_store_handle},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},
     {"POST", "/v1/clock", PEER_NODES, .handle = clock_handle},
     {"POST", "/v1/root", PEER_NODES, .handle = root_handle},

@@ -1,6 +1,7 @@
 /* Encoding: replies as JSON, written straight into the buffer, so that a secret passes through no
  * other memory. */
 #include "api/protocol/shape.h"
+#include "base/iso_time.h"
 #include "crypto/digest.h"
 #include "model/json_text.h"
 
@@ -20,6 +21,13 @@ static void encode_time(struct buf *out, int64_t ms) {
     uint64_t size = ms < 0 ? 0 - (uint64_t)ms : (uint64_t)ms;
 
     buf_printf(out, "%s%" PRIu64 ".%03u", ms < 0 ? "-" : "", size / 1000, (unsigned)(size % 1000));
+}
+
+static void encode_iso_time(struct buf *out, int64_t ms) {
+    char text[ISO_TIME];
+
+    iso_time_ms(ms, text);
+    encode_text(out, text);
 }
 
 static void encode_blob(struct buf *out, const struct secret *secret) {
@@ -158,7 +166,11 @@ static void encode_value(struct buf *out, const struct field *field, const void 
         encode_blob(out, *(struct secret *const *)at);
         break;
     case FIELD_TIME:
-        encode_time(out, ((const struct opt_int *)at)->value);
+        if ((field->flags & F_ISO) != 0) {
+            encode_iso_time(out, ((const struct opt_int *)at)->value);
+        } else {
+            encode_time(out, ((const struct opt_int *)at)->value);
+        }
         break;
     case FIELD_LIST:
         encode_list(out, field->extra, at);

@@ -2,7 +2,9 @@
 
 #include "api/http/http_chars.h"
 #include "api/protocol/query.h"
+#include "api/protocol/rest.h"
 #include "base/limits.h"
+#include "model/json_text.h"
 
 #include <string.h>
 #include <strings.h>
@@ -104,7 +106,8 @@ static enum query_found parameter(const struct query_text texts[2], const char *
 
 static bool read_version(const char *version, enum aws_service_id *ret) {
     for (int id = 0; id < AWS_SERVICES; id++) {
-        if (strcmp(aws_services[id].version, version) == 0) {
+        if (strcmp(aws_services[id].version, version) == 0 &&
+            !aws_service_speaks_rest((enum aws_service_id)id)) {
             *ret = (enum aws_service_id)id;
             return true;
         }
@@ -183,10 +186,32 @@ enum errc wire_read(const struct http_request *http, struct wire *ret, struct er
     return err_default(err, ERR_UNKNOWN_PROTOCOL);
 }
 
+/* The merged members are written out again, which costs little at the rate of these requests. */
+static enum errc rest_to_json(const struct wire *wire, const struct http_request *http,
+                              const struct shape *shape, struct arena *arena, struct buf *out,
+                              struct err *err) {
+    AUTO(json_text_release) json_t *members = NULL;
+    const enum errc code = rest_members(wire->route, http, shape, arena, &members, err);
+
+    return code != OK || json_text_write(out, members, JSON_COMPACT)
+               ? code
+               : err_default(err, ERR_NO_MEMORY);
+}
+
+enum errc wire_to_json(const struct wire *wire, const struct http_request *http,
+                       const struct shape *shape, struct arena *arena, struct buf *out,
+                       struct err *err) {
+    const struct query_text texts[] = {query_of(http), form_of(http)};
+    const enum errc code =
+        wire->route != NULL ? rest_to_json(wire, http, shape, arena, out, err)
+                            : query_to_json(shape, texts, wire->has_form ? 2 : 1, arena, out, err);
+
+    return code == OK && out->failed ? err_default(err, ERR_NO_MEMORY) : code;
+}
+
 enum errc wire_decode(const struct wire *wire, const struct http_request *http,
                       const struct shape *shape, const struct quotas *quotas, struct arena *arena,
                       void *out, struct err *err) {
-    const struct query_text texts[] = {query_of(http), form_of(http)};
     struct buf json;
     enum errc code;
 
@@ -194,10 +219,7 @@ enum errc wire_decode(const struct wire *wire, const struct http_request *http,
         return shape_decode(shape, http->body.data, http->body.len, quotas, arena, out, err);
     }
     buf_init(&json, JSON_MAX);
-    code = query_to_json(shape, texts, wire->has_form ? 2 : 1, arena, &json, err);
-    if (code == OK && json.failed) {
-        code = err_default(err, ERR_NO_MEMORY);
-    }
+    code = wire_to_json(wire, http, shape, arena, &json, err);
     if (code == OK) {
         code = shape_decode(shape, json.data, json.len, quotas, arena, out, err);
     }

@@ -4,6 +4,7 @@
  *   JSON     X-Amz-Target names the operation (a header, or a parameter of a presigned URL); a JSON
  *            body, or with no body at all the query, has the parameters
  *   Query    the parameter Action names it, in the query or in a form body; both have parameters
+ *   REST     the method and the path name it (api/protocol/rest.h); op_find_route fills the wire
  *
  * Nothing here is believed before the signature was checked: it covers all of it. Pure. */
 #ifndef API_PROTOCOL_WIRE_H
@@ -27,13 +28,18 @@ struct wire {
     bool is_action; /* named by Action: an unknown one is another error */
     bool has_json;  /* the body has the parameters; else query and form body */
     bool has_form;
-    bool wants_json; /* in the place of XML, by Accept */
+    bool wants_json;   /* in the place of XML, by Accept */
+    const char *route; /* of a REST-JSON operation; NULL for the other forms */
 };
 
 /* The operation need not exist. ERR_UNKNOWN_OPERATION, ERR_UNKNOWN_PROTOCOL (no form that we know),
  * ERR_INVALID_ACTION (also a version that no service has), ERR_MISSING_ACTION. */
 MUSTCHECK enum errc wire_read(const struct http_request *http, struct wire *ret, struct err *err);
 
+/* Appends the parameters of a request without `has_json` to `out`, as a JSON object. */
+MUSTCHECK enum errc wire_to_json(const struct wire *wire, const struct http_request *http,
+                                 const struct shape *shape, struct arena *arena, struct buf *out,
+                                 struct err *err);
 /* The parameters of the request, within these quotas: shape_decode from wherever they are. */
 MUSTCHECK enum errc wire_decode(const struct wire *wire, const struct http_request *http,
                                 const struct shape *shape, const struct quotas *quotas,

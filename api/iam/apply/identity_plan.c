@@ -140,7 +140,7 @@ static enum errc delete_entry(struct identity_steps *steps, const char *name) {
     return identity_take(steps, &change);
 }
 
-static bool delete_provider(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+static bool delete_unlisted(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
     AUTO(identity_entry_release) Redoubt__DirectoryEntry *seen = NULL;
     struct pruning *pruning = arg;
     struct identity_steps *steps = pruning->steps;
@@ -153,14 +153,20 @@ static bool delete_provider(void *arg, const char *name, const Redoubt__Director
     return pruning->code == OK;
 }
 
-/* With the providers that its users have named, which no document has. */
+/* Also deletes the account's entries of the kinds that no document lists. */
 static enum errc delete_account(struct identity_steps *steps) {
+    static const enum directory_kind unlisted[] = {
+        DIRECTORY_OPEN_ID_PROVIDER, DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE,
+        DIRECTORY_REVOCATION_LIST};
     struct pruning pruning = {.steps = steps};
     struct directory_name name;
-    enum errc code;
+    enum errc code = OK;
 
-    CHECK(directory_prefix(&name, DIRECTORY_OPEN_ID_PROVIDER, steps->account));
-    code = view_each_directory_entry(steps->ground->view, name.text, "", delete_provider, &pruning);
+    for (size_t i = 0; i < ARRAY_LEN(unlisted) && code == OK && pruning.code == OK; i++) {
+        CHECK(directory_prefix(&name, unlisted[i], steps->account));
+        code = view_each_directory_entry(steps->ground->view, name.text, "", delete_unlisted,
+                                         &pruning);
+    }
     if (code != OK) {
         return identity_fail(steps, code, "%s", errc_sentence(code));
     }

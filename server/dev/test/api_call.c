@@ -1,7 +1,7 @@
 #include "server/dev/test/api_call.h"
 
 #include "api/listeners/admin_listener.h"
-#include "api/protocol/query.h"
+#include "api/operations/op_route.h"
 #include "api/protocol/wire.h"
 #include "api/ssm/secret_reference.h"
 #include "model/json_text.h"
@@ -32,6 +32,8 @@ static const char *const allowed_members[] = {
     "SourceKeyId", "TargetKeyId",
     /* STS and IAM */
     "GroupName", "PolicyArn", "PolicyName", "RoleArn", "RoleName", "RoleSessionName", "UserName",
+    /* IAM Roles Anywhere */
+    "crlId", "profileArn", "profileId", "resourceArn", "roleArn", "trustAnchorArn", "trustAnchorId",
     /* administration */
     "group", "region", "secret"};
 
@@ -165,14 +167,7 @@ static json_t *read_parameters(const struct http_request *http, const struct wir
     if (wire->has_json) {
         return json_text_parse(http->body.data, http->body.len, &all, &err) == OK ? all : NULL;
     }
-    struct sigv4_request view;
-    wire_signed(http, &view);
-    const struct query_text texts[] = {
-        {.text = view.query, .len = view.query_len},
-        {.text = (const char *)http->body.data, .len = http->body.len, .is_form = true}};
-
-    if (query_to_json(shape, texts, wire->has_form ? 2 : 1, &arena, &text, &err) != OK ||
-        text.failed) {
+    if (wire_to_json(wire, http, shape, &arena, &text, &err) != OK) {
         return NULL;
     }
     return json_text_parse(text.data, text.len, &all, &err) == OK ? all : NULL;
@@ -246,7 +241,8 @@ static bool describe_head(struct draft *draft, const struct http_request *http) 
 
     wire_signed(http, &view);
     const bool is_signed = sigv4_parse(&view, &draft->claim, NULL) == OK;
-    const bool is_named = wire_read(http, &draft->wire, NULL) == OK;
+    const bool is_named =
+        wire_read(http, &draft->wire, NULL) == OK || op_find_route(http, &draft->wire) != NULL;
 
     call->access_key = is_signed ? access_key_of(&draft->claim) : "";
     call->service = is_named    ? aws_services[wire->service].name

@@ -1,6 +1,7 @@
 #include "server/dev/test/injected_error.h"
 
 #include "api/protocol/error_body.h"
+#include "api/protocol/rest.h"
 #include "api/protocol/xml_reply.h"
 #include "api/response.h"
 #include "base/format.h"
@@ -129,6 +130,11 @@ void injected_error_for_call(const struct injected_error *error, const struct ap
     ret->service = call->op->service;
     ret->wants_json = call->wants_json;
     ret->status = is_renamed ? xml_error_status(error->for_query) : error->status;
+    if (error->for_query != OK && aws_service_speaks_rest(call->op->service)) {
+        ret->status = error->for_query == ERR_RESOURCE_NOT_FOUND
+                          ? errc_http_status(ERR_ANYWHERE_NOT_FOUND)
+                          : rest_error_status(error->for_query);
+    }
     (void)format_text(ret->code, sizeof(ret->code), "%s",
                       is_renamed ? xml_error_name(error->for_query) : error->code);
     (void)format_text(ret->message, sizeof(ret->message), "%s", error->message);
@@ -141,7 +147,11 @@ void injected_error_send(const struct fate_error *error, const char *request_id,
     AUTO(buf_fini) struct buf body;
 
     buf_init(&body, BODY_MAX);
-    if (!aws_service_speaks_xml(error->service)) {
+    if (aws_service_speaks_rest(error->service)) {
+        response.error_type = error->code;
+        response.is_plain_json = true;
+        rest_error_write(&body, error->message, NULL);
+    } else if (!aws_service_speaks_xml(error->service)) {
         const bool is_modelled =
             error->service != AWS_KMS && errc_is_modelled(errc_of_name(error->code));
 

@@ -1,0 +1,381 @@
+#include "api/peer/key_use_recorder.h"
+
+#include "api/access/used_keys.h"
+#include "api/peer/key_use_endpoint.h"
+#include "base/log.h"
+#include "base/shifted_world.h"
+#include "base/ticker.h"
+#include "cluster/raft/decide.h"
+#include "replication/wire.h"
+#include "storage/directory.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    REST_MS = 2000,
+    BUSY_REST_MS = 20, /* while a peer has more pages */
+    LEADER_CALL_MS = 1000,
+    REGION_CALL_MS = 5000,
+    SILENT_MS = 5000, /* a peer that has failed for this long is recorded as unheard */
+    /* A peer can know a new key before this region does. Its page then waits this long for the key,
+     * because the command would ignore the use. */
+    UNKNOWN_KEY_MS = 30 * 1000,
+    PAGE_DECODE_MAX = 4 * 1024 * 1024,
+};
+
+/* The state of the copying from one region. The times are monotonic, and 0 while all is well. */
+struct partner {
+    char name[LIMIT_REGION_NAME + 1];
+    uint64_t failing_since_ms;
+    uint64_t waiting_since_ms;
+    struct peer_call *call; /* owned; only during a turn */
+};
+
+struct key_use_recorder {
+    const struct service *service;
+    struct ticker ticker;
+    struct partner partners[LIMIT_PEERS];
+    size_t n_partners;
+};
+
+/* --- calls and commands --- */
+
+/* Returns an owned call with `message` as its body, or NULL without memory. */
+static struct peer_call *call_new(const char *region, const char *path, unsigned timeout_ms,
+                                  const ProtobufCMessage *message) {
+    struct peer_call *call = peer_call_new();
+
+    if (call == NULL || !wire_append(&call->body, message)) {
+        peer_call_free(call);
+        return NULL;
+    }
+    call->region = region;
+    call->path = path;
+    call->content_type = WIRE_CONTENT_TYPE;
+    call->timeout_ms = timeout_ms;
+    return call;
+}
+
+static void call_done(struct peer_call *call) {
+    CHECK(sem_post(call->arg) == 0);
+}
+
+/* Makes the calls concurrently, and waits for all of them. An element may be NULL. */
+static void call_all(const struct service *service, struct peer_call *const *calls, size_t n) {
+    size_t running = 0;
+    sem_t done;
+
+    CHECK(sem_init(&done, 0, 0) == 0);
+    for (size_t i = 0; i < n; i++) {
+        if (calls[i] != NULL) {
+            calls[i]->done_cb = call_done;
+            calls[i]->arg = &done;
+            running += peer_client_call(service->peers, calls[i]) == OK ? 1 : 0;
+        }
+    }
+    while (running > 0) {
+        running -= sem_wait(&done) == 0 ? 1 : 0; /* a signal can interrupt the wait */
+    }
+    CHECK(sem_destroy(&done) == 0);
+}
+
+static bool has_succeeded(const struct peer_call *call) {
+    return call != NULL && call->code == OK && call->status == 200;
+}
+
+/* Returns true if the command has been applied. A follower sends it to the leader. */
+static bool store(const struct service *service, Redoubt__AccessKeyUses *command) {
+    const uint64_t leader = node_leader(service->node);
+    bool is_stored = false;
+
+    command->has_now_ms = true;
+    command->now_ms = world_wall_ms(service->world);
+    if (node_is_leader(service->node)) {
+        struct proposal *proposal = proposal_new(COMMAND_ACCESS_KEY_USES, &command->base);
+
+        is_stored = proposal != NULL && node_decide(service->node, proposal) == OK &&
+                    proposal->result->code == OK;
+        proposal_free(proposal);
+    } else if (leader != 0 && command->source == NULL) {
+        struct peer_call *call =
+            call_new(service->region, KEY_USES_STORE_PATH, LEADER_CALL_MS, &command->base);
+
+        if (call != NULL) {
+            call->node = leader;
+            call_all(service, &call, 1);
+        }
+        is_stored = has_succeeded(call);
+        peer_call_free(call);
+    }
+    return is_stored;
+}
+
+static bool records_uses(const struct service *service) {
+    struct view *view = view_new(service->engine);
+    unsigned level = 0;
+    const bool has_level = view != NULL && view_level(view, &level) == OK;
+
+    view_free(view);
+    return has_level && level >= LEVEL_OF_ACCESS_KEY_USES;
+}
+
+/* --- this node's uses --- */
+
+struct batch {
+    struct used_key due[ACCESS_KEY_USES_BATCH];
+    Redoubt__AccessKeyUse uses[ACCESS_KEY_USES_BATCH];
+    Redoubt__AccessKeyUse *items[ACCESS_KEY_USES_BATCH];
+};
+
+/* Returns true if a full batch was stored, so that more uses may be due. */
+static bool store_batch(const struct service *service, bool wants_all, struct batch *batch) {
+    Redoubt__AccessKeyUses command = REDOUBT__ACCESS_KEY_USES__INIT;
+    const uint64_t now_ms = world_mono_ms(service->world);
+    const size_t n =
+        used_keys_due(service->used_keys, now_ms, wants_all, batch->due, ACCESS_KEY_USES_BATCH);
+
+    for (size_t i = 0; i < n; i++) {
+        Redoubt__AccessKeyUse *use = &batch->uses[i];
+
+        redoubt__access_key_use__init(use);
+        use->key_id = batch->due[i].id;
+        use->has_used_ms = true;
+        use->used_ms = batch->due[i].used_ms;
+        use->service = op_lend(aws_services[batch->due[i].service].name);
+        use->region = op_lend(service->region);
+        batch->items[i] = use;
+    }
+    command.uses = batch->items;
+    command.n_uses = n;
+    if (n == 0 || !records_uses(service) || !store(service, &command)) {
+        return false;
+    }
+    used_keys_stored(service->used_keys, now_ms, batch->due, n);
+    return n == ACCESS_KEY_USES_BATCH;
+}
+
+static void store_own(const struct service *service, bool wants_all) {
+    struct batch *batch = malloc(sizeof(*batch));
+    const uint64_t dropped = used_keys_take_dropped(service->used_keys);
+    size_t rounds = USED_KEYS_MAX / ACCESS_KEY_USES_BATCH;
+
+    if (dropped > 0) {
+        LOG_WARN("key_uses.dropped", F_U64("uses", dropped),
+                 F_STR("detail", "this node has seen more access keys than it could store, so "
+                                 "GetAccessKeyLastUsed can miss some uses. Check that the region "
+                                 "has a leader"));
+    }
+    while (batch != NULL && rounds > 0 && store_batch(service, wants_all, batch)) {
+        rounds--;
+    }
+    free(batch);
+}
+
+/* --- the uses of other regions --- */
+
+static bool note_any(void *arg, const char *name, const Redoubt__DirectoryEntry *entry) {
+    *(bool *)arg = true;
+    return false;
+}
+
+/* Reads the cursors. Returns false if there is nothing to copy, because no access key exists. */
+static bool read_head(const struct service *service, Redoubt__AccessKeyUseHead **ret) {
+    struct view *view = view_new(service->engine);
+    struct directory_name prefix;
+    bool has_keys = false;
+
+    CHECK(directory_prefix(&prefix, DIRECTORY_ACCESS_KEY, ""));
+    const bool is_read =
+        view != NULL &&
+        view_each_directory_entry(view, prefix.text, "", note_any, &has_keys) == OK && has_keys &&
+        view_access_key_use_head(view, ret) == OK;
+
+    view_free(view);
+    return is_read;
+}
+
+static bool knows_all_keys(const struct service *service, const Redoubt__AccessKeyUsePage *page) {
+    struct view *view = view_new(service->engine);
+    bool knows = view != NULL;
+
+    for (size_t i = 0; knows && i < page->n_uses; i++) {
+        Redoubt__DirectoryEntry *entry = NULL;
+        struct directory_name name;
+
+        knows = page->uses[i]->key_id != NULL &&
+                directory_name(&name, DIRECTORY_ACCESS_KEY, "", page->uses[i]->key_id) &&
+                view_directory_entry(view, name.text, &entry) == OK && entry != NULL;
+        redoubt__directory_entry__free_unpacked(entry, NULL);
+    }
+    view_free(view);
+    return knows;
+}
+
+/* Returns true once a condition that is true now has lasted for `ms`. */
+static bool has_lasted(const struct service *service, uint64_t *since_ms, uint64_t ms) {
+    const uint64_t now_ms = world_mono_ms(service->world);
+
+    *since_ms = *since_ms != 0 ? *since_ms : now_ms;
+    return now_ms - *since_ms >= ms;
+}
+
+/* Returns a region that the peer cannot hear and that this region does not ask itself, or NULL. */
+static char *unheard_beyond(const struct service *service, const Redoubt__AccessKeyUsePage *page) {
+    for (size_t i = 0; i < page->n_unheard; i++) {
+        if (strcmp(page->unheard[i], service->region) != 0 &&
+            !peer_regions_know(service->regions, page->unheard[i])) {
+            return page->unheard[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_same_text(const char *a, const char *b) {
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+/* Returns false if the page could not be stored. */
+static bool take_page(const struct service *service, struct partner *partner,
+                      const Redoubt__AccessKeyUseSource *known,
+                      const Redoubt__AccessKeyUsePage *page, bool *ret_has_more) {
+    Redoubt__AccessKeyUses command = REDOUBT__ACCESS_KEY_USES__INIT;
+    Redoubt__AccessKeyUseSource source = *known;
+    const int64_t real_ms = world_real_ms(service->world);
+
+    if (!knows_all_keys(service, page) &&
+        !has_lasted(service, &partner->waiting_since_ms, UNKNOWN_KEY_MS)) {
+        return false;
+    }
+    partner->waiting_since_ms = 0;
+    source.has_revision = true;
+    source.revision = page->revision;
+    if (!page->is_partial) {
+        source.has_heard_ms = true;
+        source.heard_ms = real_ms;
+        source.lacks = unheard_beyond(service, page);
+    }
+    if (page->n_uses == 0 && source.revision == known->revision &&
+        is_same_text(source.lacks, known->lacks) &&
+        llabs(real_ms - known->heard_ms) < KEY_USES_HEARD_MS) {
+        return true;
+    }
+    command.uses = page->uses;
+    command.n_uses = page->n_uses;
+    command.source = &source;
+    if (!store(service, &command)) {
+        return false;
+    }
+    *ret_has_more = *ret_has_more || page->is_partial;
+    return true;
+}
+
+static void take_answer(const struct service *service, struct partner *partner,
+                        const Redoubt__AccessKeyUseHead *head, bool *ret_has_more) {
+    const Redoubt__AccessKeyUseSource *stored = access_key_use_source(head, partner->name);
+    Redoubt__AccessKeyUseSource known = REDOUBT__ACCESS_KEY_USE_SOURCE__INIT;
+    Redoubt__AccessKeyUses command = REDOUBT__ACCESS_KEY_USES__INIT;
+    Redoubt__AccessKeyUsePage *page = NULL;
+    struct wire_memory memory;
+
+    known = stored != NULL ? *stored : known;
+    known.region = partner->name;
+    wire_memory_init(&memory, PAGE_DECODE_MAX);
+    if (has_succeeded(partner->call)) {
+        page = redoubt__access_key_use_page__unpack(&memory.allocator, partner->call->response.len,
+                                                    partner->call->response.data);
+    }
+    if (page != NULL && is_same_text(page->region, partner->name) &&
+        take_page(service, partner, &known, page, ret_has_more)) {
+        partner->failing_since_ms = 0;
+    } else if (has_lasted(service, &partner->failing_since_ms, SILENT_MS) &&
+               !is_same_text(known.lacks, partner->name)) {
+        known.lacks = partner->name;
+        command.source = &known;
+        (void)store(service, &command); /* the next turn tries again */
+    }
+    redoubt__access_key_use_page__free_unpacked(page, &memory.allocator);
+}
+
+/* Makes the partners equal to the current peers. A peer whose position changes starts afresh. */
+static void find_partners(struct key_use_recorder *recorder) {
+    char name[LIMIT_REGION_NAME + 1] = "";
+    size_t n = 0;
+
+    for (; n < LIMIT_PEERS && key_uses_next_peer(recorder->service->regions, name); n++) {
+        struct partner *partner = &recorder->partners[n];
+
+        if (n >= recorder->n_partners || strcmp(partner->name, name) != 0) {
+            *partner = (struct partner){.call = NULL};
+            memcpy(partner->name, name, strlen(name) + 1);
+        }
+    }
+    recorder->n_partners = n;
+}
+
+/* Returns true if a peer has more pages. */
+static bool copy_from_peers(struct key_use_recorder *recorder) {
+    const struct service *service = recorder->service;
+    Redoubt__AccessKeyUseHead *head = NULL;
+    struct peer_call *calls[LIMIT_PEERS] = {NULL};
+    bool has_more = false;
+
+    if (service->identity_home == NULL || !node_is_current_leader(service->node) ||
+        !records_uses(service) || !read_head(service, &head)) {
+        recorder->n_partners = 0;
+        return false;
+    }
+    find_partners(recorder);
+    const size_t n = recorder->n_partners;
+
+    for (size_t i = 0; i < n; i++) {
+        struct partner *partner = &recorder->partners[i];
+        const Redoubt__AccessKeyUseSource *source = access_key_use_source(head, partner->name);
+        Redoubt__AccessKeyUseAsk ask = REDOUBT__ACCESS_KEY_USE_ASK__INIT;
+
+        ask.to_region = partner->name;
+        ask.has_revision = true;
+        ask.revision = source != NULL ? source->revision : 0;
+        calls[i] = partner->call =
+            call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
+    }
+    call_all(service, calls, n);
+    for (size_t i = 0; i < n; i++) {
+        take_answer(service, &recorder->partners[i], head, &has_more);
+        peer_call_free(calls[i]);
+        recorder->partners[i].call = NULL;
+    }
+    redoubt__access_key_use_head__free_unpacked(head, NULL);
+    return has_more;
+}
+
+/* --- the thread --- */
+
+static uint64_t turn(void *arg) {
+    struct key_use_recorder *recorder = arg;
+
+    store_own(recorder->service, false);
+    return copy_from_peers(recorder) ? BUSY_REST_MS : REST_MS;
+}
+
+struct key_use_recorder *key_use_recorder_start(const struct service *service) {
+    struct key_use_recorder *recorder = calloc(1, sizeof(*recorder));
+
+    if (recorder != NULL) {
+        recorder->service = service;
+        ticker_start(&recorder->ticker, "key-uses", REST_MS, turn, recorder);
+    }
+    return recorder;
+}
+
+void key_use_recorder_flush(const struct service *service) {
+    store_own(service, true);
+}
+
+void key_use_recorder_free(struct key_use_recorder *recorder) {
+    if (recorder != NULL) {
+        ticker_join(&recorder->ticker);
+        free(recorder);
+    }
+}
