@@ -17,6 +17,7 @@ static const struct command *const tables[] = {
 };
 
 #define START      "Get started"
+#define USE        "Use secrets"
 #define OPERATE    "Operate a region"
 #define REGIONS    "Replicate and fail over"
 #define DATA       "Back up and move secrets"
@@ -29,6 +30,9 @@ static const struct command_family families[] = {
     {"invite", START, NULL},
     {"join", START, NULL},
     {"invitation", START, "List and revoke invitations"},
+    {"secret", USE, "Read, write and list secrets"},
+    {"login", USE, NULL},
+    {"logout", USE, NULL},
     {"status", OPERATE, NULL},
     {"console", OPERATE, NULL},
     {"health", OPERATE, NULL},

@@ -1,8 +1,11 @@
 #include "net/aws/aws_profile.h"
 
+#include "base/folder.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { FILES_MEMORY_MAX = 64 * 1024 * 1024, VARIABLE_NAME_MAX = 128 };
 
@@ -35,23 +38,39 @@ static const char *expand_one(const char *path, const char *at, size_t *ret_len)
     return getenv(name);
 }
 
-/* Reads the file that the environment variable names, or `usual` if it is unset. Like botocore,
- * this expands `~` and `$NAME` in the path, because services and containers have no shell to do
- * it. */
-static enum errc read_usual_file(const char *variable, const char *usual, struct arena *arena,
-                                 struct aws_file *ret, struct err *err) {
+enum errc aws_path_expand(const char *variable, const char *usual, char out[PATH_MAX],
+                          struct err *err) {
     const char *const path = aws_variable(variable) != NULL ? aws_variable(variable) : usual;
-    char expanded[PATH_MAX] = "";
     size_t n = 0, len = 0;
 
-    for (const char *at = path; *at != '\0' && n < sizeof(expanded); at += len) {
+    out[0] = '\0';
+    for (const char *at = path; *at != '\0' && n < PATH_MAX; at += len) {
         const char *value = expand_one(path, at, &len);
         len = value != NULL ? len : 1;
-        n += (size_t)snprintf(expanded + n, sizeof(expanded) - n, "%.*s",
-                              value != NULL ? PATH_MAX : 1, value != NULL ? value : at);
+        n += (size_t)snprintf(out + n, PATH_MAX - n, "%.*s", value != NULL ? PATH_MAX : 1,
+                              value != NULL ? value : at);
     }
-    return n < sizeof(expanded) ? aws_file_read(expanded, false, arena, ret, err)
-                                : err_set(err, ERR_INVALID_PARAMETER, "%s is too long", variable);
+    return n < PATH_MAX ? OK : err_set(err, ERR_INVALID_PARAMETER, "%s is too long", variable);
+}
+
+enum errc aws_path_prepare(const char *path, struct err *err) {
+    char folder[PATH_MAX];
+    enum errc code = OK;
+
+    for (const char *end = strchr(path, '/'); code == OK && end != NULL;
+         end = strchr(end + 1, '/')) {
+        (void)snprintf(folder, sizeof(folder), "%.*s", (int)(end - path), path);
+        code = end == path || access(folder, F_OK) == 0 ? OK : folder_make(folder, err);
+    }
+    return code;
+}
+
+static enum errc read_usual_file(const char *variable, const char *usual, struct arena *arena,
+                                 struct aws_file *ret, struct err *err) {
+    char path[PATH_MAX];
+    const enum errc code = aws_path_expand(variable, usual, path, err);
+
+    return code == OK ? aws_file_read(path, false, arena, ret, err) : code;
 }
 
 static enum errc read_both(const struct aws_profile_choice *choice, struct aws_files *ret,
@@ -83,7 +102,8 @@ enum errc aws_files_read(const struct aws_profile_choice *choice, struct aws_fil
     *ret = (struct aws_files){.name = name != NULL ? name : "default"};
     arena_init(&ret->arena, FILES_MEMORY_MAX);
     code = read_both(choice, ret, err);
-    if (code != OK || name == NULL || aws_sections_find(ret, name, &sections)) {
+    if (code != OK || name == NULL || choice->may_be_new ||
+        aws_sections_find(ret, name, &sections)) {
         return code;
     }
     return is_chosen
@@ -169,6 +189,8 @@ enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
     const char *const sts[] = {
         aws_variable("AWS_ENDPOINT_URL_STS"), aws_variable("AWS_ENDPOINT_URL"),
         endpoint_of(files, &sections, "sts"), setting_of(&sections, "endpoint_url")};
+    const char *const signin[] = {aws_variable("AWS_ENDPOINT_URL_SIGNIN"),
+                                  endpoint_of(files, &sections, "signin")};
 
     /* A URL contains no spaces, so anything after a space is a comment. */
     return keep_first(regions, ARRAY_LEN(regions), "", ret->region, sizeof(ret->region)) &&
@@ -176,7 +198,9 @@ enum errc aws_profile_of(const struct aws_files *files, struct aws_profile *ret,
                    keep_first(endpoints, ARRAY_LEN(endpoints), " \t", ret->endpoint,
                               sizeof(ret->endpoint)) &&
                    keep_first(sts, ARRAY_LEN(sts), " \t", ret->sts_endpoint,
-                              sizeof(ret->sts_endpoint))
+                              sizeof(ret->sts_endpoint)) &&
+                   keep_first(signin, ARRAY_LEN(signin), " \t", ret->signin_endpoint,
+                              sizeof(ret->signin_endpoint))
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,
                          "a region, endpoint or ca_bundle value is too long, in the profile "

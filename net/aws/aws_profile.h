@@ -17,6 +17,7 @@ struct aws_profile_choice {
     const char *name;        /* overrides AWS_PROFILE */
     const char *credentials; /* overrides ~/.aws/credentials */
     bool is_own_file;        /* `credentials` is the only file that is read; see aws_file_read */
+    bool may_be_new;         /* a profile that does not exist counts as empty */
 };
 
 struct aws_files {
@@ -30,6 +31,14 @@ struct aws_files {
 MUSTCHECK enum errc aws_files_read(const struct aws_profile_choice *choice, struct aws_files *ret,
                                    struct err *err);
 void aws_files_fini(struct aws_files *files);
+
+/* Writes the path that the environment variable names, or `usual` if it is unset. Like botocore,
+ * this expands `~` and `$NAME` in the path, because services and containers have no shell to do
+ * it. */
+MUSTCHECK enum errc aws_path_expand(const char *variable, const char *usual, char out[PATH_MAX],
+                                    struct err *err);
+/* Creates the missing folders above the file `path`, with mode 0700. */
+MUSTCHECK enum errc aws_path_prepare(const char *path, struct err *err);
 
 /* A section of AWS's config or credentials file. `name` is NULL if the section is missing. */
 struct aws_section {
@@ -59,6 +68,7 @@ struct aws_profile {
     char region[LIMIT_REGION_NAME + 1];
     char endpoint[AWS_PROFILE_URL]; /* for administrative requests and Secrets Manager */
     char sts_endpoint[AWS_PROFILE_URL];
+    char signin_endpoint[AWS_PROFILE_URL]; /* only if it is set for this service alone */
     char ca[PATH_MAX];
 };
 

@@ -8,7 +8,8 @@
     "with --format process as the credential_process of another profile"
 
 static bool is_found(const struct credential_chain *chain) {
-    return chain->key.id[0] != '\0' || chain->command != NULL || chain->token_file != NULL;
+    return chain->key.id[0] != '\0' || chain->command != NULL || chain->token_file != NULL ||
+           chain->login_session != NULL;
 }
 
 static const char *either(const char *first, const char *second) {
@@ -84,7 +85,7 @@ static enum errc take_web_identity(struct credential_chain *chain,
 static enum errc check_sign_on(const struct credential_chain *chain, const char *name,
                                const struct aws_sections *sections, struct err *err) {
     static const char *const keys[] = {"sso_account_id", "sso_role_name", "sso_session",
-                                       "sso_start_url", "login_session"};
+                                       "sso_start_url"};
     const size_t n = is_found(chain) ? 2 : ARRAY_LEN(keys);
 
     if (chain->command != NULL || chain->key.token.len > 0) {
@@ -101,7 +102,7 @@ static enum errc check_sign_on(const struct credential_chain *chain, const char 
     return OK;
 }
 
-/* Tries sources 3 to 6 of the list in credential_chain.h. Finding nothing is not an error. */
+/* Tries sources 3 to 7 of the list in credential_chain.h. Finding nothing is not an error. */
 static enum errc take_source(struct credential_chain *chain, const char *name,
                              const struct aws_sections *sections, bool uses_environment,
                              struct err *err) {
@@ -116,6 +117,9 @@ static enum errc take_source(struct credential_chain *chain, const char *name,
     }
     if (code == OK && !is_found(chain)) {
         code = take_key(chain, name, sections, &sections->config, err);
+    }
+    if (code == OK && !is_found(chain)) {
+        chain->login_session = aws_sections_get(sections, "login_session");
     }
     return code == OK ? check_sign_on(chain, name, sections, err) : code;
 }
@@ -136,8 +140,9 @@ static bool has_keys(const struct aws_sections *sections) {
  * heading is used instead, as in release 0.2.0 (see struct aws_sections). */
 static bool find_sections(const struct aws_files *files, const char *name,
                           struct aws_sections *ret) {
-    static const char *const keys[] = {"role_arn", "aws_access_key_id", "credential_process",
-                                       "web_identity_token_file", "sso_account_id"};
+    static const char *const keys[] = {"role_arn",           "aws_access_key_id",
+                                       "credential_process", "web_identity_token_file",
+                                       "sso_account_id",     "login_session"};
     const bool exists = aws_sections_find(files, name, ret);
 
     for (size_t i = 0; i < ARRAY_LEN(keys); i++) {

@@ -5,7 +5,8 @@
  *   3. a web identity token, of the environment or the profile;
  *   4. keys in the credentials file;
  *   5. credential_process;
- *   6. keys in the config file.
+ *   6. keys in the config file;
+ *   7. login_session, which `redoubt login` and `aws login` write.
  *
  * It only reads the environment and the two files. No metadata service is ever asked. Any thread
  * may call these functions.
@@ -18,14 +19,15 @@
 
 enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
 
-/* Exactly one of `key`, `command` and `token_file` is set. Strings are borrowed from the files or
- * the environment. */
+/* Exactly one of `key`, `command`, `token_file` and `login_session` is set. Strings are borrowed
+ * from the files or the environment. */
 struct credential_chain {
     struct aws_files files;
     bool has_files; /* false if the key came from the environment and no file was read */
     struct aws_key key;
     const char *command;
     const char *token_file;
+    const char *login_session;
     struct aws_role web_role; /* the role to assume with the token in `token_file` */
     /* The roles to assume in turn, starting with the last element of the array. */
     struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];

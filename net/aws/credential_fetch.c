@@ -4,6 +4,7 @@
 #include "model/partition.h"
 #include "net/aws/credential_chain.h"
 #include "net/aws/credential_process.h"
+#include "net/aws/login_session.h"
 #include "net/http_call.h"
 
 #include <fcntl.h>
@@ -135,7 +136,7 @@ static enum errc check_token_destination(const struct fetching *fetching, struct
 
 static bool uses_sts(const struct fetching *fetching) {
     return fetching->chain.token_file != NULL || fetching->chain.n_roles > 0 ||
-           fetching->options->role != NULL;
+           fetching->chain.login_session != NULL || fetching->options->role != NULL;
 }
 
 /* The caller must call credential_chain_fini on `fetching->chain`, even after an error. */
@@ -149,6 +150,20 @@ static enum errc plan(struct fetching *fetching, struct err *err) {
     return code == OK ? check_token_destination(fetching, err) : code;
 }
 
+/* A Redoubt server refreshes logins at its STS endpoint. AWS has a separate endpoint for that. */
+static enum errc fetch_login(const struct fetching *fetching, struct aws_key *ret,
+                             struct err *err) {
+    const struct http_call how = {
+        .url =
+            first_of(unless_empty(fetching->profile.signin_endpoint),
+                     is_aws(fetching->configured) ? NULL : fetching->configured, fetching->service),
+        .ca = fetching->sts.ca,
+        .timeout_ms = fetching->sts.timeout_ms,
+        .is_cancelled = fetching->sts.is_cancelled};
+
+    return login_key_get(&how, fetching->chain.login_session, ret, err);
+}
+
 static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, struct err *err) {
     const struct credential_chain *chain = &fetching->chain;
 
@@ -160,6 +175,9 @@ static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, st
         fetching->sts.endpoint = fetching->configured;
         return assumed_role_get_by_token(&fetching->sts, &chain->web_role, chain->token_file, ret,
                                          err);
+    }
+    if (chain->login_session != NULL) {
+        return fetch_login(fetching, ret, err);
     }
     return aws_key_copy(&chain->key, ret, err);
 }

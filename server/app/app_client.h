@@ -25,6 +25,7 @@ struct app_options {
     size_t n_endpoints;
     const char *region; /* default: AWS's settings, then the region of the first endpoint */
     const char *profile;
+    bool may_be_new_profile; /* a profile that does not exist counts as empty */
     const char *ca;
     uint64_t timeout_ms; /* the `total_ms` of struct endpoints_policy, for each call */
     /* When the flag is set, a call returns ERR_UNAVAILABLE within LIMIT_CANCEL_LOOK_MS. A signal

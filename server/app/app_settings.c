@@ -39,7 +39,8 @@ static enum errc choose_endpoints(const struct app_options *options,
 
 enum errc app_settings_find(const struct app_options *options, struct app_settings *ret,
                             struct err *err) {
-    const struct aws_profile_choice choice = {.name = options->profile};
+    const struct aws_profile_choice choice = {.name = options->profile,
+                                              .may_be_new = options->may_be_new_profile};
     struct aws_profile profile;
     const char *region;
     enum errc code = aws_profile_read(&choice, &profile, err);

@@ -44,6 +44,10 @@ const atomic_bool *cancel_on_signals(void) {
     return &is_cancelled;
 }
 
+const atomic_bool *cancel_flag(void) {
+    return &is_cancelled;
+}
+
 void cancel_within(int seconds) {
     struct sigaction action = {.sa_flags = 0};
 

@@ -69,30 +69,110 @@ static bool wait_for_line(const sigset_t *signals) {
 }
 
 /* Signals are blocked while echo is off, so that Ctrl-C cannot leave the terminal without echo. */
-enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
-    struct termios usual, quiet;
+struct quiet {
+    struct termios usual; /* filled by the caller */
     sigset_t signals, before;
+};
+
+static void quiet_begin(struct quiet *quiet, const char *prompt, bool is_canonical) {
+    struct termios modes = quiet->usual;
+
+    (void)sigemptyset(&quiet->signals);
+    (void)sigaddset(&quiet->signals, SIGINT);
+    (void)sigaddset(&quiet->signals, SIGQUIT);
+    (void)sigaddset(&quiet->signals, SIGTERM);
+    (void)sigaddset(&quiet->signals, SIGTSTP);
+    (void)sigprocmask(SIG_BLOCK, &quiet->signals, &quiet->before);
+    (void)sigdelset(&quiet->signals, SIGTSTP);
+    modes.c_lflag &= ~(tcflag_t)ECHO;
+    if (!is_canonical) {
+        modes.c_lflag &= ~(tcflag_t)ICANON;
+        modes.c_cc[VMIN] = 1;
+        modes.c_cc[VTIME] = 0;
+    }
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &modes);
+    print(stderr, "%s: ", prompt);
+}
+
+static void quiet_end(const struct quiet *quiet) {
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet->usual);
+    print(stderr, "\n");
+    (void)sigprocmask(SIG_SETMASK, &quiet->before, NULL);
+}
+
+enum errc typed_read(const char *prompt, struct typed *ret, struct err *err) {
+    struct quiet quiet;
     enum errc code;
 
-    if (isatty(STDIN_FILENO) == 0 || tcgetattr(STDIN_FILENO, &usual) != 0) {
+    if (isatty(STDIN_FILENO) == 0 || tcgetattr(STDIN_FILENO, &quiet.usual) != 0) {
         return read_text(STDIN_FILENO, ret, err);
     }
-    (void)sigemptyset(&signals);
-    (void)sigaddset(&signals, SIGINT);
-    (void)sigaddset(&signals, SIGQUIT);
-    (void)sigaddset(&signals, SIGTERM);
-    (void)sigaddset(&signals, SIGTSTP);
-    (void)sigprocmask(SIG_BLOCK, &signals, &before);
-    (void)sigdelset(&signals, SIGTSTP);
-    quiet = usual;
-    quiet.c_lflag &= ~(tcflag_t)ECHO;
-    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
-    print(stderr, "%s: ", prompt);
-    code = wait_for_line(&signals) ? read_text(STDIN_FILENO, ret, err)
-                                   : err_set(err, ERR_UNAVAILABLE, "interrupted");
-    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, &usual);
-    print(stderr, "\n");
-    (void)sigprocmask(SIG_SETMASK, &before, NULL);
+    quiet_begin(&quiet, prompt, true);
+    code = wait_for_line(&quiet.signals) ? read_text(STDIN_FILENO, ret, err)
+                                         : err_set(err, ERR_UNAVAILABLE, "interrupted");
+    quiet_end(&quiet);
+    return code;
+}
+
+/* The terminal's own line editing would silently cut a line at 4095 bytes. */
+static enum errc edit_line(const struct quiet *quiet, struct buf *line, struct err *err) {
+    const cc_t *keys = quiet->usual.c_cc;
+    uint8_t c = 0;
+
+    while (wait_for_line(&quiet->signals) && read(STDIN_FILENO, &c, 1) == 1) {
+        if (c == '\n' || c == keys[VEOF]) {
+            return OK;
+        }
+        if (c == keys[VKILL]) {
+            buf_reset(line);
+        } else if (c == keys[VERASE] || c == '\b') {
+            while (line->len > 0 && (line->data[--line->len] & 0xc0) == 0x80) {
+            }
+        } else {
+            buf_append_u8(line, c);
+        }
+    }
+    return err_set(err, ERR_UNAVAILABLE, "interrupted");
+}
+
+/* Consumes the rest of a paste, which the shell would otherwise run. Returns true if it had text.
+ */
+static bool drain_paste(void) {
+    enum { PASTE_GAP_MS = 100, PASTE_MAX = 1024 * 1024 };
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
+    bool has_text = false;
+    uint8_t c = 0;
+
+    for (size_t n = 0;
+         n < PASTE_MAX && poll(&input, 1, PASTE_GAP_MS) > 0 && read(STDIN_FILENO, &c, 1) == 1;
+         n++) {
+        has_text |= c > ' ';
+    }
+    return has_text;
+}
+
+enum errc typed_line(const char *prompt, size_t max, struct secret *ret, struct err *err) {
+    AUTO(buf_fini) struct buf line;
+    struct quiet quiet;
+    enum errc code;
+
+    buf_init(&line, max);
+    if (tcgetattr(STDIN_FILENO, &quiet.usual) != 0) {
+        return err_set(err, ERR_IO, "cannot use the terminal: %s", strerror(errno));
+    }
+    quiet_begin(&quiet, prompt, false);
+    code = edit_line(&quiet, &line, err);
+    if (code == OK && drain_paste()) {
+        code =
+            err_set(err, ERR_INVALID_PARAMETER,
+                    "the prompt takes only one line. Give several lines through a pipe or a file");
+    } else if (code == OK && line.failed) {
+        code = err_set(err, ERR_INVALID_PARAMETER, "the line is longer than %zu bytes", max);
+    }
+    quiet_end(&quiet);
+    if (code == OK) {
+        buf_take(&line, &ret->data, &ret->len);
+    }
     return code;
 }
 

@@ -1,9 +1,10 @@
-/* Reads passphrases and root keys from the terminal, standard input or a file. */
+/* Reads passphrases, root keys and values from the terminal, standard input or a file. */
 #ifndef SERVER_CLI_TYPED_H
 #define SERVER_CLI_TYPED_H
 
 #include "base/errc.h"
 #include "base/limits.h"
+#include "base/wipe.h"
 
 #include <stddef.h>
 
@@ -15,6 +16,9 @@ struct typed {
 
 /* Reads a line without echo if standard input is a terminal. Otherwise reads all of the input. */
 MUSTCHECK enum errc typed_read(const char *prompt, struct typed *ret, struct err *err);
+/* Reads one line of at most `max` bytes from the terminal that is standard input, without echo and
+ * without its newline. Pasted text of several lines is refused. The caller owns *ret. */
+MUSTCHECK enum errc typed_line(const char *prompt, size_t max, struct secret *ret, struct err *err);
 /* Reads a passphrase from the file whose path is `place`, or from standard input if `place` is "-".
  * On a terminal, the passphrase must be typed twice. */
 MUSTCHECK enum errc typed_passphrase(const char *place, struct typed *ret, struct err *err);

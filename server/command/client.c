@@ -38,7 +38,10 @@ enum errc server_open(struct server *server, const char *place, struct err *err)
         return server_open_local(server, place, err);
     }
     *server = (struct server){.endpoint = place};
-    return signed_client_region(&server->region, err);
+    const enum errc code = signed_client_region(&server->region, err);
+
+    return code == OK ? signed_client_choose(place, &server->endpoint, &server->had_choice, err)
+                      : code;
 }
 
 void server_close(struct server *server) {
@@ -125,6 +128,12 @@ static enum errc send_request(const struct server *server, const char *operation
         return err_set(err, ERR_INVALID_PARAMETER,
                        "this command does not work through --endpoint. Run it on a node, with "
                        "--config FILE");
+    }
+    if (server->had_choice && op->class == OP_WRITE && op->admin.site == RUNS_HERE &&
+        strcmp(operation, "CreateConsoleLink") != 0) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "this command changes the node that receives it. Give exactly one URL "
+                       "with --endpoint");
     }
     return signed_client_call(server->endpoint, operation, &body, answer, err);
 }

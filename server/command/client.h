@@ -11,6 +11,7 @@ struct server {
     const char *region;
     const char *endpoint;  /* the URL, borrowed; NULL for a local node */
     struct config *config; /* NULL for an endpoint; owned if server_open has loaded it */
+    bool had_choice;       /* `endpoint` was chosen from several */
     /* Set when server_retry has repeated a request after the error "outcome_unknown". The first
      * attempt may have taken effect. Never cleared. */
     bool is_unclear;

@@ -1,6 +1,7 @@
 #include "server/command/signed_client.h"
 
 #include "net/aws/aws_credentials.h"
+#include "net/aws/endpoints.h"
 #include "net/signed_call.h"
 
 #include <stdio.h>
@@ -33,6 +34,10 @@ static enum errc read_profile(struct err *err) {
 const char *signed_client_endpoint(void) {
     struct err ignored;
 
+    if (aws_variable(ENDPOINTS_VARIABLE) != NULL &&
+        signed_client_is_for(aws_variable(ENDPOINTS_VARIABLE))) {
+        return aws_variable(ENDPOINTS_VARIABLE);
+    }
     return read_profile(&ignored) == OK && profile.endpoint[0] != '\0' ? profile.endpoint : NULL;
 }
 
@@ -47,8 +52,57 @@ enum errc signed_client_region(const char **ret, struct err *err) {
     return code;
 }
 
+static const char *without_region(const char *place) {
+    const size_t len = strcspn(place, "=:/");
+
+    return place[len] == '=' ? place + len + 1 : place;
+}
+
 bool signed_client_is_for(const char *place) {
-    return strncmp(place, "http://", 7) == 0 || strncmp(place, "https://", 8) == 0;
+    const char *url = without_region(place);
+
+    return strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0;
+}
+
+/* The first round looks for a node that is ready. Later rounds accept any node, because many
+ * commands exist to repair a region that is not ready. */
+static enum errc check_node(void *arg, const struct endpoint_attempt *attempt, struct err *err) {
+    const struct http_call how = {.ca = profile.ca[0] != '\0' ? profile.ca : NULL,
+                                  .timeout_ms = attempt->timeout_ms};
+    const char *region = attempt->endpoint->region;
+    bool is_ready = false;
+    enum errc code = OK;
+
+    if (region[0] == '\0' || strcmp(region, profile.region) == 0) {
+        code = endpoint_probe(attempt->endpoint, &how, &is_ready, err);
+    }
+    if (code == OK && strcmp(region, profile.region) != 0) {
+        return err_set(err, ERR_UNAVAILABLE, "it is not a node of %s", profile.region);
+    }
+    return code == OK && !is_ready && attempt->round == 0
+               ? err_set(err, ERR_UNAVAILABLE, "the node is not ready")
+               : code;
+}
+
+enum errc signed_client_choose(const char *place, const char **ret, bool *ret_had_choice,
+                               struct err *err) {
+    static const struct endpoints_policy policy = {.total_ms = 0};
+    static struct endpoints endpoints;
+    enum errc code;
+
+    *ret = place;
+    *ret_had_choice = false;
+    if (strpbrk(place, ", \t\n") == NULL && without_region(place) == place) {
+        return OK;
+    }
+    endpoints.n = endpoints.current = 0;
+    code = endpoints_add(&endpoints, place, err);
+    *ret_had_choice = endpoints.n > 1;
+    if (code == OK && endpoints.n > 1) {
+        code = endpoints_try(&endpoints, &policy, check_node, NULL, err);
+    }
+    *ret = endpoints.all[endpoints.current].url;
+    return code;
 }
 
 static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *err) {

@@ -8,12 +8,18 @@
 
 #include <stdbool.h>
 
-/* Returns the endpoint that the AWS CLI would use, in static memory, or NULL if none is set. */
+/* Returns $REDOUBT_ENDPOINTS, or else the endpoint that the AWS CLI would use, in static memory.
+ * Returns NULL if neither is set. */
 const char *signed_client_endpoint(void);
 /* Sets *ret to the region that the AWS CLI would use, in static memory. */
 MUSTCHECK enum errc signed_client_region(const char **ret, struct err *err);
-/* Whether `place` is a URL rather than a path. */
+/* Whether `place` is a URL or a list of endpoints rather than a path. */
 bool signed_client_is_for(const char *place);
+/* Sets *ret to the URL that a command uses for all its requests. From a list (net/aws/endpoints.h)
+ * it takes the first node of the region that answers, so that no request has to be repeated at
+ * another node. *ret is valid until the next call. Call signed_client_region first. */
+MUSTCHECK enum errc signed_client_choose(const char *place, const char **ret, bool *ret_had_choice,
+                                         struct err *err);
 /* Sends a request and waits for the response, whatever its HTTP status. Call signed_client_region
  * first. */
 MUSTCHECK enum errc signed_client_call(const char *endpoint, const char *operation,
