@@ -14,6 +14,9 @@ static const struct kind {
     {"secretsmanager:", "secret:", "AWS::SecretsManager::Secret"},
     {"kms:", "key/", "AWS::KMS::Key"},
     {"iam:", "role/", "AWS::IAM::Role"},
+    {"rolesanywhere:", "trust-anchor/", "AWS::RolesAnywhere::TrustAnchor"},
+    {"rolesanywhere:", "profile/", "AWS::RolesAnywhere::Profile"},
+    {"rolesanywhere:", "crl/", "AWS::RolesAnywhere::CRL"},
 };
 
 static bool begins(const char *text, const char *begin) {

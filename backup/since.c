@@ -114,32 +114,28 @@ static void add_policy(struct digest_stream *digest, const Redoubt__ManagedPolic
     }
 }
 
-/* Notes a resource of IAM Roles Anywhere. The loss of a revocation list's change widens access
- * whether the list was enabled or given new data, so both are a part of its digest. */
-static void add_anywhere(struct digest_stream *digest, const Redoubt__DirectoryEntry *entry,
-                         struct note *note) {
+/* Adds the parts of a trust anchor, a profile or a revocation list that decide about access. */
+static void add_anywhere(struct digest_stream *digest, const Redoubt__DirectoryEntry *entry) {
     enum directory_kind kind;
     const Redoubt__AnywhereResource *resource = directory_anywhere_resource(entry, &kind);
 
     if (resource == NULL) {
         return;
     }
+    digest_stream_add(digest, &resource->enabled, sizeof(resource->enabled));
     if (kind == DIRECTORY_TRUST_ANCHOR) {
         Redoubt__TrustAnchor anchor = *entry->trust_anchor;
 
         anchor.resource = NULL;
         add_message(digest, &anchor.base);
-        note->is_active = resource->enabled;
     } else if (kind == DIRECTORY_ANYWHERE_PROFILE) {
         Redoubt__AnywhereProfile profile = *entry->anywhere_profile;
 
         profile.resource = NULL;
         add_message(digest, &profile.base);
-        note->is_active = resource->enabled;
     } else {
         const ProtobufCBinaryData *data = &entry->revocation_list->data;
 
-        digest_stream_add(digest, &resource->enabled, sizeof(resource->enabled));
         digest_stream_add(digest, data->data, data->len);
     }
 }
@@ -167,7 +163,7 @@ static struct note note_of(const Redoubt__DirectoryEntry *entry) {
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_POLICY) {
         add_policy(digest, entry->policy);
     }
-    add_anywhere(digest, entry, &note);
+    add_anywhere(digest, entry);
     digest_stream_end(digest, sum);
     digest_stream_free(digest);
     memcpy(note.permissions, sum, sizeof(note.permissions));

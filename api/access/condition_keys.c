@@ -655,8 +655,7 @@ static void put_request_tags(struct writer *writer, const struct access_question
     keys = tag_keys(writer, "aws:RequestTag/");
     for (size_t i = 0; i < n; i++) {
         const void *tag = element_of(tags, shape, i);
-        put_tag(&keys, text_in(shape, tag, key),
-                text_in(shape, tag, strcmp(key, "Key") == 0 ? "Value" : "TagValue"));
+        put_tag(&keys, text_in(shape, tag, key), text_in(shape, tag, shape->fields[1].wire));
     }
 }
 

@@ -29,7 +29,7 @@ struct wire {
     bool has_json;  /* the body has the parameters; else query and form body */
     bool has_form;
     bool wants_json;   /* in the place of XML, by Accept */
-    const char *route; /* of a REST-JSON operation; NULL for the other forms */
+    const char *route; /* the operation's route; NULL unless the form is REST */
 };
 
 /* The operation need not exist. ERR_UNKNOWN_OPERATION, ERR_UNKNOWN_PROTOCOL (no form that we know),

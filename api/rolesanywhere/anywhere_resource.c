@@ -278,6 +278,7 @@ static enum errc reply_with(struct op_context *context, const Redoubt__Directory
 
 enum errc anywhere_reply(struct op_context *context, const void *in, const Redoubt__Result *result,
                          void *out) {
+    context->target = resource_of(context->made)->arn; /* a new resource had no ARN before */
     return reply_with(context, context->made, out);
 }
 

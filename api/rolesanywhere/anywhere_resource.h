@@ -27,7 +27,7 @@ struct anywhere_request {
     const char *resource_arn; /* names the resource instead of an id */
     const char *name;
     struct opt_bool enabled;
-    struct shape_list tags; /* of struct op_tag */
+    struct shape_list tags; /* the elements are struct op_tag */
     struct str_list tag_keys;
     const char *next_token;
     struct opt_int page_size;

@@ -13,7 +13,7 @@
 
 enum {
     USUAL_DURATION_S = 3600,
-    SESSION_POLICY_MAX = 2048, /* as in AssumeRole, because a session token carries the policy */
+    SESSION_POLICY_MAX = 2048, /* a session token has to carry the policy */
     FIELDS = 3,
     SPECIFIERS_MAX = 50, /* for each field */
 };

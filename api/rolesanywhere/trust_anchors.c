@@ -30,17 +30,25 @@ static const struct str_rule event_rule = {
         (const char *const[]){"CA_CERTIFICATE_EXPIRY", "END_ENTITY_CERTIFICATE_EXPIRY", NULL}};
 static const struct str_rule channel_rule = {.values = (const char *const[]){"ALL", NULL}};
 
-static const struct shape data_shape =
-    ANYWHERE_SHAPE(struct source_data,
-                   ANYWHERE_FIELD(struct source_data, STR, certificates, "x509CertificateData",
-                                  F_UNTOLD, 1, 16000, NULL),
-                   ANYWHERE_FIELD(struct source_data, STR, authority_arn, "acmPcaArn", F_NONE, 0,
-                                  SHAPE_NO_MAX, NULL));
-static const struct shape source_shape = ANYWHERE_SHAPE(
-    struct source,
-    ANYWHERE_FIELD(struct source, STR, type, "sourceType", F_NONE, 0, SHAPE_NO_MAX, &type_rule),
-    ANYWHERE_FIELD(struct source, STRUCT, data, "sourceData", F_NONE, 0, SHAPE_NO_MAX,
-                   &data_shape));
+#define DATA_SHAPE(flags)                                                                          \
+    ANYWHERE_SHAPE(struct source_data,                                                             \
+                   ANYWHERE_FIELD(struct source_data, STR, certificates, "x509CertificateData",    \
+                                  flags, 1, 16000, NULL),                                          \
+                   ANYWHERE_FIELD(struct source_data, STR, authority_arn, "acmPcaArn", F_NONE, 0,  \
+                                  SHAPE_NO_MAX, NULL))
+#define SOURCE_SHAPE(shape)                                                                        \
+    ANYWHERE_SHAPE(                                                                                \
+        struct source,                                                                             \
+        ANYWHERE_FIELD(struct source, STR, type, "sourceType", F_NONE, 0, SHAPE_NO_MAX,            \
+                       &type_rule),                                                                \
+        ANYWHERE_FIELD(struct source, STRUCT, data, "sourceData", F_NONE, 0, SHAPE_NO_MAX, shape))
+
+/* A request's text is kept out of errors and audit records, because a user may paste a private key
+ * by mistake. The audit trail gets the accepted certificates from the reply. */
+static const struct shape data_shape = DATA_SHAPE(F_UNTOLD);
+static const struct shape source_shape = SOURCE_SHAPE(&data_shape);
+static const struct shape shown_data_shape = DATA_SHAPE(F_NONE);
+static const struct shape shown_source_shape = SOURCE_SHAPE(&shown_data_shape);
 
 #define NOTIFICATION(...) ANYWHERE_FIELD(struct notification, __VA_ARGS__)
 #define NOTIFICATION_KEY                                                                           \
@@ -55,7 +63,7 @@ static const struct shape notification_shape = ANYWHERE_SHAPE(
 
 static const struct shape detail_shape = ANYWHERE_SHAPE(
     struct anywhere_detail, ANYWHERE_SHOWN_COMMON("trustAnchor"),
-    ANYWHERE_SHOWN(STRUCT, source, "source", &source_shape),
+    ANYWHERE_SHOWN(STRUCT, source, "source", &shown_source_shape),
     ANYWHERE_SHOWN(LIST, notifications, "notificationSettings", &notification_shape));
 static const struct shape reply_shape = ANYWHERE_SHAPE(
     struct anywhere_reply, ANYWHERE_ANSWER(STRUCT, detail, "trustAnchor", &detail_shape));
@@ -79,7 +87,6 @@ const struct anywhere_kind anywhere_trust_anchors = {.kind = DIRECTORY_TRUST_ANC
                                                      .quota = 50,
                                                      .describe = describe};
 
-/* The text is kept out of errors and audit records, because a user may paste a key by mistake. */
 static enum errc set_source(struct op_context *context, const struct source *source,
                             Redoubt__TrustAnchor *anchor) {
     const struct source_data *data = source->data;

@@ -183,6 +183,8 @@ OTHER_ACTIONS = {"ReEncrypt": "ReEncryptFrom"}
 # As botocore's folders name them. Of services other than the first there is only a part.
 VERSIONS = {"secretsmanager": "2017-10-17", "sts": "2011-06-15", "iam": "2010-05-08", "kms": "2014-11-01",
             "ssm": "2014-11-06"}
+# Services of the REST-JSON protocol. Their models grow quickly, and an installed botocore may lack one, so less is compared.
+REST_VERSIONS = {"rolesanywhere": "2018-05-10", "signin": "2023-01-01"}
 
 
 class Comparison:
@@ -297,9 +299,26 @@ def missing_operations(service, table):
     return [f"{name}: is missing" for name in sorted(set(service) - set(table))]
 
 
+def rest_problems(service, operations):
+    """Each member of a modelled request must be served. The table must have all of IAM Roles Anywhere."""
+    try:
+        model = model_load(service)
+    except FileNotFoundError:
+        return []
+    ours = {operation["name"]: operation for operation in operations if operation["service"] == service}
+    problems = missing_operations(model["operations"], ours) if service == "rolesanywhere" else []
+    for name in sorted(model["operations"].keys() & ours.keys()):
+        shape = model["shapes"][model["operations"][name]["input"]["shape"]]
+        if "payload" in shape:
+            shape = model["shapes"][shape["members"][shape["payload"]]["shape"]]
+        served = {member["name"] for member in ours[name]["input"]}
+        problems += [f"{name} input: {member} is missing" for member in sorted(shape["members"].keys() - served)]
+    return [f"{service}: {text}" for text in problems]
+
+
 def model_load(service):
     """The model inside the installed package; no copy of it lies here."""
-    folder = os.path.join(os.path.dirname(botocore.__file__), "data", service, VERSIONS[service])
+    folder = os.path.join(os.path.dirname(botocore.__file__), "data", service, {**VERSIONS, **REST_VERSIONS}[service])
     plain = os.path.join(folder, "service-2.json")
     if os.path.exists(plain):
         with open(plain, encoding="utf-8") as file:
@@ -318,7 +337,8 @@ def main():
         comparison.problem("table", "is empty, or an operation stands in it twice")
     comparison.problems += missing_operations(comparison.operations.keys() | NEWER_OPERATIONS, names)
     for operation in operations:
-        comparisons[operation["service"]].operation(operation)
+        if operation["service"] not in REST_VERSIONS:
+            comparisons[operation["service"]].operation(operation)
     seen = set().union(*(one.seen for one in comparisons.values()))
     for key in sorted(NOT_YET & seen):
         comparison.problem("NOT_YET", f"{key} is in the table: take the line out")
@@ -326,6 +346,7 @@ def main():
         for key in sorted((one.newer_members | one.newer_errors | one.newer_rules.keys()) - seen_here):
             one.problem("NEWER", f"{key} is not in the table: take the line out")
     problems = [f"{service}: {text}" for service, one in comparisons.items() for text in one.problems]
+    problems += [text for service in REST_VERSIONS for text in rest_problems(service, operations)]
     for text in problems:
         print(text, file=sys.stderr)
     print(f"{len(operations)} operations, {len(problems)} differences from botocore {botocore.__version__}")

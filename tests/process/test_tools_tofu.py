@@ -2,8 +2,10 @@
 import json
 import shutil
 
+import boto3
 import pytest
 
+from certificates import Certificate
 from cluster import ACCOUNT
 from functions import Functions, idle
 from tools import HERE, Place, find_tool, leave_the_network
@@ -57,3 +59,20 @@ def test_apply_change_destroy(tofu):
 
     tofu.run("destroy", "-auto-approve", TF_VAR_changed="true")
     assert tofu.place.client("us-east-1").list_secrets()["SecretList"] == []
+
+
+def test_roles_anywhere(tofu):
+    with Place() as place:
+        site = Tofu(tofu.program, place, "", "tofu_anywhere")
+        authority = {"TF_VAR_authority": Certificate("CN=Example CA", is_ca=True).pem}
+        keys = place.env()
+        api = boto3.client("rolesanywhere", region_name="us-east-1", endpoint_url=place.endpoint("us-east-1"),
+                           aws_access_key_id=keys["AWS_ACCESS_KEY_ID"], aws_secret_access_key=keys["AWS_SECRET_ACCESS_KEY"])
+        for changed in ("false", "true"):
+            site.run("apply", "-auto-approve", TF_VAR_changed=changed, **authority)
+            site.run("plan", "-detailed-exitcode", status=EMPTY, TF_VAR_changed=changed, **authority)
+        (anchor,), (profile,) = api.list_trust_anchors()["trustAnchors"], api.list_profiles()["profiles"]
+        assert (anchor["name"], anchor["enabled"], profile["durationSeconds"], profile["enabled"]) == ("renamed", False, 900, False)
+        assert api.list_tags_for_resource(resourceArn=profile["profileArn"])["tags"] == [{"key": "stage", "value": "two"}]
+        site.run("destroy", "-auto-approve", TF_VAR_changed="true", **authority)
+        assert api.list_trust_anchors()["trustAnchors"] == api.list_profiles()["profiles"] == []

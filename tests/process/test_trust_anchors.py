@@ -238,18 +238,18 @@ def test_the_protocol(instance, api):
     assert send(instance, "GET", "/profiles?nextToken=x")[:2] == INVALID
     for method, target in [("PUT", f"/profile/{profile}"), ("GET", "/profile/"), ("GET", f"/profile/{profile}/enable")]:
         assert send(instance, method, target)[:2] == (400, "UnknownOperationException")
-    instance.inject("ThrottlingException", service="rolesanywhere", operation="GetProfile", times=1)
+    instance.inject("ThrottlingException", service="rolesanywhere", operation="GetProfile", count=1)
     refusal((429, "ThrottlingException"), api.get_profile, profileId=profile)
     assert instance.requests("GetProfile")[-1]["parameters"] == {"profileId": profile}
 
 
-def test_the_quota_pages_and_the_deletion_of_an_account():
+def test_the_quota_pages_audit_records_and_the_deletion_of_an_account():
     other = "111122223333"
     with Cluster([EAST]) as cluster:
         def account(wanted):
             Shell(cluster, EAST).apply({"accounts": {other: wanted}})
             if wanted:
-                key = json.loads(Shell(cluster, EAST)("access-key", "create", "--root", "--account", other, "--json"))
+                key = json.loads(Shell(cluster, EAST)("access-key", "create", "--account", other, "--json"))
                 return cluster.client(EAST, service="rolesanywhere", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
 
         cluster.start()
@@ -262,6 +262,12 @@ def test_the_quota_pages_and_the_deletion_of_an_account():
         assert cluster.client(EAST, service="rolesanywhere").list_trust_anchors()["trustAnchors"] == []
         api.import_crl(name="crl", crlData=CA.crl(1), trustAnchorArn=anchors[0]["trustAnchorArn"])
         new_profile(api, roleArns=[])
+        assert refusal(INVALID, api.update_trust_anchor, trustAnchorId=anchors[0]["trustAnchorId"], source=source(CA.key_pem()))
+        trail = (cluster.node_data(EAST) / "audit" / "events.log").read_text()
+        event = next(json.loads(line) for line in trail.splitlines() if '"CreateTrustAnchor"' in line)
+        assert (event["eventSource"], event["resources"][0]["ARN"]) == ("rolesanywhere.amazonaws.com", anchors[0]["trustAnchorArn"])
+        assert event["responseElements"]["trustAnchor"]["source"] == source()
+        assert '"UpdateTrustAnchor"' in trail and CA.key_pem().splitlines()[1] not in trail
         account(None)
         api = account({"name": "other"})
         assert api.list_trust_anchors()["trustAnchors"] == api.list_profiles()["profiles"] == api.list_crls()["crls"] == []

@@ -22,6 +22,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/request.h"
@@ -272,6 +273,14 @@ void compare_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void directory_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+
+void key_uses_page_handle(struct exchange *exchange, const struct service *at) {
+    fail();
+}
+
+void key_uses_store_handle(struct exchange *exchange, const struct service *at) {
     fail();
 }
 void primaries_handle(struct exchange *exchange, const struct service *at) {

@@ -6,7 +6,10 @@
 
 #include "storage/directory.h"
 
-#define IAM(rest) "arn:aws:iam::" BENCH_ACCOUNT ":" rest
+#define IAM(rest)      "arn:aws:iam::" BENCH_ACCOUNT ":" rest
+
+#define ANYWHERE_ID    "11111111-2222-3333-4444-555555555555"
+#define ANYWHERE(kind) "arn:aws:rolesanywhere:eu-central-1:" BENCH_ACCOUNT ":" kind "/" ANYWHERE_ID
 
 enum { NEEDS_MOST = 4, TEXT = 2048 };
 
@@ -81,6 +84,23 @@ static const struct {
     {"ReplicaRegion", "\"us-east-1\"", false},
     {"PrimaryRegion", "\"us-east-1\"", false},
     {"GrantId", "\"none\"", true},
+    {"Names", "[\"new\"]", false},
+    {"trustAnchorId", "\"" ANYWHERE_ID "\"", false},
+    {"profileId", "\"" ANYWHERE_ID "\"", false},
+    {"crlId", "\"" ANYWHERE_ID "\"", false},
+    {"subjectId", "\"" ANYWHERE_ID "\"", false},
+    {"resourceArn", "\"" ANYWHERE("trust-anchor") "\"", false},
+    {"trustAnchorArn", "\"" ANYWHERE("trust-anchor") "\"", false},
+    {"name", "\"new\"", false},
+    {"source", "{}", false},
+    {"roleArns", "[\"" IAM("role/service/App") "\"]", false},
+    {"crlData", "\"YQ==\"", false},
+    {"tags", "[]", true},
+    {"tagKeys", "[]", false},
+    {"certificateField", "\"x509SAN\"", false},
+    {"mappingRules", "[]", false},
+    {"notificationSettings", "[]", false},
+    {"notificationSettingKeys", "[]", false},
 };
 
 static const char *text_for(const struct things *things, const struct op *op, const char *wire) {
@@ -205,6 +225,9 @@ static const char *word_for(const struct things *things, const char *resource) {
         {IAM("policy/inline"), "new-policy"},
         {"arn:aws:sts::" BENCH_ACCOUNT ":federated-user/new", "federated-user"},
         {"arn:aws:lambda:here:" BENCH_ACCOUNT ":function:f", "function"},
+        {ANYWHERE("trust-anchor"), "trust-anchor"},
+        {ANYWHERE("profile"), "anywhere-profile"},
+        {ANYWHERE("crl"), "crl"},
         {"", "*"},
     };
 

@@ -5,6 +5,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
 #include "api/peer/replicate_endpoint.h"
@@ -83,6 +84,14 @@ void compare_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void directory_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+
+void key_uses_page_handle(struct exchange *exchange, const struct service *service) {
+    see(exchange);
+}
+
+void key_uses_store_handle(struct exchange *exchange, const struct service *service) {
     see(exchange);
 }
 void touch_handle(struct exchange *exchange, const struct service *service) {
@@ -174,6 +183,9 @@ static const struct expected {
     {"POST", "/v1/overwritten/check", true, false, false},
     /* A region learns whether secrets are writable here, but only if it knows their ARNs. */
     {"POST", "/v1/primaries", true, false, false},
+    /* A region learns when access keys were used, but only if it shares the identities. */
+    {"POST", "/v1/key-uses", true, false, false},
+    {"POST", "/v1/key-uses/store", false, true, false},
     /* Speaks for any region, so it must not be for another one. */
     {"POST", "/v1/replicate/for", false, true, false},
     {"POST", "/v1/groups/probe/for", false, true, false},
