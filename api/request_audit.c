@@ -81,7 +81,10 @@ static void write_identity(struct buf *out, const struct request *request, const
     const struct audit_identity identity = {.caller = request->caller,
                                             .claimed_key = request->claimed_key,
                                             .invoked_by = act->by,
-                                            .vouched = request->context.vouched};
+                                            .vouched = request->context.vouched,
+                                            .certificate = request->context.certificate,
+                                            .certificate_account =
+                                                request->context.certificate_account};
 
     buf_append_str(out, "\"userIdentity\":");
     audit_identity_write(out, &identity);
@@ -138,6 +141,8 @@ static void write_ids(struct buf *out, const struct request *request, const stru
                act->is_service_event ? "AwsServiceEvent" : "AwsApiCall");
     if (act->recipient != NULL) {
         audit_member_write(out, ",\"recipientAccountId\":", act->recipient);
+    } else if (request->context.certificate_account != NULL) {
+        audit_member_write(out, ",\"recipientAccountId\":", request->context.certificate_account);
     } else if (act->caller == NULL && request->caller != NULL &&
                request->caller->kind != CALLER_NOBODY) {
         buf_printf(out, ",\"recipientAccountId\":\"%s\"", request->caller->account);

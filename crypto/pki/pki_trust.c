@@ -64,9 +64,10 @@ struct attempt {
     int64_t now_ms;
 };
 
-/* Returns an X509_V_ code. If `ret` is NULL, the dates and the strength of keys are not checked.
- * Otherwise a success puts the owned path into *ret. */
-static int verify(const struct attempt *attempt, STACK_OF(X509) * *ret) {
+/* Verifies a path to a CA of `trusted`, and returns an X509_V_ code. If `ret` is NULL, the dates
+ * and the strength of keys are not checked. Otherwise a success puts the owned path into *ret. */
+static int verify_with(const struct attempt *attempt, STACK_OF(X509) * trusted,
+                       STACK_OF(X509) * *ret) {
     X509_STORE_CTX *context = X509_STORE_CTX_new();
     int result = X509_V_ERR_OUT_OF_MEM;
 
@@ -74,7 +75,7 @@ static int verify(const struct attempt *attempt, STACK_OF(X509) * *ret) {
         X509_STORE_CTX_init(context, NULL, attempt->leaf, attempt->intermediates) == 1) {
         X509_VERIFY_PARAM *parameters = X509_STORE_CTX_get0_param(context);
 
-        X509_STORE_CTX_set0_trusted_stack(context, attempt->authorities);
+        X509_STORE_CTX_set0_trusted_stack(context, trusted);
         X509_VERIFY_PARAM_set_depth(parameters, PKI_INTERMEDIATES_MAX);
         X509_STORE_CTX_set_flags(context, X509_V_FLAG_PARTIAL_CHAIN);
         if (ret != NULL) {
@@ -96,6 +97,28 @@ static int verify(const struct attempt *attempt, STACK_OF(X509) * *ret) {
     return result;
 }
 
+/* Tries each CA by itself. OpenSSL would try only one of two CAs that have the same name, unless
+ * key identifiers tell them apart. The result is X509_V_ERR_UNSPECIFIED if no CA has signed the
+ * chain. Any other error is the reason why a signed chain cannot be used. */
+static int verify(const struct attempt *attempt, STACK_OF(X509) * *ret) {
+    STACK_OF(X509) *trusted = sk_X509_new_reserve(NULL, 1);
+    int result = trusted != NULL ? X509_V_ERR_UNSPECIFIED : X509_V_ERR_OUT_OF_MEM;
+
+    for (int i = 0; trusted != NULL && result != X509_V_OK && i < sk_X509_num(attempt->authorities);
+         i++) {
+        sk_X509_zero(trusted);
+        CHECK(sk_X509_push(trusted, sk_X509_value(attempt->authorities, i)) > 0);
+        const int strict = verify_with(attempt, trusted, ret);
+
+        if (strict == X509_V_OK || strict == X509_V_ERR_OUT_OF_MEM ||
+            verify_with(attempt, trusted, NULL) == X509_V_OK) {
+            result = strict;
+        }
+    }
+    sk_X509_free(trusted);
+    return result;
+}
+
 static enum errc find_path(const struct attempt *attempt, struct arena *arena,
                            struct pki_path *path, struct err *err) {
     int result = verify(attempt, &path->certificates);
@@ -112,7 +135,7 @@ static enum errc find_path(const struct attempt *attempt, struct arena *arena,
     if (result == X509_V_OK) {
         return OK;
     }
-    if (verify(attempt, NULL) != X509_V_OK) {
+    if (result == X509_V_ERR_UNSPECIFIED) {
         return err_set(err, ERR_ACCESS_DENIED, PKI_UNTRUSTED);
     }
     return err_set(err, ERR_ACCESS_DENIED,

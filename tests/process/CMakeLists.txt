@@ -43,6 +43,7 @@ set(ALL backup_drill cut_off helm history_groups history_regions import_vault in
 list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
     root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
 list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
+list(APPEND ALL signing_helper)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -72,6 +73,8 @@ needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, 
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)
 needs("softhsm2;opensc" root_key)
+needs(python3-cryptography create_session signing_helper trust_anchors)
+needs("softhsm2;iproute2;golang-go;ca-certificates" signing_helper)
 needs(valgrind budget)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)

@@ -4,6 +4,7 @@
  * A client gets either an answer from its own region or a reset connection. A request goes to a
  * second node only if the first node cannot have acted on it. */
 #include "api/protocol/wire.h"
+#include "crypto/sigv4/sigv4_x509.h"
 #include "server/dev/test/front_internal.h"
 #include "server/dev/test/traffic.h"
 
@@ -186,7 +187,7 @@ static size_t choose_region(struct routing *routing, const struct http_request *
     size_t region = 0;
 
     wire_signed(request, &view);
-    return sigv4_parse(&view, &claim, &ignored) == OK &&
+    return (sigv4_parse(&view, &claim, &ignored) == OK || sigv4_x509_parse_scope(&view, &claim)) &&
                    routing_find_region(routing, claim.region, &region)
                ? region
                : routing_any_region(routing);
