@@ -130,6 +130,12 @@ static enum step_result region_failed(struct request *request, bool is_unsent) {
                                          ? ERR_REGION_UNREACHABLE
                                          : ERR_OUTCOME_UNKNOWN);
     }
+    if (request->wire.service == AWS_SIGNIN) {
+        return request_fail(request, err_set(&request->err, ERR_REGION_UNREACHABLE,
+                                             "The authorization code comes from the region %s, "
+                                             "which does not answer. Log in again.",
+                                             request->region));
+    }
     (void)err_set(&request->err, ERR_REGION_UNREACHABLE,
                   "Identities are managed in the home region %s, which %s", request->region,
                   is_unsent ? "this node cannot reach. Try again."

@@ -77,8 +77,13 @@ static void write_source(struct buf *out, const struct request *request, const s
     }
 }
 
+/* Returns NULL if the request was not authenticated. */
+static const struct caller *audited_caller(const struct request *request) {
+    return request->context.proven != NULL ? request->context.proven : request->caller;
+}
+
 static void write_identity(struct buf *out, const struct request *request, const struct act *act) {
-    const struct audit_identity identity = {.caller = request->caller,
+    const struct audit_identity identity = {.caller = audited_caller(request),
                                             .claimed_key = request->claimed_key,
                                             .invoked_by = act->by,
                                             .vouched = request->context.vouched,
@@ -126,6 +131,7 @@ static void write_head(struct buf *out, const struct request *request, const str
 }
 
 static void write_ids(struct buf *out, const struct request *request, const struct act *act) {
+    const struct caller *caller = audited_caller(request);
     char id[UUID_TEXT];
 
     world_uuid(request->service->world, id);
@@ -143,9 +149,8 @@ static void write_ids(struct buf *out, const struct request *request, const stru
         audit_member_write(out, ",\"recipientAccountId\":", act->recipient);
     } else if (request->context.certificate_account != NULL) {
         audit_member_write(out, ",\"recipientAccountId\":", request->context.certificate_account);
-    } else if (act->caller == NULL && request->caller != NULL &&
-               request->caller->kind != CALLER_NOBODY) {
-        buf_printf(out, ",\"recipientAccountId\":\"%s\"", request->caller->account);
+    } else if (act->caller == NULL && caller != NULL && caller->kind != CALLER_NOBODY) {
+        buf_printf(out, ",\"recipientAccountId\":\"%s\"", caller->account);
     }
     if (request->origin.is_encrypted && act->by == NULL && act->caller == NULL) {
         buf_append_str(out, ",\"tlsDetails\":{");

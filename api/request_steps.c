@@ -15,6 +15,7 @@
 #include "api/request_state.h"
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
+#include "replication/directory_news.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -344,11 +345,29 @@ enum errc request_decode(struct request *request) {
     return code;
 }
 
+/* Lets the decoded request choose its operation. Returns true if it must go to request->region. */
+static bool dispatch(struct request *request) {
+    const struct service *service = request->service;
+    char region[LIMIT_REGION_NAME + 1] = "";
+
+    request->op = request->op->rest.dispatch(request->in, region);
+    if (region[0] == '\0' || strcmp(region, service->region) == 0 || request->from != FROM_CLIENT ||
+        service->identity_home == NULL ||
+        !directory_is_shared_with(service->regions, service->region, region)) {
+        return false;
+    }
+    memcpy(request->region, region, sizeof(region));
+    return true;
+}
+
 enum step_result step_decode(struct request *request) {
     const enum errc code = request_decode(request);
 
     if (code != OK) {
         return request_fail(request, code);
+    }
+    if (request->op->rest.dispatch != NULL && dispatch(request)) {
+        return request_next(request, AT_FORWARD);
     }
     fill_sender(request);
     return request->arena.failed ? request_fail(request, ERR_NO_MEMORY)

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "replication/directory_losses.h"
 #include "replication/directory_takeover.h"
+#include "replication/sign_out_exchange.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@ struct source {
     struct peer_call *call; /* owned once `is_answered` is set */
     bool is_answered;
     uint64_t due_ms;
+    struct sign_out_cursor sign_outs;
 };
 
 struct directory_news {
@@ -163,7 +165,11 @@ static void take_answer(struct source *source, struct node *node, const struct v
             directory_log_losses(view, news->options->region, head, answer.page);
             propose(news, node,
                     directory_follow_new(answer.page->move, news->options->home, false));
-        } else if (directory_merge_new(view, answer.page->deactivations, &merge) == OK) {
+        } else if (directory_merge_new(view, answer.page->deactivations, &merge) == OK &&
+                   merge != NULL) {
+            propose(news, node, merge); /* the next answer brings the sign-outs again */
+        } else if (sign_out_answer_take(view, answer.page, world_wall_ms(news->options->world),
+                                        &source->sign_outs, &merge) == OK) {
             propose(news, node, merge);
         }
     }
@@ -192,6 +198,9 @@ static void ask(struct source *source, const Redoubt__Directory *head, unsigned 
     buf_init(&call->body, ASK_MAX);
     directory_ask_write_news(&call->body, source->region, head, level);
     directory_ask_add_deactivations(&call->body, head);
+    if (level >= LEVEL_OF_SIGN_OUTS) {
+        sign_out_ask_add(&call->body, head, source->sign_outs);
+    }
     call->region = source->region;
     call->path = DIRECTORY_PATH;
     call->content_type = WIRE_CONTENT_TYPE;

@@ -1,5 +1,5 @@
-/* Spreads moves of the identities' home and deactivations of access keys without the home. From
- * level 9 on, the leader asks each region that shares its identities about once a second. The calls
+/* Spreads moves of the identities' home, deactivated access keys and ended sessions. From level 9
+ * on, the leader asks each region that shares its identities about once a second. The calls
  * are independent, so a silent region delays no other. Runs in the directory follower's tick. */
 #ifndef REPLICATION_DIRECTORY_NEWS_H
 #define REPLICATION_DIRECTORY_NEWS_H

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "replication/sign_out_exchange.h"
 #include "replication/wire.h"
 #include "storage/directory_seal.h"
 #include "storage/lives.h"
@@ -352,6 +353,7 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     end.before_move = end.move != NULL ? head->reached : NULL;
     if (ask->wants_no_entries) {
         answer_news(eyes, head, end, out);
+        code = sign_out_answer_add(eyes->view, head, ask, out);
     } else if (strcmp(head->home, region) == 0 || head->handed_over) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {

@@ -12,6 +12,7 @@
 #include "server/job_events.h"
 #include "server/key_jobs.h"
 #include "state/commands/secret_ops.h"
+#include "storage/directory.h"
 #include "storage/group_role.h"
 #include "storage/overwritten.h"
 #include "storage/view.h"
@@ -406,6 +407,25 @@ static bool purge_some_overwritten(struct jobs *jobs, int64_t now_ms) {
     return code == OK && jobs->report.failed == 0 && jobs->batch.n == LIMIT_JOBS_BATCH;
 }
 
+/* Removes the records of ended sessions and of used authorization codes that have expired. */
+static void expire_sign_outs(struct jobs *jobs, int64_t now_ms) {
+    Redoubt__SignOutsMerge command = REDOUBT__SIGN_OUTS_MERGE__INIT;
+    struct view *view = view_new(jobs->options.engine);
+    Redoubt__Directory *head = NULL;
+
+    if (view != NULL && view_directory(view, &head) == OK && head != NULL &&
+        head->has_sign_outs_due_ms && head->sign_outs_due_ms <= now_ms) {
+        command.has_expired_ms = true;
+        command.expired_ms = now_ms;
+        (void)submit(jobs, proposal_new(COMMAND_SIGN_OUTS_MERGE, &command.base), NULL);
+    }
+    redoubt__directory__free_unpacked(head, NULL);
+    view_free(view);
+    while (jobs->under_way > 0) {
+        wait_for_messages(jobs, -1);
+    }
+}
+
 /* What was known before the start is compared with the first time that the region tells. */
 static void compare_times(struct jobs *jobs, int64_t now_ms, uint64_t mono_ms) {
     const int64_t last_ms = last_time_read(jobs->options.data);
@@ -472,6 +492,7 @@ void jobs_check(struct jobs *jobs, struct jobs_report *ret) {
         while (purge_some_overwritten(jobs, now_ms)) {
         }
         look_at_keys(jobs, now_ms);
+        expire_sign_outs(jobs, now_ms);
     }
     /* A region needs a session key at once. Until a leap counts, keys age by the time before it:
      * clients' sessions may live under those that would go. */

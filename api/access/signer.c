@@ -1,5 +1,6 @@
 #include "api/access/signer.h"
 
+#include "api/access/lineage.h"
 #include "api/access/managed_policy.h"
 #include "api/access/session.h"
 #include "crypto/digest.h"
@@ -227,6 +228,7 @@ static enum errc fill_session(const struct search *search, const Redoubt__Sessio
     enum errc code;
 
     caller->is_temporary = true;
+    caller->session = session;
     caller->issued_ms = session->issued_ms;
     caller->expires_ms = session->expires_ms;
     caller->provider = session->provider;
@@ -260,7 +262,7 @@ static enum errc fill_session(const struct search *search, const Redoubt__Sessio
     return code == OK ? fill_policies(search, session) : code;
 }
 
-/* A console session works only while the access key that created its link works. */
+/* A console session or a login works only while the access key that created it works. */
 static enum errc check_parent_key(const struct search *search, const Redoubt__Session *session) {
     const struct credentials *file = search->signers->credentials;
     const struct identity *identity = credentials_find(file, session->parent_key);
@@ -284,6 +286,18 @@ static enum errc check_parent_key(const struct search *search, const Redoubt__Se
     return code == OK && !entry->access_key->active ? ERR_UNRECOGNIZED_CLIENT : code;
 }
 
+/* Checks that nothing has ended the session of a caller whom fill_session() has found. */
+static enum errc check_session(const struct search *search, const Redoubt__Session *session) {
+    struct caller *caller = search->caller;
+    const enum errc code = session->parent_key != NULL ? check_parent_key(search, session) : OK;
+
+    /* A person's session may do what its key may. */
+    caller->is_restricted = caller->kind != CALLER_ROLE && !session->person;
+    return code == OK && caller->sign_outs != 0
+               ? lineage_check(search->view, session, caller->access_key_id)
+               : code;
+}
+
 static enum errc find_session(const struct search *search, int64_t now_ms, uint8_t ret_key[32]) {
     const struct sigv4_claim *claim = search->claim;
     const Redoubt__Session *session = NULL;
@@ -303,15 +317,11 @@ static enum errc find_session(const struct search *search, int64_t now_ms, uint8
     if (code == OK) {
         code = fill_session(search, session);
     }
-    if (code == OK && session->parent_key != NULL) {
-        code = check_parent_key(search, session);
-    }
     if (code == OK) {
-        /* A console session may do what its key may: its credentials never leave the page. */
-        search->caller->is_restricted = search->caller->kind != CALLER_ROLE && !session->person;
-        if (search->caller->is_restricted && strcmp(claim->service, "iam") == 0) {
-            code = ERR_UNRECOGNIZED_CLIENT;
-        }
+        code = check_session(search, session);
+    }
+    if (code == OK && search->caller->is_restricted && strcmp(claim->service, "iam") == 0) {
+        code = ERR_UNRECOGNIZED_CLIENT;
     }
     if (code == OK) {
         secret = (struct secret){(uint8_t *)session->secret, strlen(session->secret)}; /* lent */
@@ -322,26 +332,48 @@ static enum errc find_session(const struct search *search, int64_t now_ms, uint8
 
 /* --- when that was --- */
 
-static enum errc read_revision(const struct view *view, uint64_t *ret_epoch,
-                               uint64_t *ret_revision) {
+static enum errc read_revision(const struct view *view, struct caller *ret) {
     Redoubt__Directory *directory = NULL;
     enum errc code = view_directory(view, &directory);
 
     if (directory != NULL) {
-        *ret_epoch = directory->epoch;
-        *ret_revision = directory->revision;
+        ret->epoch = directory->epoch;
+        ret->revision = directory->revision;
+        ret->sign_outs = directory->sign_outs;
         redoubt__directory__free_unpacked(directory, NULL);
     }
     return code;
 }
 
 enum errc signer_may_differ(const struct view *view, const struct caller *caller, bool *ret) {
-    uint64_t epoch = 0;
-    uint64_t revision = 0;
-    enum errc code = caller->revision != 0 ? read_revision(view, &epoch, &revision) : OK;
+    struct caller now = {.epoch = 0};
+    enum errc code = caller->revision != 0 ? read_revision(view, &now) : OK;
 
-    *ret = epoch != caller->epoch || revision != caller->revision;
+    *ret = now.epoch != caller->epoch || now.revision != caller->revision ||
+           now.sign_outs != caller->sign_outs;
     return code;
+}
+
+enum errc signer_resume(const struct op_context *context, const Redoubt__Session *session,
+                        const struct caller **ret) {
+    const struct signers signers = {.credentials = context->credentials};
+    const struct search search = {.signers = &signers,
+                                  .view = context->view,
+                                  .arena = context->arena,
+                                  .caller = arena_alloc(context->arena, sizeof(*search.caller))};
+
+    if (search.caller == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    search.caller->partition = op_partition(context);
+    enum errc code = read_revision(context->view, search.caller);
+
+    code = code == OK ? fill_session(&search, session) : code;
+    if (code != OK || context->arena->failed) {
+        return code != OK ? code : ERR_NO_MEMORY;
+    }
+    *ret = search.caller;
+    return check_session(&search, session);
 }
 
 enum errc signer_find(const struct signers *signers, const struct sigv4_claim *claim,
@@ -361,7 +393,8 @@ enum errc signer_find(const struct signers *signers, const struct sigv4_claim *c
     search.view = view;
     search.caller->partition = partition_of_region(claim->region);
     search.caller->access_key_id = arena_strdup(arena, claim->access_key_id);
-    code = read_revision(view, &search.caller->epoch, &search.caller->revision);
+    code =
+        search.caller->access_key_id != NULL ? read_revision(view, search.caller) : ERR_NO_MEMORY;
     if (code == OK) {
         code = claim->security_token == NULL ? find_long_term(&search, ret_key)
                                              : find_session(&search, now_ms, ret_key);

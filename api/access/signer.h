@@ -7,6 +7,7 @@
 #ifndef API_ACCESS_SIGNER_H
 #define API_ACCESS_SIGNER_H
 
+#include "api/access/session.pb-c.h"
 #include "api/operations/caller.h"
 #include "base/arena.h"
 #include "base/errc.h"
@@ -15,6 +16,8 @@
 #include "crypto/sigv4/signing_cache.h"
 #include "storage/engine/engine.h"
 #include "storage/view.h"
+
+struct op_context;
 
 /* Where keys are looked up. Borrowed. */
 struct signers {
@@ -31,6 +34,11 @@ struct signers {
 MUSTCHECK enum errc signer_find(const struct signers *signers, const struct sigv4_claim *claim,
                                 int64_t now_ms, struct arena *arena, const struct caller **ret,
                                 uint8_t ret_key[32]);
+/* Finds the caller that the credentials of a login would have now, with the errors of signer_find.
+ * It does not check the session's expiry. *ret is set whenever the session's user or role exists,
+ * so that the audit trail can name the person whose login was refused. */
+MUSTCHECK enum errc signer_resume(const struct op_context *context, const Redoubt__Session *session,
+                                  const struct caller **ret);
 /* Whether the directory has changed since signer_find found this caller: then the key may be
  * revoked. False for callers who are not of the directory. */
 MUSTCHECK enum errc signer_may_differ(const struct view *view, const struct caller *caller,

@@ -1,5 +1,6 @@
 #include "api/access/web_identity.h"
 
+#include "api/access/jwt_parts.h"
 #include "api/access/open_id_provider.h"
 #include "api/access/web_keys.h"
 #include "base/limits.h"
@@ -366,47 +367,6 @@ void web_providers_add_issuers(struct web_providers *providers, struct web_issue
     providers->issuers = issuers;
 }
 
-/* The three parts of a JWT, still base64url-encoded. */
-struct parts {
-    const char *head, *claims, *signature;
-    size_t head_len, claims_len, signature_len;
-};
-
-static bool split(const struct secret *token, struct parts *ret) {
-    const char *text = (const char *)token->data;
-    const char *end = text + token->len;
-    const char *first = memchr(text, '.', token->len);
-    const char *second = first != NULL ? memchr(first + 1, '.', (size_t)(end - first - 1)) : NULL;
-
-    if (second == NULL) {
-        return false;
-    }
-    *ret = (struct parts){.head = text,
-                          .claims = first + 1,
-                          .signature = second + 1,
-                          .head_len = (size_t)(first - text),
-                          .claims_len = (size_t)(second - first - 1),
-                          .signature_len = (size_t)(end - second - 1)};
-    return true;
-}
-
-/* Returns an owned JSON object, or NULL if the part does not decode to an object. */
-static json_t *decode_part(const char *text, size_t len) {
-    uint8_t *bytes = wipe_malloc(len + 1);
-    size_t n = 0;
-    json_t *json = NULL;
-
-    if (bytes != NULL && base64url_decode(text, len, bytes, &n) && json_is_modest(bytes, n)) {
-        json = json_guard_load(bytes, n, JSON_REJECT_DUPLICATES, NULL);
-    }
-    wipe_free(bytes);
-    if (json != NULL && !json_is_object(json)) {
-        json_decref(json);
-        json = NULL;
-    }
-    return json;
-}
-
 static enum errc invalid(struct err *err, const char *sentence) {
     return err_set(err, ERR_INVALID_IDENTITY_TOKEN, "%s", sentence);
 }
@@ -432,7 +392,7 @@ struct believed {
 
 /* A token whose signature is being verified. */
 struct proof {
-    const struct parts *parts;
+    const struct jwt_parts *parts;
     const json_t *head;
 };
 
@@ -441,7 +401,7 @@ struct proof {
  * 4.1.11). */
 static bool is_signed_by(const struct web_keys *keys, const struct proof *proof) {
     const json_t *head = proof->head;
-    const struct parts *parts = proof->parts;
+    const struct jwt_parts *parts = proof->parts;
     const char *algorithm = json_string_value(json_object_get(head, "alg"));
     const json_t *id = json_object_get(head, "kid");
     uint8_t signature[SIGNATURE_MAX + 3];
@@ -666,14 +626,14 @@ static enum errc check(struct web_providers *providers, const struct view *view,
 enum errc web_identity_check(struct web_providers *providers, const struct view *view,
                              const char *account, const struct secret *token, int64_t now_ms,
                              struct arena *arena, struct web_identity *ret, struct err *err) {
-    struct parts parts = {.head = NULL};
+    struct jwt_parts parts = {.head = NULL};
     json_t *head = NULL;
     json_t *claims = NULL;
     enum errc code;
 
-    if (split(token, &parts)) {
-        head = decode_part(parts.head, parts.head_len);
-        claims = decode_part(parts.claims, parts.claims_len);
+    if (jwt_split((const char *)token->data, token->len, &parts)) {
+        head = jwt_decode_part(parts.head, parts.head_len);
+        claims = jwt_decode_part(parts.claims, parts.claims_len);
     }
     code = check(providers, view, account, &(struct proof){.parts = &parts, .head = head}, claims,
                  now_ms, arena, ret, err);

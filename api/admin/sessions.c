@@ -4,7 +4,6 @@
 #include "api/console_links.h"
 #include "api/sts/sts_session.h"
 #include "base/iso_time.h"
-#include "crypto/digest.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
 
@@ -53,28 +52,6 @@ static void write_credentials(struct buf *out, const struct sts_credentials *cre
 
 /* --- Links to the console --- */
 
-/* Makes the session end when the access key that signed the request stops being valid. For a key in
- * the credentials file, a fingerprint is stored too, because the file can give the same key id a
- * new secret key. */
-static void bind_to_signer(const struct task *task, uint8_t fingerprint[DIGEST_SIZE],
-                           Redoubt__Session *session) {
-    const struct caller *caller = task->context->caller;
-    const struct credentials *file = task->service->credentials;
-    const struct identity *identity = credentials_find(file, caller->access_key_id);
-
-    session->account = op_lend(caller->account);
-    session->parent_key = op_lend(caller->access_key_id);
-    if (caller->kind == CALLER_USER && caller->entry != NULL) {
-        session->entry = op_lend(caller->entry);
-        session->entry_id = op_lend(caller->user_id);
-    }
-    if (identity != NULL) {
-        credentials_fingerprint(file, identity, fingerprint);
-        session->has_parent_fingerprint = true;
-        session->parent_fingerprint = (ProtobufCBinaryData){DIGEST_SIZE, fingerprint};
-    }
-}
-
 /* Writes the data that is stored with a console link, as two lines of JSON: the `userIdentity` for
  * the login's audit record, and the response to the login. */
 static void write_grant(struct buf *out, const Redoubt__Session *session, const char *region,
@@ -98,7 +75,6 @@ static enum errc create_link(struct task *task) {
     char *link = arena_alloc(task->arena, CONSOLE_LINK_TEXT + 1);
     Redoubt__Session session = REDOUBT__SESSION__INIT;
     struct sts_issued *issued = NULL;
-    uint8_t fingerprint[DIGEST_SIZE];
     struct buf grant;
 
     session.account = arena_printf(task->arena, "%.*s", LIMIT_ACCOUNT, service->administrators);
@@ -114,10 +90,9 @@ static enum errc create_link(struct task *task) {
                        "Temporary credentials cannot create a console link. Enter them on the "
                        "console's sign-in page instead.");
     }
-    if (task->via == VIA_SIGNATURE) {
-        bind_to_signer(task, fingerprint, &session);
-    }
-    enum errc code = issue(task, &session, 0, &issued);
+    enum errc code = task->via == VIA_SIGNATURE ? sts_bind_to_key(task->context, &session) : OK;
+
+    code = code == OK ? issue(task, &session, 0, &issued) : code;
     if (code != OK) {
         return code;
     }

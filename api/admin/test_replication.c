@@ -64,7 +64,7 @@ static enum errc describe_identities(struct task *task) {
         out->home = arena_strdup(task->arena, head->home);
         out->epoch = op_int((int64_t)reached.epoch);
         out->revision = op_int((int64_t)reached.revision);
-        out->deactivations = op_int((int64_t)(head->deactivations >> 1));
+        out->deactivations = op_int((int64_t)((head->deactivations ^ head->sign_outs) >> 1));
     }
     return code;
 }

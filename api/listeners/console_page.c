@@ -2,6 +2,7 @@
 
 #include "api/access/web_identity.h"
 #include "api/admin/admin.h"
+#include "api/listeners/login_page.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -131,7 +132,7 @@ static bool console_handle(struct exchange *exchange, const struct service *serv
 }
 
 void api_listener_handle(struct exchange *exchange, void *service) {
-    if (!console_handle(exchange, service)) {
+    if (!console_handle(exchange, service) && !login_page_handle(exchange)) {
         api_handle(exchange, service);
     }
 }

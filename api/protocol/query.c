@@ -75,7 +75,7 @@ static bool name_is(const struct query_text *query, const struct pair *pair, con
 
 static bool value_copy(const struct query_text *query, const struct pair *pair, char *out,
                        size_t size) {
-    uint8_t text[QUERY_VALUE];
+    uint8_t text[QUERY_VALUE_MAX];
     size_t len = 0;
 
     CHECK(size > 0 && size <= sizeof(text));

@@ -26,9 +26,10 @@ enum query_found {
     QUERY_BAD, /* given twice, badly encoded, longer than `size` - 1, or with a NUL */
 };
 
-enum { QUERY_VALUE = 128 };
+enum { QUERY_VALUE = 128, QUERY_VALUE_MAX = 512 };
 
-/* The decoded value of the parameter of that name, as a C string. `size` is QUERY_VALUE at most. */
+/* The decoded value of the parameter of that name, as a C string. `size` is QUERY_VALUE_MAX at
+ * most. */
 MUSTCHECK enum query_found query_get(const struct query_text *query, const char *name, char *out,
                                      size_t size);
 

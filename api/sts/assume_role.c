@@ -5,6 +5,7 @@
 #include "api/access/access_policies.h"
 #include "api/access/authorize.h"
 #include "api/access/condition_keys.h"
+#include "api/access/lineage.h"
 #include "api/access/session_tags.h"
 #include "api/sts/sts_session.h"
 
@@ -139,7 +140,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
         return code;
     }
     session.name = op_lend(in->session_name);
-    code = sts_issue(context, &session, seconds, &issued);
+    code = lineage_derive(context, &session);
+    code = code == OK ? sts_issue(context, &session, seconds, &issued) : code;
     if (code == OK) {
         out->credentials = &issued->credentials;
         out->packed = issued->packed;

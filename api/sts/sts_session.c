@@ -3,6 +3,7 @@
 #include "api/access/managed_policy.h"
 #include "api/iam/iam_directory.h"
 #include "api/operations/op.h"
+#include "crypto/digest.h"
 #include "model/policy_evaluate.h"
 #include "model/policy_principal.h"
 #include "storage/directory.h"
@@ -147,6 +148,34 @@ int64_t sts_own_seconds(const struct op_context *context, struct opt_int asked) 
     int64_t seconds = asked.present ? asked.value : 12 * HOUR_S;
 
     return context->caller->kind == CALLER_ROOT && seconds > HOUR_S ? HOUR_S : seconds;
+}
+
+/* For a key in the credentials file, a fingerprint is stored too, because the file can give the
+ * same key id a new secret key. */
+enum errc sts_bind_to_key(struct op_context *context, Redoubt__Session *session) {
+    const struct caller *caller = context->caller;
+    const struct identity *identity =
+        context->credentials != NULL ? credentials_find(context->credentials, caller->access_key_id)
+                                     : NULL;
+
+    session->account = op_lend(caller->account);
+    session->parent_key = op_lend(caller->access_key_id);
+    if (caller->kind == CALLER_USER && caller->entry != NULL) {
+        session->entry = op_lend(caller->entry);
+        session->entry_id = op_lend(caller->user_id);
+    }
+    if (identity == NULL) {
+        return OK;
+    }
+    uint8_t *fingerprint = arena_alloc(context->arena, DIGEST_SIZE);
+
+    if (fingerprint == NULL) {
+        return op_no_memory(context);
+    }
+    credentials_fingerprint(context->credentials, identity, fingerprint);
+    session->has_parent_fingerprint = true;
+    session->parent_fingerprint = (ProtobufCBinaryData){DIGEST_SIZE, fingerprint};
+    return OK;
 }
 
 enum errc sts_check_factor(struct op_context *context, const char *device, const char *code) {

@@ -36,6 +36,10 @@ MUSTCHECK enum errc sts_role_seconds(struct op_context *context, const Redoubt__
  * 12 hours. A root gets one hour at most, without an error, as at the service. */
 int64_t sts_own_seconds(const struct op_context *context, struct opt_int asked);
 
+/* Makes the session one of the caller, who must have signed with a permanent access key. The
+ * session works only while that key does. */
+MUSTCHECK enum errc sts_bind_to_key(struct op_context *context, Redoubt__Session *session);
+
 /* What every reply has. */
 struct sts_issued {
     struct sts_credentials credentials;

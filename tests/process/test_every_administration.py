@@ -122,6 +122,7 @@ class Deployment:
                    "group": "sample", "regions": f"{self.region},{self.other}"}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
+                   "SignOutPerson": {"account": ACCOUNT, "user": "signed-out"},
                    "ChangeIdentities": {"how": "CreateAccessKey", "account": ACCOUNT},
                    "CompareReplicas": {"how": "heal orphans"},
                    "CreateFailoverGroup": {"prefix": "grouped/"},
@@ -150,6 +151,8 @@ class Deployment:
         if operation.name == "RemoveRegion":  # a third region, because requests may arrive through the second
             assert ask_socket(self.cluster, self.node, "POST", "/v1/regions/add", "setup", region=THIRD, addresses=self.address)[0] == 200
             self.prepared[operation.name] = {"region": THIRD}
+        elif operation.name == "SignOutPerson":
+            self.user("signed-out", EVERYTHING)
         elif operation.name == "RemoveNode":
             node = next(node for node in self.cluster.followers(self.region) if node != self.node)
             self.cluster.stop(node)

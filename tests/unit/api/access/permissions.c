@@ -35,6 +35,14 @@ static const struct {
     const char *json; /* with a %s: see text_for() */
     bool is_optional; /* and sent all the same */
 } samples[] = {
+    {"query",
+     "\"response_type=code&client_id=arn:aws:signin:::devtools/same-device&state=s&"
+     "scope=openid&redirect_uri=http://127.0.0.1:1/oauth/callback&code_challenge_method="
+     "S256&code_challenge=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\"",
+     false},
+    {"clientId", "\"arn:aws:signin:::devtools/same-device\"", false},
+    {"grantType", "\"refresh_token\"", false},
+    {"token", "\"token\"", false},
     {"SecretId", "\"s\"", true},
     {"Name", "\"new\"", false},
     {"ClientRequestToken", "\"" TOKEN(9) "\"", true},

@@ -555,6 +555,7 @@ static const struct pinned_op {
     {"ChangeIdentities", "POST /v1/identities/call", "{how:s,account:s,document:s!}", NULL},
     {"EndSessions", "POST /v1/identities/end-sessions", "{}", NULL},
     {"FindAccountSecrets", "POST /v1/identities/secrets", "{document:s!}", "{account:s}"},
+    {"SignOutPerson", "POST /v1/identities/sign-out", "{account:s,user:s,role:s,subject:s}", NULL},
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
      "missing:s,unreachable:s,left_behind:s}"},

@@ -1,0 +1,41 @@
+/* Connects sessions to the records that end them early (storage/sign_outs.h).
+ *
+ * Sessions form chains: a login comes from the session that approved it, and a role's session from
+ * the caller of AssumeRole. Every session of a chain names the chain's first identity and person,
+ * so one row of records decides about it. Ending a session ends all that were derived from it.
+ * Worker threads. */
+#ifndef API_ACCESS_LINEAGE_H
+#define API_ACCESS_LINEAGE_H
+
+#include "api/access/session.pb-c.h"
+#include "api/operations/op.h"
+#include "storage/sign_outs.h"
+
+/* A token names only the first sessions of its chain, so that it stays small. */
+enum { LINEAGE_ANCESTORS_MAX = 4 };
+
+/* Returns the unique id of the user or role with which the session's chain began, or an account. */
+const char *lineage_identity(const Redoubt__Session *session);
+/* Returns the id of the person with this name or subject. */
+uint64_t lineage_person(const char *name);
+/* Returns the record that ends the session, without its expiry. `access_key_id` is ignored for a
+ * login, whose credentials all have one id. */
+struct sign_out lineage_record(const Redoubt__Session *session, const char *access_key_id);
+
+/* Notes in `session`, whose name must be set, that the caller's credentials obtain it. */
+MUSTCHECK enum errc lineage_derive(struct op_context *context, Redoubt__Session *session);
+/* Returns ERR_EXPIRED_TOKEN if the session, or one that it was derived from, has been ended. */
+MUSTCHECK enum errc lineage_check(const struct view *view, const Redoubt__Session *session,
+                                  const char *access_key_id);
+
+/* Returns the expiry for a record that is needed until `needed_ms`. It allows for differences
+ * between the clocks of nodes and regions. */
+int64_t lineage_expiry_ms(int64_t needed_ms);
+/* Returns a SIGN_OUTS_MERGE with one record, in the arena, or NULL if memory runs out. */
+const Redoubt__SignOutsMerge *lineage_command(struct arena *arena, const char *identity,
+                                              const struct sign_out *record);
+/* Builds the command that ends a session, which would otherwise last until `end_ms`. */
+MUSTCHECK enum errc lineage_end(struct op_context *context, const Redoubt__Session *session,
+                                int64_t end_ms, struct op_command *ret);
+
+#endif
