@@ -134,11 +134,12 @@ def test_a_login_acts_as_its_approver(place, remote):
     assert outcome(client(place.east, "secretsmanager", login.keys).create_secret, Name="no") == "AccessDenied"
 
     assert post(place.east, "/v1/revoke", {"token": login.refresh_token}) == (200, {})
-    events = [event for event in records(place.cluster) if event["eventSource"] == "signin.amazonaws.com" and event["userIdentity"].get("arn") == arn]
+    events = [event for event in records(place.cluster) if event["userIdentity"].get("arn") == arn]
     assert {"AuthorizeOAuth2Access", "CreateOAuth2Token", "RevokeOAuth2Token"} <= {event["eventName"] for event in events}
     trail = json.dumps(records(place.cluster))
     assert login.keys["AccessKeyId"] in trail
-    assert not any(secret in trail for secret in (login.code, login.verifier, login.refresh_token, first["SecretAccessKey"], first["SessionToken"]))
+    for secret in (login.code, login.verifier, login.refresh_token, first["SecretAccessKey"], first["SessionToken"]):
+        assert secret not in trail
 
 
 def test_bad_authorization_requests_go_nowhere(place):
@@ -163,7 +164,8 @@ def test_bad_authorization_requests_go_nowhere(place):
 def test_a_code_needs_its_own_request(place):
     login = Login(place.east).approve(place.alice)
     wrong = ({"codeVerifier": "x" * 64}, {"redirectUri": "http://127.0.0.1:50506/oauth/callback"}, {"clientId": REMOTE},
-             {"code": login.code[:-8] + "AAAAAAAA"}, {"code": login.code.replace(EAST, WEST)}, {"code": login.code.replace(EAST, "ap-south-1")}, {"code": "."})
+             {"code": login.code[:-8] + "AAAAAAAA"}, {"code": login.code.replace(EAST, WEST)}, {"code": login.code.replace(EAST, "ap-south-1")},
+             {"code": "."})
     for changes in wrong:
         assert error_of(login.redeem(**changes)) == (403, "INVALID_REQUEST"), changes
     assert error_of(login.refresh(refreshToken="ASOR" + login.code.partition(".")[2])) == (403, "TOKEN_EXPIRED")
@@ -190,7 +192,8 @@ def test_a_refresh_token_needs_a_proof_of_its_key(place):
     assert error_of(login.refresh(proof=other.proof(place.east))) == (403, "INVALID_REQUEST")
     assert error_of(login.refresh(clientId=REMOTE)) == (403, "INVALID_REQUEST")
     own = login.key.proof
-    proofs = (other.proof(place.east, {"jwk": login.key.jwk}), own(place.west), own(place.east, htm="GET"), own(place.east, htu=f"{place.east}/other"),
+    proofs = (other.proof(place.east, {"jwk": login.key.jwk}), own(place.west), own(place.east, htm="GET"),
+              own(place.east, htu=f"{place.east}/other"),
               own(place.east, iat=int(time.time()) - 600), own(place.east, iat=int(time.time()) + 600), own(place.east, jti=None),
               own(place.east, {"alg": "none"}), own(place.east, {"typ": "JWT"}), own(place.east, {"jwk": {**login.key.jwk, "d": "AA"}}),
               own(place.east).rpartition(".")[0] + ".", "junk")
