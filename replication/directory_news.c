@@ -37,12 +37,6 @@ struct directory_news {
     bool has_moved;   /* see directory_news_take_move */
 };
 
-bool directory_is_shared_with(struct peer_regions *regions, const char *own, const char *region) {
-    return strcmp(region, own) == 0 ||
-           (peer_regions_know(regions, region) && !peer_regions_is_isolated(regions, region) &&
-            !peer_regions_have_cloud(regions, region));
-}
-
 static bool is_member(const struct directory_follower_options *options, const char *region) {
     return directory_is_shared_with(options->regions, options->region, region);
 }

@@ -7,6 +7,8 @@
 #include "replication/directory_follower.h"
 #include "replication/directory_page.h"
 
+#include <string.h>
+
 struct directory_news;
 
 /* Borrows the options. Returns owned, or NULL without memory. */
@@ -22,7 +24,12 @@ bool directory_news_take_move(struct directory_news *news);
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);
 /* Returns true if `region` is this region, `own`, or a peer that may share its identities. */
-bool directory_is_shared_with(struct peer_regions *regions, const char *own, const char *region);
+static inline bool directory_is_shared_with(struct peer_regions *regions, const char *own,
+                                            const char *region) {
+    return strcmp(region, own) == 0 ||
+           (peer_regions_know(regions, region) && !peer_regions_is_isolated(regions, region) &&
+            !peer_regions_have_cloud(regions, region));
+}
 /* Returns an owned DIRECTORY_FOLLOW, or NULL without memory. A NULL `setting` ends the move. */
 struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,
                                       bool only_at_home);

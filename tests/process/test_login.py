@@ -144,7 +144,8 @@ def test_a_login_acts_as_its_approver(place, remote):
 
 def test_bad_authorization_requests_go_nowhere(place):
     callback = "/oauth/callback"
-    addresses = ("http://example.test" + callback, "http://localhost:5000" + callback, "https://127.0.0.1:5000" + callback, "http://127.0.0.1" + callback,
+    addresses = ("http://example.test" + callback, "http://localhost:5000" + callback, "https://127.0.0.1:5000" + callback,
+                 "http://127.0.0.1" + callback,
                  "http://127.0.0.1:5000@example.test" + callback, "http://127.0.0.1:65536" + callback, "http://127.0.0.1:5000/other",
                  f"http://127.0.0.1:5000{callback}?a=b", f"http://127.0.0.1:5000{callback}\r\nA: b", f"{place.east}/v1/sessions/confirmation", None,
                  ["http://127.0.0.1:1" + callback, "http://127.0.0.1:2" + callback])

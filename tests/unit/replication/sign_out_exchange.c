@@ -26,8 +26,8 @@ static void fill_row(struct machine *m, unsigned number) {
 }
 
 /* Runs one query, and returns true if its answer had news. */
-static bool exchange(struct machine *from, struct machine *to, int64_t now_ms,
-                     struct sign_out_cursor *cursor) {
+static bool query_once(struct machine *from, struct machine *to, int64_t now_ms,
+                       struct sign_out_cursor *cursor) {
     Redoubt__Directory *theirs = NULL;
     Redoubt__Directory *own = NULL;
     struct proposal *proposal = NULL;
@@ -72,13 +72,13 @@ static void test_pages_lead_to_the_same_records(void **state) {
     for (unsigned i = 0; i < ROWS; i++) {
         fill_row(&east, i);
     }
-    assert_false(exchange(&east, &west, EXPIRY_MS, &(struct sign_out_cursor){""}));
-    while (exchange(&east, &west, EXPIRY_MS - 1, &cursor)) {
+    assert_false(query_once(&east, &west, EXPIRY_MS, &(struct sign_out_cursor){""}));
+    while (query_once(&east, &west, EXPIRY_MS - 1, &cursor)) {
         assert_true(++pages <= 3);
     }
     assert_int_equal(pages, 3);
     for (unsigned i = 0; i < 3; i++) {
-        assert_false(exchange(&west, &east, EXPIRY_MS - 1, &cursor));
+        assert_false(query_once(&west, &east, EXPIRY_MS - 1, &cursor));
         assert_string_equal(cursor.after, ""); /* equal digests yield no page */
     }
     machine_fini(&east);
