@@ -6,6 +6,7 @@ import pytest
 
 from cluster import Cluster, eventually
 from pytest_redoubt import Redoubt
+from releases import PREVIOUS, release_binary
 
 EAST, WEST = "us-east-1", "eu-west-1"
 NEVER = {"ServiceName": "N/A", "Region": "N/A"}
@@ -100,3 +101,18 @@ def test_a_use_at_a_follower_outlives_the_leader_and_the_follower():
         cluster.kill(leader)
         cluster.wait_leader(EAST, other_than=leader)
         assert last_used(iam, key) == used and used["ServiceName"] == "sts"
+
+
+@pytest.mark.tier_all
+def test_a_region_of_a_former_release_is_unheard_and_keeps_working():
+    with Cluster([EAST, WEST]) as cluster:
+        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        iam = cluster.start().client(EAST, service="iam", retries=3)
+        key = new_key(iam, "app")
+        sts = cluster.client(WEST, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
+        eventually(lambda: code_of(sts.get_caller_identity) is None, what="the copy of the key")
+        eventually(lambda: WEST in last_used(cluster.client(EAST, service="iam"), key).get("refusal", ""), every=0.5, what="the refusal")
+        anywhere = cluster.client(EAST, service="rolesanywhere")
+        with pytest.raises(botocore.exceptions.ClientError, match=f"Region {WEST} is at level"):
+            anywhere.create_profile(name="app", roleArns=[])
+        assert code_of(sts.get_caller_identity) is None
