@@ -11,7 +11,7 @@
 enum {
     ENTRY_MAX = LIMIT_REGION_NAME + AWS_PROFILE_URL + 1,
     FIRST_PAUSE_MS = 100,
-    DOUBLINGS_MAX = 3,    /* of an attempt's timeout */
+    DOUBLINGS_MAX = 3,    /* a timeout doubles this often */
     PAUSE_DOUBLINGS = 4,  /* so a pause is at most 1.6 seconds */
     ATTEMPT_MIN_MS = 100, /* a shorter attempt could only replace a useful reason by a timeout */
     REASON = 320,

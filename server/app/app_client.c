@@ -30,7 +30,7 @@ struct app_client {
     bool is_region_guessed;
     char lost_region[REGION]; /* the region that did not answer before the last fallback */
     uint64_t fallback_end_ms;
-    char signed_region[REGION]; /* of the last response */
+    char signed_region[REGION]; /* the last request was signed for it */
     bool is_fallback;
 };
 

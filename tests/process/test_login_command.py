@@ -1,0 +1,143 @@
+"""`redoubt login` and `logout` (docs/login.md)."""
+import base64
+import contextlib
+import hashlib
+import json
+import socket
+import subprocess
+import urllib.parse
+
+import pytest
+
+from app_commands import refusal, run, without
+from cluster import BINARY, Cluster, eventually
+from logins import LOGIN_POLICY, approve, aws_cli, send
+
+REGION = "us-east-1"
+
+
+@pytest.fixture(scope="module")
+def region():
+    with Cluster([REGION]) as cluster:
+        cluster.start()
+        iam = cluster.client(REGION, service="iam")
+        cluster.alice = iam.create_user(UserName="alice")["User"]["Arn"]
+        cluster.key = iam.create_access_key(UserName="alice")["AccessKey"]
+        for policy in (LOGIN_POLICY, "arn:aws:iam::aws:policy/SecretsManagerReadWrite"):
+            iam.attach_user_policy(UserName="alice", PolicyArn=policy)
+        cluster.client(REGION).create_secret(Name="db", SecretString="1")
+        eventually(cluster.client(REGION, service="sts", retries=10).get_session_token)
+        yield cluster
+
+
+@pytest.fixture
+def env(region, tmp_path, nowhere):
+    return {**without(region.environment(), "AWS_", "REDOUBT_ENDPOINTS", "DISPLAY", "WAYLAND", "BROWSER"), "HOME": str(tmp_path),
+            "AWS_EC2_METADATA_DISABLED": "true"}
+
+
+@contextlib.contextmanager
+def started(env, *command):
+    """Yields the process and the query of the address that it prints."""
+    with subprocess.Popen(command, env={**env, "PYTHONUNBUFFERED": "1"}, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        try:
+            yield process, next(line for line in process.stdout if "/v1/authorize?" in line).strip().partition("?")[2]
+        finally:
+            process.kill()
+
+
+def visit(address):
+    parts = urllib.parse.urlsplit(address)
+    return send(f"http://{parts.netloc}", "GET", f"{parts.path}?{parts.query}")[0]
+
+
+def log_in_remotely(region, env, *command):
+    with started(env, *command, "--remote") as (process, query):
+        output = process.communicate(approve(region.endpoint(REGION), query, region.key)["code"] + "\n", timeout=60)[0]
+        assert process.returncode == 0, output
+
+
+def cache_of(region, home):
+    return home / ".aws/login/cache" / f"{hashlib.sha256(region.alice.encode()).hexdigest()}.json"
+
+
+def expire(cache):
+    """Returns the access key id that was cached."""
+    login = json.loads(cache.read_text())
+    login["accessToken"]["expiresAt"] = "2020-01-01T00:00:00Z"
+    cache.write_text(json.dumps(login))
+    return login["accessToken"]["accessKeyId"]
+
+
+def test_a_login_is_used_refreshed_and_ended(region, env, tmp_path, nowhere):
+    endpoint, cache = region.endpoint(REGION), cache_of(region, tmp_path)
+    (tmp_path / "browser").write_text(f'#!/bin/sh\necho "$1" > {tmp_path}/new; mv {tmp_path}/new {tmp_path}/opened\n')
+    (tmp_path / "browser").chmod(0o700)
+    with started({**env, "BROWSER": str(tmp_path / "browser")}, BINARY, "login", "--endpoint", f"{nowhere},{endpoint}") as (process, query):
+        eventually((tmp_path / "opened").exists)
+        assert (tmp_path / "opened").read_text() == f"{endpoint}/v1/authorize?{query}\n"
+        redirect = approve(endpoint, query, region.key)["redirect"]
+        with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(redirect).port)):  # an idle connection, as browsers open them
+            assert visit(redirect.replace("state=", "state=x")) == 400
+            assert visit(redirect) == 200
+        assert f"Logged in as {region.alice}" in process.communicate(timeout=60)[0] and process.returncode == 0
+    assert (tmp_path / ".aws/config").read_text() == f"[default]\nlogin_session = {region.alice}\nendpoint_url = {endpoint}\nregion = {REGION}\n"
+    assert (cache.stat().st_mode & 0o777, cache.parent.stat().st_mode & 0o777) == (0o600, 0o700)
+    assert run(env, "secret", "get", "db").stdout == b"1"
+
+    former = expire(cache)
+    assert run(env, "secret", "get", "db", "--endpoint", f"{nowhere},{endpoint}").stdout == b"1"
+    copy = cache.read_text()
+    assert json.loads(copy)["accessToken"]["accessKeyId"] != former
+
+    assert "has not ended" in refusal(env, "logout", "--endpoint", nowhere, "--timeout", "1") and cache.exists()
+    assert b"ended on the server" in run(env, "logout").stdout and not cache.exists()
+    assert "redoubt login" in refusal(env, "secret", "get", "db") and b"not logged in" in run(env, "logout").stdout
+    cache.write_text(copy)
+    assert "expired" in refusal(env, "secret", "get", "db")
+    expire(cache)
+    assert "redoubt login" in refusal(env, "secret", "get", "db")
+    cache.write_text("{")
+    assert "damaged" in refusal(env, "secret", "get", "db")
+    run(env, "logout", "--local")
+    assert not cache.exists()
+
+
+def test_a_remote_login_changes_only_its_profile(region, env, tmp_path):
+    before = ("# mine\n[profile  'my work'] ; note\n  Login_Session: old\n  s3 =\n    login_session = nested\n  region = us-east-1\n\n"
+              "[default]\naws_access_key_id = A")
+    (tmp_path / "dotfile").write_text(before)
+    (tmp_path / "config").symlink_to("dotfile")
+    env = {**env, "AWS_CONFIG_FILE": "~/config", "AWS_ENDPOINT_URL": region.endpoint(REGION)}
+    assert "other credentials (aws_access_key_id)" in refusal(env, "login")
+    log_in_remotely(region, env, BINARY, "login", "--profile", "my work")
+    log_in_remotely(region, {**env, "AWS_PROFILE": "new"}, BINARY, "login")
+    assert (tmp_path / "dotfile").read_text() == (before.replace("Login_Session: old", f"login_session = {region.alice}") +
+                                                  f"\n\n[profile new]\nlogin_session = {region.alice}\nregion = {REGION}\n")
+    assert run(env, "secret", "get", "db", "--profile", "my work").stdout == b"1"
+
+
+def test_a_declined_or_foreign_login_stores_nothing(region, env, tmp_path):
+    env = {**env, "AWS_ENDPOINT_URL": region.endpoint(REGION)}
+    with started(env, BINARY, "login") as (process, query):
+        members = dict(urllib.parse.parse_qsl(query))
+        visit(f"{members['redirect_uri']}?error=access_denied&state={members['state']}")
+        assert "declined" in process.communicate(timeout=60)[0] and process.returncode == 1
+    assert "another login" in refusal(env, "login", "--remote", data=base64.b64encode(b"code=a&state=b"))
+    assert "not the whole code" in refusal(env, "login", "--remote", data=b"Y29kZT1")
+    assert not (tmp_path / ".aws").exists()
+
+
+@pytest.mark.tier_all
+def test_each_tool_uses_and_refreshes_the_login_of_the_other(region, env, tmp_path):
+    env, cache = {**env, "AWS_ENDPOINT_URL": region.endpoint(REGION), "AWS_REGION": REGION}, cache_of(region, tmp_path)
+    log_in_remotely(region, env, BINARY, "login")
+    former = expire(cache)
+    identity = subprocess.run([aws_cli(), "sts", "get-caller-identity"], env=env, capture_output=True, text=True, timeout=120)
+    assert json.loads(identity.stdout or "{}").get("Arn") == region.alice and expire(cache) != former, identity.stderr
+    run(env, "logout")
+    log_in_remotely(region, env, aws_cli(), "login")
+    former = expire(cache)
+    assert run(env, "secret", "get", "db").stdout == b"1" and expire(cache) != former
+    assert b"ended on the server" in run(env, "logout").stdout
