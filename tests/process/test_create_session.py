@@ -13,6 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from certificates import ACTIONS, DER, Certificate, Site, name_of, rsa_key, send, trust_policy
 from cluster import ACCOUNT, BINARY, eventually
 from pytest_redoubt import Redoubt
+from test_trust_anchors import send as manage
 
 pytestmark = pytest.mark.filterwarnings("ignore:SHA1 signatures")
 EAST, WEST = "us-east-1", "eu-west-1"
@@ -256,11 +257,31 @@ def test_certificate_fields_become_tags(site):
     assert not may_read(site, site.session(site.issue()))
 
 
+def test_mappings_and_a_custom_session_name(instance, site):
+    path = f"/profiles/{site.profile['profileId']}/mappings"
+    certificate = site.issue("CN=web-1;OU=Web", extensions=[x509.SubjectAlternativeName([x509.DNSName("web.example.com")])])
+    assert manage(instance, "PUT", path, {"certificateField": "x509Subject", "mappingRules": [{"specifier": "OU"}]})[0] == 200
+    assert manage(instance, "DELETE", path + "?certificateField=x509Issuer")[0] == 200
+    assert manage(instance, "PATCH", f"/profile/{site.profile['profileId']}", {"acceptRoleSessionName": True})[0] == 200
+    site.trust({"ForAllValues:StringEquals": {"aws:TagKeys": ["x509Subject/OU", "x509SAN/DNS"]},
+                "StringEquals": {"aws:PrincipalTag/x509Subject/OU": "Web", "aws:PrincipalTag/x509SAN/DNS": "web.example.com"}})
+    assert site.session(certificate, {"roleSessionName": "mine"})["assumedRoleUser"]["arn"].endswith("/mine")
+    assert site.session(certificate)["assumedRoleUser"]["arn"].endswith(certificate.serial_hex)
+
+
+def test_a_deny_for_the_source_identity_stops_a_session(site):
+    stopped, kept = site.session(site.issue()), site.session(site.issue("CN=web-2"))
+    statement = {"Effect": "Deny", "Action": "*", "Resource": "*", "Condition": {"StringEquals": {"aws:SourceIdentity": "CN=web-1"}}}
+    site.iam.put_role_policy(RoleName=site.name, PolicyName="stop", PolicyDocument=json.dumps({"Statement": statement}))
+    assert may_read(site, kept) and not may_read(site, stopped)
+
+
 def test_accounts_stay_apart(instance, site):
     other = {"AccessKeyId": "other", "SecretAccessKey": "x"}
     role = instance.client(service="iam", credentials=other).create_role(RoleName="theirs", AssumeRolePolicyDocument=trust_policy())["Role"]["Arn"]
     profile = instance.client(service="rolesanywhere", credentials=other).create_profile(name="theirs", roleArns=[role], enabled=True)["profile"]
     assert site.refusal(site.issue(), {"profileArn": profile["profileArn"], "roleArn": role}).startswith("Invalid or empty profile provided.")
+    assert site.refusal(site.issue(), {"roleArn": role}).startswith("Unable to assume role")
 
 
 def test_the_audit_trail_names_the_certificate(instance, site):

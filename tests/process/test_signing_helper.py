@@ -49,7 +49,7 @@ class Host:
 
     def __init__(self, helper, site, home):
         self.helper, self.site, self.home = helper, site, home
-        self.environment = {"PATH": os.environ["PATH"], "HOME": str(home), "AWS_EC2_METADATA_DISABLED": "true", "AWS_REGION": EAST,
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(home), "AWS_EC2_METADATA_DISABLED": "true", "AWS_DEFAULT_REGION": EAST,
                             "SOFTHSM2_CONF": str(home / "softhsm2.conf"), "TPM_DEVICE": str(home / "tpm")}
 
     def file(self, name, text):
@@ -114,6 +114,14 @@ def test_intermediates_and_another_region(host):
     host.site.trust({"StringEquals": {"aws:RequestedRegion": WEST}})
     host.site.instance.wait()
     assert host.caller(certificate, "--intermediates", chain, "--region", WEST)
+
+
+def test_tls_with_a_private_ca(programs, tmp_path):
+    with Redoubt.launch(program=BINARY, options=["--tls"]) as instance:
+        host = Host(programs["helper"], Site(instance), tmp_path)
+        command = host.command("credential-process", host.site.issue())
+        assert "unknown authority" in host.run(command).stderr
+        assert json.loads(host.output(command, SSL_CERT_FILE=instance.ca_bundle))["SessionToken"]
 
 
 def test_refusals_reach_the_user(host):

@@ -59,8 +59,12 @@ static void test_rates_are_the_service_s(void **state) {
         {"CancelRotateSecret", 50, AWS_SECRETSMANAGER},
         {"UntagResource", 50, AWS_SECRETSMANAGER},
         {"GetCallerIdentity", 600, AWS_STS},
+        {"CreateOAuth2Token", 100, AWS_SIGNIN},
         {"CreateUser", 50, AWS_IAM},
         {"GenerateDataKey", 10000, AWS_KMS},
+        {"GetParameter", 10000, AWS_SSM},
+        {"CreateSession", 100, AWS_ROLESANYWHERE},
+        {"CreateProfile", 50, AWS_ROLESANYWHERE},
         {"ReadStatus", 50, AWS_REDOUBT},
     };
     struct throttle *throttle = throttle_usual();

@@ -99,6 +99,8 @@ static const struct {
     {"subjectId", "\"" ANYWHERE_ID "\"", false},
     {"resourceArn", "\"" ANYWHERE("trust-anchor") "\"", false},
     {"trustAnchorArn", "\"" ANYWHERE("trust-anchor") "\"", false},
+    {"profileArn", "\"" ANYWHERE("profile") "\"", false},
+    {"roleArn", "\"" IAM("role/service/App") "\"", false},
     {"name", "\"new\"", false},
     {"source", "{}", false},
     {"roleArns", "[\"" IAM("role/service/App") "\"]", false},
