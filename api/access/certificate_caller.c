@@ -12,6 +12,9 @@ enum errc certificate_caller_authenticate(struct op_context *context,
     if (claim == NULL) {
         return op_no_memory(context);
     }
+    if (context->http == NULL) { /* the operation was not called through the request pipeline */
+        return err_default(context->err, ERR_MISSING_AUTHENTICATION);
+    }
     wire_signed(context->http, &request);
     enum errc code = sigv4_x509_parse(&request, context->arena, claim, context->err);
 
