@@ -3,6 +3,7 @@
 #include "api/peer_status.h"
 #include "api/request_groups.h"
 #include "api/request_state.h"
+#include "api/request_watch.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/node_id.h"
@@ -262,6 +263,11 @@ static enum step_result plain_answered(struct request *request) {
 /* --- the steps --- */
 
 enum step_result step_forward(struct request *request) {
+    enum step_result result;
+
+    if (request->watch != NULL && request_watch_stays(request, &result)) {
+        return result;
+    }
     if (travels_plain(request)) {
         return forward_plain(request);
     }

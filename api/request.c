@@ -291,9 +291,8 @@ int64_t request_clock_ms(const struct service *service) {
                                   : world_wall_ms(service->world);
 }
 
-/* Takes ownership of `forwarded`. Without memory, answers the exchange and returns NULL. */
-static struct request *request_new(struct exchange *exchange, const struct service *service,
-                                   enum request_from from, struct http_request *forwarded) {
+struct request *request_new(struct exchange *exchange, const struct service *service,
+                            enum request_from from, struct http_request *forwarded) {
     static const struct waiter_kind kind = {.resume = request_run,
                                             .overdue = request_overdue,
                                             .late = request_late,

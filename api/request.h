@@ -25,6 +25,9 @@
  * a secret on each day stores LastAccessedDate: NOTE_READ -> AWAIT_NOTE, or FORWARD on a follower.
  * The read succeeds even if the date cannot be stored.
  *
+ * A request of the change feed can end in RECORD without an answer. It then waits, and later starts
+ * again at ROUTE (api/request_watch.h).
+ *
  * PREPARE runs again:
  *   - after a prerequisite command, or after a command that was prepared from outdated records;
  *   - after AWAIT_PROBE has checked that a rotation function can be called;
@@ -64,6 +67,7 @@ struct shipper;
 struct sign_in_calls;
 struct telemetry;
 struct used_keys;
+struct watch_hub;
 struct watched_reads;
 
 /* The state that all requests of a node share. A reload of the configuration replaces the atomic
@@ -120,6 +124,7 @@ struct service {
     const char *_Atomic api_cert; /* the path of the API's certificate chain; "" without TLS */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
+    struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */
 };
 
 /* The exchange_handler_fn for API requests. Its argument is a struct service. It also answers the

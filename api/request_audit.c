@@ -8,6 +8,7 @@
 #include "api/protocol/xml_reply.h"
 #include "api/request_groups.h"
 #include "api/request_majority.h"
+#include "api/request_watch.h"
 #include "api/response.h"
 #include "api/service_event.h"
 #include "api/watched_reads.h"
@@ -106,7 +107,11 @@ const char *request_audit_signer(struct request *request) {
     return task_keep_text(request->task, &text);
 }
 
+/* A request of the change feed may have arrived minutes before its answer. */
 static int64_t event_time_ms(const struct request *request) {
+    if (request_is_resumed(request)) {
+        return world_wall_ms(request->service->world);
+    }
     return request->origin.taken_ms + world_shift_ms(request->service->world);
 }
 
@@ -298,7 +303,7 @@ static void write_call(struct buf *out, const struct request *request, const voi
     audit_resource_write(out, arn);
     write_parameters(out, request);
     buf_append_str(out, ",\"responseElements\":");
-    if ((op->class == OP_WRITE || op->gives_credentials) && op->out != NULL) {
+    if ((op->class == OP_WRITE || op->gives_credentials || op->is_watch) && op->out != NULL) {
         audit_shape_write(out, op->out, reply);
     } else {
         buf_append_str(out, "null");
@@ -322,7 +327,7 @@ void request_audit_reply(struct request *request, const void *reply) {
     const char *made = arn_of(op->out, reply); /* only the reply has the ARN of a new secret */
     const char *arn = made != NULL ? made : request->context.target;
 
-    if (request->service->trail != NULL) {
+    if (request->service->trail != NULL && !request_watch_is_silent(request)) {
         write_call(&request->waiter.record.events, request, reply, arn);
     }
     if (op->class == OP_WRITE && arn != NULL) {
@@ -596,7 +601,11 @@ static enum step_result not_recorded(struct request *request) {
 enum step_result step_record(struct request *request) {
     struct buf *events = &request->waiter.record.events;
     const bool is_unrecorded = request->code == ERR_UNRECORDED;
+    enum step_result result;
 
+    if (request->watch != NULL && request_watch_skips_record(request, &result)) {
+        return result;
+    }
     if (request_retries_home(request)) {
         return request_pause(request, request->task != NULL ? AT_ADMIT : AT_AUTHENTICATE);
     }

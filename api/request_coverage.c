@@ -166,6 +166,18 @@ static enum errc cover_list(const struct request *request, const struct view *vi
     return code;
 }
 
+/* A watch without a list covers a prefix, or the whole account. */
+static enum errc cover_watched_prefix(const struct request *request, const struct view *view,
+                                      enum coverage *ret) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const char *prefix = *shape_member(request->op->in, request->in, "Prefix");
+    const enum errc code = view_groups(view, &groups);
+
+    *ret = covers_prefix(request, groups, prefix != NULL ? prefix : "") ? COVERAGE_FULL
+                                                                        : COVERAGE_NONE;
+    return code;
+}
+
 enum errc request_coverage(const struct request *request, const struct view *view,
                            enum coverage *ret) {
     const char *secret_id = secret_id_of(request);
@@ -176,6 +188,10 @@ enum errc request_coverage(const struct request *request, const struct view *vie
     *ret = COVERAGE_NONE;
     if (secret_id != NULL) {
         return is_local_write(request) ? OK : cover_secret(request, view, secret_id, ret);
+    }
+    if (request->op->is_watch &&
+        !((const struct str_list *)member_named(request, "SecretIdList"))->present) {
+        return cover_watched_prefix(request, view, ret);
     }
     if (filters != NULL) {
         return cover_list(request, view, filters, ret);

@@ -19,7 +19,7 @@ static inline bool request_may_be_current(const struct request *request) {
                       group_monitor_has_linearizable_reads(request->service->group_monitor)
                 : request->consistency == CONSISTENCY_LINEARIZABLE) &&
            aws_service_has_secrets(request->op->service) && request->op->class == OP_READ &&
-           !request->op->stateless;
+           !request->op->stateless && !request->op->is_watch;
 }
 
 /* Returns true if the read belongs to a group's primary, whichever region it is signed for. */

@@ -132,6 +132,9 @@ enum step_result step_place(struct request *request) {
     if (coverage == COVERAGE_NONE) {
         return not_covered(request);
     }
+    if (request->op->is_watch) {
+        coverage = COVERAGE_FULL; /* a secret that arrives later is a change like any other */
+    }
     if (coverage != COVERAGE_FULL && request_is_current(request)) {
         coverage = COVERAGE_FULL; /* the primary answers, so the signed region is not needed */
     }

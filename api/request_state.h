@@ -127,6 +127,8 @@ struct request {
     enum read_reach reach;
     struct dependencies *dependencies; /* in the arena, or NULL; see request_majority.h */
 
+    struct request_watch *watch; /* in the arena; NULL except for the change feed */
+
     enum errc code; /* the outcome; if OK, the reply is `body` or the response of `call` */
     struct err err;
     struct buf body;
@@ -135,6 +137,10 @@ struct request {
     uint64_t age_ms;
 };
 
+/* Creates a request that has not run yet. Takes ownership of the contents of `forwarded`. Without
+ * memory, answers the exchange and returns NULL. */
+struct request *request_new(struct exchange *exchange, const struct service *service,
+                            enum request_from from, struct http_request *forwarded);
 /* Starts a request and runs it until its first wait. Takes ownership of `forwarded`, which is NULL
  * for FROM_CLIENT. */
 void request_start(struct exchange *exchange, const struct service *service, enum request_from from,

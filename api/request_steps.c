@@ -13,6 +13,7 @@
 #include "api/request_majority.h"
 #include "api/request_regions.h"
 #include "api/request_state.h"
+#include "api/request_watch.h"
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
 #include "replication/directory_news.h"
@@ -100,6 +101,9 @@ enum step_result step_route(struct request *request) {
         return request_fail(request, code);
     }
     if (wire->service == AWS_REDOUBT && request_task_new(request, VIA_SIGNATURE) != OK) {
+        return request_fail(request, ERR_NO_MEMORY);
+    }
+    if (request->op->is_watch && request->watch == NULL && request_watch_begin(request) != OK) {
         return request_fail(request, ERR_NO_MEMORY);
     }
     /* If the audit trail is down, refuse before the request has any effect. A leader in that state
@@ -262,7 +266,7 @@ enum step_result step_throttle(struct request *request) {
     char network[LIMIT_ACCOUNT + 1];
     enum throttle_group group;
 
-    if (throttle == NULL) {
+    if (throttle == NULL || request_is_resumed(request)) {
         return request_next(request, AT_DECODE);
     }
     group = throttle_group_of(request->wire.service, request->wire.op_name);
@@ -296,7 +300,7 @@ static enum errc decode_consistency(struct request *request) {
     }
     /* Never issue credentials from stale state, in which a revoked permission may still exist. */
     request->context.stale =
-        !request->op->gives_credentials &&
+        !request->op->gives_credentials && !request->op->is_watch &&
         (text != NULL ? request->consistency == CONSISTENCY_STALE : request->service->stale_reads);
     return OK;
 }
@@ -391,7 +395,7 @@ enum step_result request_unavailable(struct request *request) {
                       "This node cannot reach the leader of %s. Try again.",
                       request->service->region);
     } else if (request->op != NULL && request->op->class == OP_READ &&
-               !request->op->gives_credentials) {
+               !request->op->gives_credentials && !request->op->is_watch) {
         (void)err_set(&request->err, ERR_UNAVAILABLE,
                       "This node cannot confirm that its data is up to date. Try again, or allow a "
                       "stale read with the header x-redoubt-consistency: stale.");
@@ -448,7 +452,7 @@ enum step_result step_barrier(struct request *request) {
     if (request_may_be_current(request) && !request_is_read_here(request, &result)) {
         return result;
     }
-    if (request->context.stale || request->op->stateless ||
+    if (request->context.stale || request->op->stateless || request_is_resumed(request) ||
         node_read_barrier(request->service->node) == OK) {
         return request_next(request, AT_RUN);
     }
@@ -506,6 +510,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .probed = request->probe.name.arn,
         .probe_code = request->probe.code,
         .request_id = request->id,
+        .watch = request->watch != NULL ? &request->watch->pass : NULL,
         .shares_identities = service->identity_home != NULL,
         .used_keys = service->used_keys,
         .credentials = service->credentials,
@@ -627,6 +632,10 @@ enum step_result step_run(struct request *request) {
     if (request->is_confirmed && request_may_be_current(request) &&
         !request_is_read_here(request, &result)) {
         return result;
+    }
+    const enum errc code = request->watch != NULL ? request_watch_prepare(request) : OK;
+    if (code != OK) {
+        return request_fail(request, code);
     }
     request->is_stale = request->context.stale && !request->op->stateless;
     if (request->is_stale) {

@@ -14,6 +14,7 @@
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
+#include "api/watch_hub.h"
 #include "backup/manager/backup_manager.h"
 #include "base/folder.h"
 #include "base/log.h"
@@ -179,9 +180,10 @@ static enum errc make_service(struct parts *parts, struct err *err) {
     service->first_reads = first_reads_new();
     service->used_keys = used_keys_new();
     service->group_monitor = group_monitor_new(service->engine);
+    service->watch_hub = watch_hub_new(service);
     if (service->signing_cache == NULL || service->policies == NULL ||
         service->first_reads == NULL || service->used_keys == NULL ||
-        service->group_monitor == NULL) {
+        service->group_monitor == NULL || service->watch_hub == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }
     code = administrators_open(service, err);
@@ -208,6 +210,7 @@ static void free_service(struct parts *parts) {
     region_clock_free(service->clock);
     peer_client_stop(service->peers);
     administrators_close(service);
+    watch_hub_free(service->watch_hub);
     group_monitor_free(service->group_monitor);
     first_reads_free(service->first_reads);
     used_keys_free(service->used_keys);
@@ -225,6 +228,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
     if (code == OK) {
         code =
             connections_share(http_server_workers(parts->http), config->n_peers, &connections, err);
+        watch_hub_set_connections(parts->service.watch_hub, connections.api);
     }
     const struct {
         const char *setting; /* the setting's name, for error messages */
@@ -344,6 +348,13 @@ static void on_groups(void *arg) {
     const struct parts *parts = arg;
 
     group_monitor_notify(parts->service.group_monitor);
+    watch_hub_notify_groups(parts->service.watch_hub);
+}
+
+static void on_secrets(void *arg) {
+    const struct parts *parts = arg;
+
+    watch_hub_notify(parts->service.watch_hub);
 }
 
 static enum errc run_node(struct parts *parts, struct err *err) {
@@ -370,6 +381,7 @@ static enum errc run_node(struct parts *parts, struct err *err) {
         .dirty_cb = on_dirty,
         .due_cb = on_due,
         .groups_cb = on_groups,
+        .secrets_cb = on_secrets,
         .dirty_arg = parts,
         .may_lead_cb = may_lead,
         .may_lead_arg = &parts->service,

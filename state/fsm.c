@@ -6,6 +6,7 @@
 #include "state/commands/envelope.h"
 #include "state/commands/group_epochs.h"
 #include "state/commands/lives.h"
+#include "storage/recent_changes.h"
 #include "storage/txn.h"
 
 #include <stdio.h>
@@ -35,7 +36,7 @@ struct fsm {
     size_t n_dirty;
     bool dirty_overflow;
     struct due_entry due[TXN_DUE_MAX];
-    bool has_new_peers; /* in the write that is being built */
+    bool has_new_peers, has_changed_secrets; /* in the write that is being built */
 };
 
 /* A state of a newer release may hold what this one would misread, and the log what it cannot
@@ -272,6 +273,10 @@ static void commit(struct fsm *fsm, uint64_t index, const struct fsm_callbacks *
         callbacks->peers(callbacks->arg);
     }
     fsm->has_new_peers = false;
+    if (fsm->has_changed_secrets && callbacks->secrets != NULL) {
+        callbacks->secrets(callbacks->arg);
+    }
+    fsm->has_changed_secrets = false;
     for (size_t i = 0; i < fsm->n_results; i++) {
         struct fsm_result *kept = &fsm->results[i];
         callbacks->result(callbacks->arg, kept->index, kept->place, kept->result);
@@ -306,6 +311,9 @@ void fsm_apply(struct fsm *fsm, uint64_t first, const struct core_entry *entries
             bytes += entries[i].len;
         } else if (entries[i].type == CORE_BARRIER) {
             open_term(fsm, first + i, &entries[i]);
+        }
+        if (callbacks->secrets != NULL && recent_end_entry(fsm->txn, first + i)) {
+            fsm->has_changed_secrets = true;
         }
         if (bytes >= FSM_BYTES_PER_WRITE || i + 1 == n) {
             commit(fsm, first + i, callbacks);

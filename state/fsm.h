@@ -45,6 +45,9 @@ struct fsm_callbacks {
     /* What is said about other regions has changed, and is committed; before the results. NULL:
      * nobody wants to know. */
     void (*peers)(void *arg);
+    /* Secrets have changed, and are committed. If it is NULL, the store keeps no recent changes
+     * (storage/recent_changes.h). */
+    void (*secrets)(void *arg);
     void *arg;
 };
 

@@ -19,6 +19,7 @@ enum index_space {
     INDEX_SPACE_CHANGED = 'h',  /* account ~changed-ms ~seq */
     INDEX_SPACE_NAME = 'n',     /* account name */
     INDEX_SPACE_SECRET = 's',   /* account seq */
+    INDEX_SPACE_RECENT = 'w',   /* see storage/recent_changes.c */
 };
 
 void index_key_format(struct key *out);

@@ -9,6 +9,7 @@
 #include "base/format.h"
 #include "base/limits.h"
 #include "storage/index.h"
+#include "storage/recent_changes.h"
 #include "storage/txn_inner.h"
 
 struct txn *txn_new(struct engine *engine) {
@@ -31,6 +32,7 @@ struct txn *txn_new(struct engine *engine) {
                               .changes = txn->changes,
                               .hot_epoch = HOT_LATEST};
     buf_init(&txn->record, LIMIT_RECORD);
+    buf_init(&txn->recent, RECENT_ROW_BYTES);
     atomic_fetch_add(&engine->views, 1);
     return txn;
 }
@@ -41,6 +43,7 @@ static void dirty_clear(struct txn *txn) {
     }
     txn->n_dirty = 0;
     txn->n_due = 0;
+    buf_reset(&txn->recent);
     txn->has_group_changes = txn->has_group_writes = false;
 }
 
@@ -52,6 +55,7 @@ void txn_free(struct txn *txn) {
     free(txn->dirty);
     free(txn->due);
     buf_fini(&txn->record);
+    buf_fini(&txn->recent);
     for (size_t i = 0; i < FAMILY_COUNT; i++) {
         changes_fini(&txn->changes[i]);
     }
@@ -169,6 +173,7 @@ void txn_put_secret(struct txn *txn, const char *account, const Redoubt__Secret 
     CHECK(secret->has_created_seq);
     CHECK(key_secret(&key, account, secret->name));
     CHECK(key_order(&order, account, secret->created_seq));
+    recent_note_put(txn, account, secret);
     /* The common case, a change of a secret that is there, costs one small read. */
     if (!index_update_secret(txn, account, secret)) {
         drop_former(txn, account, secret->name);
@@ -217,6 +222,7 @@ void txn_delete_secret(struct txn *txn, const char *account, const Redoubt__Secr
     struct key key;
 
     CHECK(secret->has_created_seq);
+    recent_note_removal(txn, account, secret);
     drop_former(txn, account, secret->name);
     CHECK(key_secret(&key, account, secret->name));
     txn_delete(txn, &key);

@@ -12,6 +12,7 @@ struct txn {
     rocksdb_writebatch_t *batch; /* what is being written; empty in between */
     struct view view;
     struct buf record; /* the one being packed */
+    struct buf recent; /* the row of the present log entry (storage/recent_changes.h) */
     char **dirty;      /* regions, owned */
     size_t n_dirty;
     size_t dirty_room;

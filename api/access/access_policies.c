@@ -2,6 +2,7 @@
 
 #include "api/access/managed_policy.h"
 #include "api/access/user_groups.h"
+#include "base/bytes.h"
 #include "model/partition.h"
 #include "storage/directory.h"
 
@@ -45,7 +46,15 @@ static enum errc lend(struct op_context *context, struct policy_bundle *bundle) 
 
 /* --- what the directory says --- */
 
-static enum errc compile_managed(struct op_context *context, const char *arn, struct policy **ret) {
+static struct policy *compile_for(struct policy_bundle *bundle, const char *document) {
+    if (document != NULL) {
+        bundle->fingerprint = fnv1a(bundle->fingerprint, document, strlen(document) + 1);
+    }
+    return compile(POLICY_OF_IDENTITY, document);
+}
+
+static enum errc compile_managed(struct op_context *context, const char *arn,
+                                 struct policy_bundle *bundle, struct policy **ret) {
     const char *document;
     enum errc rc = managed_policy_document(context->view, context->caller->account, arn,
                                            context->arena, &document);
@@ -53,28 +62,30 @@ static enum errc compile_managed(struct op_context *context, const char *arn, st
     if (rc != OK) {
         return err_default(context->err, rc);
     }
-    *ret = compile(POLICY_OF_IDENTITY, document);
+    *ret = compile_for(bundle, document);
     return *ret == NULL ? op_no_memory(context) : OK;
 }
 
 static enum errc fill(struct op_context *context, const Redoubt__Permissions *from,
                       struct policy_bundle *bundle) {
     for (size_t i = 0; i < from->n_inline_policies; i++) {
-        struct policy *policy = compile(POLICY_OF_IDENTITY, from->inline_policies[i]->document);
+        struct policy *policy = compile_for(bundle, from->inline_policies[i]->document);
         if (policy == NULL) {
             return op_no_memory(context);
         }
         bundle->items[bundle->n++] = policy;
     }
     for (size_t i = 0; i < from->n_attached; i++) {
-        enum errc rc = compile_managed(context, from->attached[i], &bundle->items[bundle->n]);
+        enum errc rc =
+            compile_managed(context, from->attached[i], bundle, &bundle->items[bundle->n]);
         if (rc != OK) {
             return rc;
         }
         bundle->n++;
     }
-    return from->boundary != NULL ? compile_managed(context, from->boundary, &bundle->boundary)
-                                  : OK;
+    return from->boundary != NULL
+               ? compile_managed(context, from->boundary, bundle, &bundle->boundary)
+               : OK;
 }
 
 /* The role's own ARN: its sessions' names it without its path. */

@@ -72,6 +72,11 @@ enum errc access_target_of_secret(struct op_context *context, const char *secret
     return of_secret(context, secret_id, false, ret);
 }
 
+enum errc access_target_of_labelled(struct op_context *context, const char *secret_id,
+                                    struct op_target *ret) {
+    return of_secret(context, secret_id, true, ret);
+}
+
 /* A secret to be: its suffix is not known yet, so a pattern may leave room for any, and name none.
  */
 static enum errc of_name(struct op_context *context, const char *name, struct op_target *ret) {

@@ -11,5 +11,8 @@ MUSTCHECK enum errc access_target_find(struct op_context *context, const struct 
 /* The secret that a SecretId names, in the account that it names; NULL: none. */
 MUSTCHECK enum errc access_target_of_secret(struct op_context *context, const char *secret_id,
                                             struct op_target *ret);
+/* Works like access_target_of_secret, but leaves out the versions that have no label. */
+MUSTCHECK enum errc access_target_of_labelled(struct op_context *context, const char *secret_id,
+                                              struct op_target *ret);
 
 #endif

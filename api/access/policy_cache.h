@@ -17,6 +17,7 @@ struct policy_bundle {
     struct policy **items; /* owned */
     size_t n;
     struct policy *boundary; /* owned; NULL: none */
+    uint64_t fingerprint;    /* a hash of the documents of a user or role; 0 for other bundles */
     char *arn; /* owned; of the role or user itself, not of its session; NULL: not known */
 };
 

@@ -465,6 +465,7 @@ static void connection_on_event(struct bufferevent *stream, short what, void *ar
         /* Perhaps it has only finished sending: what it asked before is still answered. (A TLS
          * stream ends in both directions.) */
         connection->half_closed = true;
+        exchange_notify_ending(connection->exchange);
     } else {
         connection_close(connection);
     }

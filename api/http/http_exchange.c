@@ -23,6 +23,8 @@ struct exchange {
     uint64_t peer_node;
     bool is_encrypted;
     bool is_anonymous;
+    void (*on_ending)(void *arg);
+    void *on_ending_arg;
 };
 
 struct exchange *exchange_new(struct connection *connection) {
@@ -44,6 +46,7 @@ struct exchange *exchange_new(struct connection *connection) {
     exchange->peer_node = connection->peer_node;
     exchange->is_encrypted = connection->listener->options.tls != NULL;
     exchange->is_anonymous = connection->is_anonymous;
+    exchange->on_ending = NULL;
     LIST_INSERT_HEAD(&exchange->worker->exchanges, exchange, link);
     return exchange;
 }
@@ -66,8 +69,23 @@ static void exchange_release(struct exchange *exchange, unsigned holds) {
     }
 }
 
+void exchange_on_ending(struct exchange *exchange, void (*run)(void *arg), void *arg) {
+    exchange->on_ending = run;
+    exchange->on_ending_arg = arg;
+}
+
+void exchange_notify_ending(struct exchange *exchange) {
+    void (*run)(void *arg) = exchange != NULL ? exchange->on_ending : NULL;
+
+    if (run != NULL) {
+        exchange->on_ending = NULL;
+        run(exchange->on_ending_arg);
+    }
+}
+
 void exchange_lose_connection(struct exchange *exchange) {
     exchange->connection = NULL;
+    exchange_notify_ending(exchange);
     exchange_release(exchange, HOLD_CONNECTION);
 }
 
@@ -128,6 +146,10 @@ void exchange_set_client(struct exchange *exchange, const char *remote, bool is_
 
 bool exchange_is_connected(const struct exchange *exchange) {
     return exchange->connection != NULL && !exchange->connection->half_closed;
+}
+
+bool exchange_is_ending(const struct exchange *exchange) {
+    return !exchange_is_connected(exchange) || exchange->worker->draining;
 }
 
 /* A client that asked for the close has sent all it will; one that did not may be sending its next

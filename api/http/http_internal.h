@@ -213,6 +213,8 @@ void connection_answer(struct connection *connection, struct iovec pieces[2],
 struct exchange *exchange_new(struct connection *connection);
 /* The connection is gone, the handler may still answer. */
 void exchange_lose_connection(struct exchange *exchange);
+/* Runs the callback of exchange_on_ending, if there is one. Accepts NULL. */
+void exchange_notify_ending(struct exchange *exchange);
 /* For the end of the worker: whoever holds it. */
 void exchange_free(struct exchange *exchange);
 /* Replaces the client's address, which has the form of exchange_remote, and the TLS flag. */

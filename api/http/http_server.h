@@ -89,6 +89,11 @@ bool exchange_is_encrypted(const struct exchange *exchange);
 /* The client is still there. False too when it has closed its sending side only, which is how a
  * client that gave up looks; an answer is sent all the same. */
 bool exchange_is_connected(const struct exchange *exchange);
+/* Returns true if the client has left or the server is shutting down. */
+bool exchange_is_ending(const struct exchange *exchange);
+/* Calls `run` once when exchange_is_ending becomes true, for a handler that waits long. `run` must
+ * not answer any exchange, but may post a task that does. NULL removes the callback. */
+void exchange_on_ending(struct exchange *exchange, void (*run)(void *arg), void *arg);
 
 struct http_response {
     int status;

@@ -339,6 +339,7 @@ static void worker_run_drain(struct worker_task *task) {
     worker_stop_accepting(worker);
     while (connection != NULL) {
         struct connection *next = LIST_NEXT(connection, link);
+        exchange_notify_ending(connection->exchange);
         connection_close_if_idle(connection);
         connection = next;
     }

@@ -59,6 +59,14 @@ static void on_due(void *arg, const char *region, const struct outbox_key *key) 
     }
 }
 
+static void on_secrets(void *arg) {
+    const struct node *node = arg;
+
+    if (node->options.secrets_cb != NULL) {
+        node->options.secrets_cb(node->options.dirty_arg);
+    }
+}
+
 /* A region that is added or goes on again may have been waited for. */
 static void on_peers(void *arg) {
     node_read_peers(arg);
@@ -151,6 +159,7 @@ static void execute_effect(struct node *node, const struct core_effect *effect) 
                                             .dirty = on_dirty,
                                             .due = node->options.due_cb != NULL ? on_due : NULL,
                                             .peers = on_peers,
+                                            .secrets = on_secrets,
                                             .arg = node};
 
     switch (effect->kind) {

@@ -57,7 +57,9 @@ struct node_options {
     /* May be NULL. A failover group's record or GroupLog has changed. Unlike the two callbacks
      * above, this one also runs on a follower. Raft thread; must not block. */
     void (*groups_cb)(void *arg);
-    void *dirty_arg; /* the argument of all three callbacks */
+    /* May be NULL. Secrets have changed. It also runs on a follower, and must not block. */
+    void (*secrets_cb)(void *arg);
+    void *dirty_arg; /* the argument of all four callbacks */
     /* May be NULL. False: requests are refused here, for a reason of its own, and another node
      * shall lead if it can. Raft thread; must not block. */
     bool (*may_lead_cb)(void *arg);

@@ -29,6 +29,9 @@ NEWER_OPERATIONS = {
     "ListResourcePolicies",
 }
 
+# AWS does not have these operations of the service secretsmanager.
+OWN_OPERATIONS = {"WatchSecrets"}
+
 # Members that newer models have and the installed one may not. (operation, side, member)
 NEWER_MEMBERS = {
     ("DescribeSecret", "output", "CrossAccountPrimary"),  # November 2026
@@ -274,7 +277,7 @@ class Comparison:
         if ours["action"] != f"{self.service}:{OTHER_ACTIONS.get(name, name)}":
             self.problem(name, f"its action is {ours['action']}")
         if installed is None:
-            if name not in self.newer_operations:
+            if name not in self.newer_operations | OWN_OPERATIONS:
                 self.problem(name, "is not an operation of the service")
             self.seen |= {key for key in self.newer_members | self.newer_errors if key[0] == name}  # for the newest SDK to judge
             return

@@ -15,6 +15,8 @@ enum {
     /* A request waits at most this long for a start, a reset, a paused region or a node's answer.
      * SDKs give up much earlier. */
     FRONT_WAIT_MS = 5 * 60 * 1000,
+    /* A request of the change feed may wait at its node for that long, and then for a majority. */
+    FEED_WAIT_MS = FRONT_WAIT_MS + 60 * 1000,
     /* A held request polls the routing table quickly at first, because a start is short. */
     QUICK_POLL_MS = 5,
     QUICK_FOR_MS = 1000,
@@ -32,6 +34,7 @@ struct call {
     struct exchange *exchange;
     uint64_t waits_since_ms;
     struct worker_timer *timer;
+    bool is_feed; /* a node has the request, and the request is a long poll */
 
     bool has_fate; /* the remaining members are valid */
     struct fate fate;
@@ -47,6 +50,7 @@ static void advance(void *arg);
 /* ---- ending ---- */
 
 static void call_free(struct call *call) {
+    exchange_on_ending(call->exchange, NULL, NULL);
     worker_timer_cancel(call->timer);
     relay_cancel(call->relay);
     free(call);
@@ -75,7 +79,7 @@ static void wait_for(struct call *call, unsigned ms, void (*next)(void *arg)) {
 
 static bool should_give_up(const struct call *call) {
     return !exchange_is_connected(call->exchange) ||
-           dev_now_ms() - call->waits_since_ms >= FRONT_WAIT_MS;
+           dev_now_ms() - call->waits_since_ms >= (call->is_feed ? FEED_WAIT_MS : FRONT_WAIT_MS);
 }
 
 /* No node has seen a held request, so it has no effect if its client has given up. */
@@ -105,6 +109,32 @@ static void watch_relay(void *arg) {
     } else {
         wait_for(call, WATCH_MS, watch_relay);
     }
+}
+
+static void end_long_poll(void *arg) {
+    struct call *call = arg;
+
+    call->timer = NULL;
+    reset_connection(call, TRAFFIC_BROKEN);
+}
+
+/* The node releases its watcher as soon as the relay's connection closes. */
+static void on_client_gone(void *arg) {
+    struct call *call = arg;
+    struct worker_timer *timer =
+        worker_timer_start(exchange_worker(call->exchange), 0, end_long_poll, call);
+
+    if (timer != NULL) {
+        worker_timer_cancel(call->timer);
+        call->timer = timer;
+    }
+}
+
+static bool is_long_poll(const struct http_request *request) {
+    struct wire wire;
+    struct err ignored;
+
+    return wire_read(request, &wire, &ignored) == OK && strcmp(wire.op_name, "WatchSecrets") == 0;
 }
 
 /* ---- relaying ---- */
@@ -169,6 +199,8 @@ static void relay_to(struct call *call, const struct destination *destination) {
     call->node = destination->node;
     call->relay = relay_start(call->exchange, &destination->target, on_relayed, call);
     if (call->relay != NULL) {
+        call->is_feed = is_long_poll(exchange_request(call->exchange));
+        exchange_on_ending(call->exchange, call->is_feed ? on_client_gone : NULL, call);
         wait_for(call, WATCH_MS, watch_relay);
     } else {
         call->tried.nodes[call->node] = true;
@@ -218,8 +250,11 @@ static void carry_out(struct call *call) {
     } else if (call->fate.effect == FATE_DROP_REQUEST) {
         reset_connection(call, TRAFFIC_DROPPED);
     } else if (call->fate.effect == FATE_ERROR) {
-        traffic_send_error(&call->fate, call->exchange);
+        struct exchange *exchange = call->exchange;
+        const struct fate fate = call->fate;
+
         call_free(call);
+        traffic_send_error(&fate, exchange);
     } else {
         relay_to(call, &destination);
     }

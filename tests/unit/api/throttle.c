@@ -58,6 +58,7 @@ static void test_rates_are_the_service_s(void **state) {
         {"StopReplicationToReplica", 50, AWS_SECRETSMANAGER},
         {"CancelRotateSecret", 50, AWS_SECRETSMANAGER},
         {"UntagResource", 50, AWS_SECRETSMANAGER},
+        {"WatchSecrets", 40000, AWS_SECRETSMANAGER},
         {"GetCallerIdentity", 600, AWS_STS},
         {"CreateOAuth2Token", 100, AWS_SIGNIN},
         {"CreateUser", 50, AWS_IAM},

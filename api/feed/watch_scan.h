@@ -1,0 +1,51 @@
+/* Finds the recent changes that one watcher may learn of. Worker threads. */
+#ifndef API_FEED_WATCH_SCAN_H
+#define API_FEED_WATCH_SCAN_H
+
+#include "api/feed/watch_access.h"
+#include "api/feed/watch_pass.h"
+#include "storage/recent_changes.h"
+
+enum {
+    WATCH_PAGE = 200,       /* a scan ends after the log entry that brings it to so many secrets */
+    WATCH_FOUND_MAX = 1024, /* a log entry that exceeds this number counts as lost */
+};
+
+/* A secret that the request names. The strings are in the arena. */
+struct watched_secret {
+    const char *id; /* the text that the caller sent */
+    const char *account, *name;
+    const char *suffix; /* "" unless the id is a complete ARN */
+    uint64_t hash;      /* the hash of its watch_key */
+    enum watch_sight sight;
+    bool has_removal; /* the scan has found a removal that the caller may learn of */
+};
+
+/* A secret that has changed. The string is in the arena. */
+struct watch_found {
+    const char *id;
+    enum recent_kind kind; /* the latest change, but RECENT_METADATA only if there is no other */
+};
+
+struct watch_scan {
+    struct op_context *context;
+    struct watched_secret *secrets; /* NULL: the scan covers a prefix in the caller's account */
+    size_t n_secrets;
+    const char *prefix;
+
+    /* The caller sets walk.position and walk.needs_anchor. The scan sets the rest. */
+    struct recent_walk walk;
+    bool is_unconfirmed;       /* the scan has stopped at a change that waits for a majority */
+    struct watch_found *found; /* in the arena */
+    size_t n_found;
+};
+
+/* Sets secret->sight. With SIGHT_NONE, context->err has the refusal. Returns an error if this
+ * region cannot answer for the secret. */
+MUSTCHECK enum errc watched_secret_authorize(struct op_context *context,
+                                             struct watched_secret *secret);
+
+/* Reads a few milliseconds' worth of changes from context->view. */
+MUSTCHECK enum errc watch_scan_run(struct watch_scan *scan);
+
+#endif

@@ -1,0 +1,277 @@
+#include "server/app/secret_watch.h"
+
+#include "base/world.h"
+#include "server/app/secret_poll.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    WAIT_S = 20,
+    WAIT_MAX_S = 300,
+    BACKOFF_FIRST_MS = 200,
+    BACKOFF_MAX_MS = 5000,
+    /* A server that answers without news sooner than this is called no more often. */
+    ROUND_MIN_MS = 200,
+    /* A server that does not understand the request is asked again only after this time. */
+    UNSUPPORTED_MS = 5 * 60 * 1000,
+};
+
+struct secret_watch {
+    struct app_client *client;
+    const atomic_bool *is_cancelled;
+    bool has_metadata;
+    unsigned poll_ms;
+    json_t *request; /* owned; the selection, and the cursor if there is one */
+    unsigned wait_s;
+
+    bool is_polling;
+    json_t *states; /* owned; the result of the last poll, or NULL */
+    /* These times are monotonic. */
+    uint64_t next_round_ms;
+    uint64_t next_feed_ms;
+    unsigned n_failures; /* in a row */
+    unsigned n_resets;   /* in a row */
+
+    json_t *response;                    /* owned; holds the texts of `changes` */
+    struct secret_watch_change *changes; /* owned */
+};
+
+static uint64_t now_ms(void) {
+    return world_mono_ms(world_system());
+}
+
+/* Returns a time between half of `ms` and one and a half times `ms`. */
+static uint64_t with_jitter(uint64_t ms) {
+    uint16_t chance;
+
+    world_random(world_system(), &chance, sizeof(chance));
+    return ms / 2 + ms * chance / UINT16_MAX;
+}
+
+static uint64_t backoff_ms(unsigned n) {
+    uint64_t ms = BACKOFF_FIRST_MS;
+
+    for (; n > 1 && ms < BACKOFF_MAX_MS; n--) {
+        ms *= 2;
+    }
+    return with_jitter(ms < BACKOFF_MAX_MS ? ms : BACKOFF_MAX_MS);
+}
+
+/* --- creating --- */
+
+static json_t *ids_new(const struct secret_watch_options *options) {
+    AUTO(json_text_release) json_t *ids = json_array();
+
+    for (size_t i = 0; i < options->n_ids; i++) {
+        bool is_repeated = false;
+
+        for (size_t k = 0; k < i; k++) {
+            is_repeated = is_repeated || strcmp(options->ids[k], options->ids[i]) == 0;
+        }
+        if (!is_repeated && json_array_append_new(ids, json_string(options->ids[i])) != 0) {
+            return NULL;
+        }
+    }
+    return json_incref(ids);
+}
+
+enum errc secret_watch_new(struct app_client *client, const struct secret_watch_options *options,
+                           struct secret_watch **ret, struct err *err) {
+    const char *prefix = options->prefix != NULL ? options->prefix : "";
+    json_t *request =
+        options->n_ids > 0
+            ? json_pack("{soss*}", "SecretIdList", ids_new(options), "Cursor", options->cursor)
+            : json_pack("{ssss*}", "Prefix", prefix, "Cursor", options->cursor);
+    struct secret_watch *watch = request != NULL ? calloc(1, sizeof(*watch)) : NULL;
+
+    if (request == NULL) {
+        return err_set(err, ERR_INVALID_PARAMETER, "The secrets to watch are not named in UTF-8.");
+    }
+    if (watch == NULL) {
+        json_decref(request);
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    *watch = (struct secret_watch){
+        .client = client,
+        .is_cancelled = options->is_cancelled,
+        /* Under a prefix, new tags can reveal a secret whose value has changed in the meantime. */
+        .has_metadata = options->has_metadata || options->n_ids == 0,
+        .poll_ms = options->poll_ms != 0 ? options->poll_ms : SECRET_WATCH_POLL_MS,
+        .request = request,
+        .wait_s = WAIT_S};
+    *ret = watch;
+    return OK;
+}
+
+void secret_watch_free(struct secret_watch *watch) {
+    if (watch != NULL) {
+        json_decref(watch->request);
+        json_decref(watch->states);
+        json_decref(watch->response);
+        free(watch->changes);
+        free(watch);
+    }
+}
+
+void secret_watch_release(struct secret_watch **watch) {
+    secret_watch_free(*watch);
+    *watch = NULL;
+}
+
+bool secret_watch_is_polling(const struct secret_watch *watch) {
+    return watch->is_polling;
+}
+
+const char *secret_watch_cursor(const struct secret_watch *watch) {
+    return json_string_value(json_object_get(watch->request, "Cursor"));
+}
+
+/* --- one round --- */
+
+/* Fills the event from a list in the form of WatchSecrets' Changes. */
+static enum errc take_changes(struct secret_watch *watch, json_t *list,
+                              struct secret_watch_event *ret, struct err *err) {
+    json_decref(watch->response);
+    watch->response = json_incref(list);
+    free(watch->changes);
+    watch->changes = calloc(json_array_size(list) + 1, sizeof(*watch->changes));
+    if (list == NULL || watch->changes == NULL) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    ret->changes = watch->changes;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *row = json_array_get(list, i);
+        const struct secret_watch_change change = {
+            .id = json_string_value(json_object_get(row, "SecretId")),
+            .type = json_string_value(json_object_get(row, "Type"))};
+
+        if (change.id == NULL || change.type == NULL) {
+            ret->is_reset = true;
+        } else if (watch->has_metadata || strcmp(change.type, "Metadata") != 0) {
+            watch->changes[ret->n_changes++] = change;
+        }
+    }
+    return OK;
+}
+
+static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event *ret,
+                           struct err *err) {
+    AUTO(json_text_release) json_t *response = NULL;
+    const uint64_t began_ms = now_ms();
+    const struct app_request request = {
+        .target = "secretsmanager.WatchSecrets",
+        .body = watch->request,
+        .wait_ms = secret_watch_cursor(watch) != NULL ? watch->wait_s * 1000 : 0,
+        .is_cancelled = watch->is_cancelled};
+    enum errc code =
+        json_object_set_new(watch->request, "WaitSeconds", json_integer(watch->wait_s)) == 0
+            ? app_call(watch->client, &request, &response, err)
+            : err_default(err, ERR_NO_MEMORY);
+    json_t *cursor = json_object_get(response, "Cursor");
+    json_t *changes = json_object_get(response, "Changes");
+    const json_int_t wait_s = json_integer_value(json_object_get(response, "SuggestedWaitSeconds"));
+
+    watch->wait_s = wait_s > WAIT_S && wait_s <= WAIT_MAX_S ? (unsigned)wait_s : WAIT_S;
+    if (code == OK && (!json_is_string(cursor) || !json_is_array(changes))) {
+        code = err_set(err, ERR_UNKNOWN_OPERATION, "The server has no change feed.");
+    }
+    ret->is_reset = json_is_true(json_object_get(response, "Reset"));
+    code = code == OK ? take_changes(watch, changes, ret, err) : code;
+    if (code != OK) {
+        return code;
+    }
+    if (json_object_set(watch->request, "Cursor", cursor) != 0) {
+        return err_default(err, ERR_NO_MEMORY);
+    }
+    watch->is_polling = false;
+    json_decref(watch->states);
+    watch->states = NULL;
+    /* Resets repeat if a load balancer alternates between regions. */
+    watch->n_resets = ret->is_reset ? watch->n_resets + 1 : 0;
+    watch->next_round_ms = watch->n_resets > 1 ? now_ms() + backoff_ms(watch->n_resets - 1)
+                           : ret->is_reset || ret->n_changes > 0 ? 0
+                                                                 : began_ms + ROUND_MIN_MS;
+    return OK;
+}
+
+/* The first poll has nothing to compare with, so it is a reset. It also outdates the cursor. */
+static enum errc poll_once(struct secret_watch *watch, struct secret_watch_event *ret,
+                           struct err *err) {
+    AUTO(json_text_release) json_t *states = NULL;
+    enum errc code = secret_poll(watch->client, watch->request, watch->states, watch->is_cancelled,
+                                 &states, err);
+
+    *ret = (struct secret_watch_event){.is_reset = watch->states == NULL};
+    if (code == OK && watch->states != NULL) {
+        AUTO(json_text_release) json_t *changes = secret_poll_changes(watch->states, states);
+
+        code = take_changes(watch, changes, ret, err);
+    }
+    if (code == OK) {
+        json_decref(watch->states);
+        watch->states = json_incref(states);
+        (void)json_object_del(watch->request, "Cursor");
+        watch->next_round_ms = now_ms() + with_jitter(watch->poll_ms);
+    }
+    return code;
+}
+
+static bool is_cancelled(const struct secret_watch *watch) {
+    return watch->is_cancelled != NULL && atomic_load(watch->is_cancelled);
+}
+
+/* One unanswered call is no reason to poll. A second one may mean that the nodes have no room for
+ * watchers. */
+static enum errc run_round(struct secret_watch *watch, struct secret_watch_event *ret,
+                           struct err *err) {
+    if (!watch->is_polling || now_ms() >= watch->next_feed_ms) {
+        const bool was_polling = watch->is_polling;
+        const enum errc code = call_feed(watch, ret, err);
+
+        if (code == OK || is_cancelled(watch) || code == ERR_MISSING_AUTHENTICATION ||
+            (code == ERR_UNAVAILABLE && !was_polling && watch->n_failures == 0)) {
+            return code;
+        }
+        const bool is_passing = code == ERR_UNAVAILABLE || code == ERR_ACCESS_DENIED ||
+                                code == ERR_UNRECOGNIZED_CLIENT || code == ERR_EXPIRED_TOKEN;
+
+        watch->is_polling = true;
+        watch->next_feed_ms = is_passing ? 0 : now_ms() + with_jitter(UNSUPPORTED_MS);
+        if (!was_polling && code != ERR_UNKNOWN_OPERATION && code != ERR_UNAVAILABLE) {
+            return code;
+        }
+    }
+    return poll_once(watch, ret, err);
+}
+
+/* Returns false if the watch was cancelled. */
+static bool await_round(const struct secret_watch *watch) {
+    for (uint64_t at_ms = now_ms(); at_ms < watch->next_round_ms && !is_cancelled(watch);
+         at_ms = now_ms()) {
+        const uint64_t left_ms = watch->next_round_ms - at_ms;
+
+        (void)poll(NULL, 0, left_ms < LIMIT_CANCEL_LOOK_MS ? (int)left_ms : LIMIT_CANCEL_LOOK_MS);
+    }
+    return !is_cancelled(watch);
+}
+
+enum errc secret_watch_next(struct secret_watch *watch, struct secret_watch_event *ret,
+                            struct err *err) {
+    do {
+        *ret = (struct secret_watch_event){.is_reset = false};
+        if (!await_round(watch)) {
+            return err_set(err, ERR_UNAVAILABLE, "The watch was cancelled.");
+        }
+        const enum errc code = run_round(watch, ret, err);
+        if (code != OK) {
+            if (!is_cancelled(watch)) {
+                watch->next_round_ms = now_ms() + backoff_ms(++watch->n_failures);
+            }
+            return code;
+        }
+        watch->n_failures = 0;
+    } while (!ret->is_reset && ret->n_changes == 0);
+    return OK;
+}
