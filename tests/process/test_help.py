@@ -208,7 +208,7 @@ def test_an_unknown_shell():
 def test_the_overview_fits_on_a_screen_and_names_every_command(commands):
     text = run(BINARY, "--help")
     assert text == run(BINARY, "-h") == run(BINARY, "help") == refuse()
-    assert len(text.splitlines()) <= 47 and max(map(len, text.splitlines())) <= 100
+    assert len(text.splitlines()) <= 55 and max(map(len, text.splitlines())) <= 100
     listed = re.findall(r"(?m)^  ([a-z-]+)  ", text) + re.search(r"(?m)^More: (.*)", text)[1].split(", ")
     assert sorted(listed) == sorted({words.split()[0] for words in commands})
 

@@ -57,9 +57,10 @@ def test_a_reference_has_the_current_value(running, ssm):
     parameter = get(ssm, "app/db")
     source = json.loads(parameter.pop("SourceResult"))
 
-    assert parameter == {"Name": PREFIX + "app/db", "Type": "SecureString", "Value": VALUE, "Version": 0, "LastModifiedDate": created, "ARN": current["ARN"]}
-    assert source == {"ARN": current["ARN"], "name": "app/db", "versionId": current["VersionId"], "secretString": VALUE, "versionStages": ["AWSCURRENT"],
-                      "createdDate": time.strftime("%b %-d, %Y, %-I:%M:%S %p", created.utctimetuple())}
+    assert parameter == {"Name": PREFIX + "app/db", "Type": "SecureString", "Value": VALUE, "Version": 0, "LastModifiedDate": created,
+                         "ARN": current["ARN"]}
+    assert source == {"ARN": current["ARN"], "name": "app/db", "versionId": current["VersionId"], "secretString": VALUE,
+                      "versionStages": ["AWSCURRENT"], "createdDate": time.strftime("%b %-d, %Y, %-I:%M:%S %p", created.utctimetuple())}
 
 
 def test_a_selector_is_a_label_or_a_version(ssm, secrets):

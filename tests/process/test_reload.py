@@ -12,6 +12,8 @@ import threading
 import botocore.exceptions
 import pytest
 
+import certificates
+import logins
 from administrator import ask, error_of
 from clock import Clock
 from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, Cluster, eventually, statuses, wait_in_sync
@@ -248,19 +250,25 @@ RATES = {"describe": "DescribeSecret", "get_value": "GetSecretValue", "batch_get
          "list_versions": "ListSecretVersionIds", "create": "CreateSecret", "delete": "DeleteSecret", "restore": "RestoreSecret",
          "random_password": "GetRandomPassword", "policy": "GetResourcePolicy", "write": "PutSecretValue", "rotate": "RotateSecret",
          "tag": "TagResource"}
+OTHER_RATES = ["identity", "signin", "iam", "kms", "parameter", "certificate_session", "roles_anywhere", "administration"]
 
 
-@proves("[throttle] enabled", *(f"[throttle] {group}" for group in [*RATES, "identity", "iam", "kms", "administration"]))
+@proves("[throttle] enabled", *(f"[throttle] {group}" for group in [*RATES, *OTHER_RATES]))
 def test_rates(two):
     """A request counts even if it lacks its parameters."""
     caller = Caller(two, EAST)
-    sts, iam, kms = (two.client(EAST, service=service) for service in ("sts", "iam", "kms"))
+    sts, iam, kms, ssm, anywhere = (two.client(EAST, service=service) for service in ("sts", "iam", "kms", "ssm", "rolesanywhere"))
+    host, stranger = two.endpoint(EAST).partition("//")[2], certificates.Certificate("CN=stranger")
     calls = {group: lambda operation=operation: caller.call(operation)[1].get("__type", "") for group, operation in RATES.items()}
     calls.update(identity=lambda: code_of(sts.get_caller_identity), iam=lambda: code_of(iam.list_users), kms=lambda: code_of(kms.list_keys),
-                 administration=lambda: error_of(ask(two.endpoint(EAST), "ListNodes", (two.access_key, two.secret_key))))
+                 administration=lambda: error_of(ask(two.endpoint(EAST), "ListNodes", (two.access_key, two.secret_key))),
+                 parameter=lambda: code_of(ssm.get_parameter, Name="none"), roles_anywhere=lambda: code_of(anywhere.list_profiles),
+                 signin=lambda: logins.send(two.endpoint(EAST), "POST", "/v1/token", "{}")[1].get("x-amzn-ErrorType", ""),
+                 certificate_session=lambda: certificates.send(host, *certificates.signed_request(host, stranger, {}, region=EAST))[1])
+    assert calls.keys() == {*RATES, *OTHER_RATES}
 
     def is_throttled(group, tries):
-        return any(calls[group]().startswith("Throttling") for _ in range(tries))
+        return any(calls[group]().startswith(("Throttling", "TooManyRequests")) for _ in range(tries))
     unlimited = dict.fromkeys(calls, 1000000)
     reload(two, throttle={"enabled": "true", **unlimited})
     for group in calls:

@@ -105,7 +105,7 @@ FORM = {"Content-Type": FORM_TYPE}
     ("other type", "POST", "/", {**TARGET, "Content-Type": "application/json"}, b"{}", NO_FORM),
     ("json 1.0", "POST", "/", {**TARGET, "Content-Type": "application/x-amz-json-1.0"}, b"{}", NO_FORM),
     ("form for a target", "POST", "/", {**TARGET, **FORM}, b"", NO_FORM),
-    ("other prefix", "POST", "/", {**JSON, "X-Amz-Target": "AmazonSSM.ListDocuments"}, b"{}", NO_FORM),
+    ("other prefix", "POST", "/", {**JSON, "X-Amz-Target": "AmazonSQS.ListQueues"}, b"{}", NO_FORM),
     ("prefix in capitals", "POST", "/", {**JSON, "X-Amz-Target": "SecretsManager.ListSecrets"}, b"{}", NO_FORM),
     ("put", "PUT", "/", {**JSON, **TARGET}, b"{}", NO_FORM),
     ("path", "POST", "/v1", {**JSON, **TARGET}, b"{}", NO_FORM),
