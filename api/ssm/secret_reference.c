@@ -138,6 +138,25 @@ static struct secret *source_of(struct arena *arena, const struct secret_value *
     return source;
 }
 
+/* Clients of SSM do not know the exceptions of Secrets Manager, so those become part of a message.
+ */
+static enum errc translate_error(struct err *err, enum errc code, const char *parameter) {
+    const struct err cause = *err;
+
+    if (code == ERR_RESOURCE_NOT_FOUND) {
+        return err_set(err, ERR_PARAMETER_NOT_FOUND,
+                       "An error occurred (ParameterNotFound) when referencing Secrets Manager: "
+                       "Secret %s not found. %s",
+                       parameter + 1, cause.message);
+    }
+    if (errc_is_modelled(code) && code != ERR_INTERNAL_SERVICE) {
+        return err_set(err, ERR_VALIDATION,
+                       "An error occurred (%s) when referencing Secrets Manager: %s",
+                       errc_name(code), cause.message);
+    }
+    return code;
+}
+
 enum errc secret_reference_read(struct op_context *context, const char *parameter, bool decrypts,
                                 struct parameter *ret) {
     const char *selector = strchr(parameter, ':');
@@ -149,16 +168,8 @@ enum errc secret_reference_read(struct op_context *context, const char *paramete
         code = read_value(context, secret_reference_name(parameter, name),
                           selector != NULL ? selector + 1 : NULL, &value);
     }
-    if (code == ERR_RESOURCE_NOT_FOUND) {
-        const char *reason = arena_strdup(context->arena, context->err->message);
-
-        return err_set(context->err, ERR_PARAMETER_NOT_FOUND,
-                       "An error occurred (ParameterNotFound) when referencing Secrets Manager: "
-                       "Secret %s not found. %s",
-                       parameter + 1, reason != NULL ? reason : "");
-    }
     if (code != OK) {
-        return code;
+        return translate_error(context->err, code, parameter);
     }
     *ret = (struct parameter){.name = arena_printf(context->arena, PREFIX "%s", name),
                               .type = "SecureString",

@@ -92,7 +92,8 @@ def test_errors_name_their_cause(running, ssm):
         assert "stores no parameters" in refused[1]
     running.client(REGION).create_secret(Name="deleted", SecretString="x")
     running.client(REGION).delete_secret(SecretId="deleted")
-    assert "marked for deletion" in refusal(get, ssm, "deleted")[1]
+    for code, message in (refusal(get, ssm, "deleted"), refusal(get_all, ssm, "deleted")):
+        assert code == "ValidationException" and "(InvalidRequestException)" in message and "marked for deletion" in message
 
 
 def test_several_names(ssm):
