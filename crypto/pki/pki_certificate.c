@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/iso_time.h"
+#include "crypto/pki/pki_der.h"
 #include "crypto/pki/pki_internal.h"
 
 #include <openssl/err.h>
@@ -215,10 +216,32 @@ static void free_x509(void *x509) {
     X509_free(x509);
 }
 
+X509 *pki_x509_parse(const uint8_t *der, size_t len, const char **ret_fault) {
+    const uint8_t *at = der;
+    struct der_span key;
+
+    *ret_fault = "is not a valid X.509 certificate";
+    if (!pki_der_find_key((struct der_span){der, der + len}, &key)) {
+        return NULL;
+    }
+    if (!pki_der_key_is_cheap(key)) {
+        *ret_fault =
+            "has a key with explicit parameters. Use an RSA key, or a key on a named curve";
+        return NULL;
+    }
+    X509 *x509 = d2i_X509(NULL, &at, (long)len);
+
+    if (at != der + len) {
+        X509_free(x509);
+        return NULL;
+    }
+    return x509;
+}
+
 static enum errc parse(const uint8_t *der, size_t len, struct arena *arena,
                        struct pki_certificate *certificate, struct err *err) {
-    const uint8_t *at = der;
-    X509 *x509 = d2i_X509(NULL, &at, (long)len);
+    const char *fault = NULL;
+    X509 *x509 = pki_x509_parse(der, len, &fault);
     uint8_t digest[DIGEST_SIZE];
 
     if (!arena_at_end(arena, free_x509, x509)) {
@@ -230,11 +253,11 @@ static enum errc parse(const uint8_t *der, size_t len, struct arena *arena,
         certificate->subject = name_text(X509_get_subject_name(x509), arena);
         certificate->issuer = name_text(X509_get_issuer_name(x509), arena);
     }
-    if (x509 == NULL || at != der + len || certificate->subject == NULL ||
-        certificate->issuer == NULL || (X509_get_extension_flags(x509) & EXFLAG_INVALID) != 0 ||
+    if (x509 == NULL || certificate->subject == NULL || certificate->issuer == NULL ||
+        (X509_get_extension_flags(x509) & EXFLAG_INVALID) != 0 ||
         !read_time(X509_get0_notBefore(x509), &certificate->not_before_ms) ||
         !read_time(X509_get0_notAfter(x509), &certificate->not_after_ms)) {
-        return err_set(err, ERR_VALIDATION, "The certificate is not a valid X.509 certificate.");
+        return err_set(err, ERR_VALIDATION, "The certificate %s.", fault);
     }
     digest_sha256(der, len, digest);
     hex_encode(digest, sizeof(digest), certificate->sha256);

@@ -3,6 +3,7 @@
  * OpenSSL parses a list once, when it is imported. Each later request only walks over the list's
  * DER, without an allocation for each entry, so that the largest list needs no cache. The walk does
  * not verify the signature: an administrator has imported the list, and it can only deny. */
+#include "crypto/pki/pki_der.h"
 #include "crypto/pki/pki_internal.h"
 #include "crypto/pki/pki_trust.h"
 
@@ -13,57 +14,29 @@
 
 #define CRL_LABEL "X509 CRL"
 
-enum { DER_SEQUENCE = V_ASN1_SEQUENCE | V_ASN1_CONSTRUCTED };
-
 /* --- the walk --- */
 
-struct span {
-    const uint8_t *at;
-    const uint8_t *end;
-};
-
-struct element {
-    int tag; /* the first byte */
-    struct span whole;
-    struct span content;
-};
-
-/* Takes the next element off `span`. Returns false at the end, and for an indefinite length. */
-static bool take(struct span *span, struct element *ret) {
-    const uint8_t *at = span->at;
-    long len = 0;
-    int tag = 0;
-    int class = 0;
-
-    if (at == span->end ||
-        (ASN1_get_object(&at, &len, &tag, &class, span->end - at) & ~V_ASN1_CONSTRUCTED) != 0) {
-        return false;
-    }
-    *ret = (struct element){*span->at, {span->at, at + len}, {at, at + len}};
-    span->at = at + len;
-    return true;
-}
-
 /* Finds the issuer and the entries of a CertificateList. The entries are empty if it has none. */
-static bool open_list(const uint8_t *der, size_t len, struct span *issuer, struct span *entries) {
-    struct span all = {der, der + len};
-    struct element list;
-    struct element signed_part;
-    struct element field;
+static bool open_list(const uint8_t *der, size_t len, struct der_span *issuer,
+                      struct der_span *entries) {
+    struct der_span all = {der, der + len};
+    struct der_element list;
+    struct der_element signed_part;
+    struct der_element field;
 
-    if (!take(&all, &list) || !take(&list.content, &signed_part) ||
-        !take(&signed_part.content, &field)) {
+    if (!pki_der_take(&all, &list) || !pki_der_take(&list.content, &signed_part) ||
+        !pki_der_take(&signed_part.content, &field)) {
         return false;
     }
     /* The optional version precedes the algorithm, which precedes the issuer. */
-    if ((field.tag == V_ASN1_INTEGER && !take(&signed_part.content, &field)) ||
-        !take(&signed_part.content, &field)) {
+    if ((field.tag == V_ASN1_INTEGER && !pki_der_take(&signed_part.content, &field)) ||
+        !pki_der_take(&signed_part.content, &field)) {
         return false;
     }
     *issuer = field.whole;
-    *entries = (struct span){NULL, NULL};
+    *entries = (struct der_span){NULL, NULL};
     /* Only the entries are a SEQUENCE among the remaining fields. */
-    while (take(&signed_part.content, &field)) {
+    while (pki_der_take(&signed_part.content, &field)) {
         if (field.tag == DER_SEQUENCE) {
             *entries = field.content;
         }
@@ -72,7 +45,7 @@ static bool open_list(const uint8_t *der, size_t len, struct span *issuer, struc
 }
 
 /* Returns the bytes of a number without its leading zeros. */
-static struct span magnitude(struct span number) {
+static struct der_span magnitude(struct der_span number) {
     while (number.at < number.end && *number.at == 0) {
         number.at++;
     }
@@ -80,7 +53,7 @@ static struct span magnitude(struct span number) {
 }
 
 /* A delta CRL uses the reason removeFromCRL for a certificate that is no longer on hold. */
-static bool is_removal(const struct element *entry) {
+static bool is_removal(const struct der_element *entry) {
     const uint8_t *at = entry->whole.at;
     X509_REVOKED *revoked = d2i_X509_REVOKED(NULL, &at, entry->whole.end - at);
     ASN1_ENUMERATED *reason =
@@ -94,18 +67,18 @@ static bool is_removal(const struct element *entry) {
 }
 
 /* Returns false if the entries cannot be read. With a NULL `serial`, it checks only that. */
-static bool search(struct span entries, const ASN1_INTEGER *serial, bool *ret_is_listed) {
+static bool search(struct der_span entries, const ASN1_INTEGER *serial, bool *ret_is_listed) {
     const uint8_t *bytes = serial != NULL ? ASN1_STRING_get0_data(serial) : (const uint8_t *)"";
-    const struct span wanted =
-        magnitude((struct span){bytes, bytes + (serial != NULL ? ASN1_STRING_length(serial) : 0)});
-    struct element entry;
-    struct element number;
+    const struct der_span wanted = magnitude(
+        (struct der_span){bytes, bytes + (serial != NULL ? ASN1_STRING_length(serial) : 0)});
+    struct der_element entry;
+    struct der_element number;
 
-    while (take(&entries, &entry)) {
-        if (!take(&entry.content, &number) || number.tag != V_ASN1_INTEGER) {
+    while (pki_der_take(&entries, &entry)) {
+        if (!pki_der_take(&entry.content, &number) || number.tag != V_ASN1_INTEGER) {
             return false;
         }
-        const struct span found = magnitude(number.content);
+        const struct der_span found = magnitude(number.content);
 
         if (serial != NULL && found.end - found.at == wanted.end - wanted.at &&
             memcmp(found.at, wanted.at, (size_t)(found.end - found.at)) == 0 &&
@@ -119,9 +92,9 @@ static bool search(struct span entries, const ASN1_INTEGER *serial, bool *ret_is
 /* The data is DER if it is exactly one SEQUENCE. */
 static enum errc each_list(const uint8_t *data, size_t len, pki_block_fn *visit, void *arg,
                            struct err *err) {
-    struct span all = {data, data + len};
-    struct element list;
-    const bool is_der = take(&all, &list) && list.tag == DER_SEQUENCE && all.at == all.end;
+    struct der_span all = {data, data + len};
+    struct der_element list;
+    const bool is_der = pki_der_take(&all, &list) && list.tag == DER_SEQUENCE && all.at == all.end;
     enum errc code;
 
     if (is_der) {
@@ -140,8 +113,8 @@ static enum errc each_list(const uint8_t *data, size_t len, pki_block_fn *visit,
 static enum errc check_path(void *arg, const char *label, const uint8_t *der, size_t len,
                             struct err *err) {
     const STACK_OF(X509) *certificates = arg;
-    struct span name;
-    struct span entries;
+    struct der_span name;
+    struct der_span entries;
     X509_NAME *issuer = open_list(der, len, &name, &entries)
                             ? d2i_X509_NAME(NULL, &name.at, name.end - name.at)
                             : NULL;
@@ -205,8 +178,8 @@ static bool has_wrong_signature(X509_CRL *crl, const STACK_OF(X509) * authoritie
 static enum errc check_list(void *authorities, const char *label, const uint8_t *der, size_t len,
                             struct err *err) {
     const uint8_t *at = der;
-    struct span issuer;
-    struct span entries;
+    struct der_span issuer;
+    struct der_span entries;
     enum errc code = OK;
 
     if (strcmp(label, CRL_LABEL) != 0) {

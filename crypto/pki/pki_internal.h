@@ -6,10 +6,15 @@
 
 #include <openssl/x509.h>
 
-/* A verified path. The client's certificate comes first, and a certificate of the bundle last. */
+/* A verified path from the client's certificate, which comes first, to a certificate of the bundle.
+ * The CAs of the bundle that stand above that certificate follow. */
 struct pki_path {
     STACK_OF(X509) * certificates;
 };
+
+/* Parses exactly one certificate. Returns owned. On failure it returns NULL, and sets *ret_fault to
+ * the predicate of a sentence about the certificate. */
+X509 *pki_x509_parse(const uint8_t *der, size_t len, const char **ret_fault);
 
 /* Returns true if the certificate is signed with SHA-256 or something at least as strong. */
 bool pki_signature_is_strong(X509 *x509);

@@ -79,19 +79,17 @@ enum errc pki_pem_each(const char *text, size_t len, pki_block_fn *visit, void *
 static enum errc add_certificate(void *arg, const char *label, const uint8_t *der, size_t len,
                                  struct err *err) {
     STACK_OF(X509) *certificates = arg;
-    const uint8_t *at = der;
+    const char *fault = NULL;
 
     if (strcmp(label, "CERTIFICATE") != 0) {
         return err_set(err, ERR_VALIDATION,
                        "The bundle has a PEM block of the type %s. Send only certificates.", label);
     }
-    X509 *x509 = d2i_X509(NULL, &at, (long)len);
+    X509 *x509 = pki_x509_parse(der, len, &fault);
 
-    if (x509 == NULL || at != der + len) {
-        X509_free(x509);
-        return err_set(err, ERR_VALIDATION,
-                       "Certificate %d of the bundle is not a valid X.509 certificate.",
-                       sk_X509_num(certificates) + 1);
+    if (x509 == NULL) {
+        return err_set(err, ERR_VALIDATION, "Certificate %d of the bundle %s.",
+                       sk_X509_num(certificates) + 1, fault);
     }
     if (sk_X509_push(certificates, x509) <= 0) {
         X509_free(x509);

@@ -64,8 +64,18 @@ struct attempt {
     int64_t now_ms;
 };
 
-/* Verifies a path to a CA of `trusted`, and returns an X509_V_ code. If `ret` is NULL, the dates
- * and the strength of keys are not checked. Otherwise a success puts the owned path into *ret. */
+/* Lets a verification go on after a broken constraint, but never after a wrong signature. */
+static int ignore_constraints(int is_ok, X509_STORE_CTX *context) {
+    const int error = X509_STORE_CTX_get_error(context);
+
+    return is_ok == 1 || error == X509_V_ERR_PATH_LENGTH_EXCEEDED ||
+           error == X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION ||
+           error == X509_V_ERR_PERMITTED_VIOLATION || error == X509_V_ERR_EXCLUDED_VIOLATION;
+}
+
+/* Verifies a path to a CA of `trusted`, and returns an X509_V_ code. If `ret` is NULL, the dates,
+ * the constraints and the strength of keys are not checked: that result only chooses the message of
+ * a refusal. Otherwise a success puts the owned path into *ret. */
 static int verify_with(const struct attempt *attempt, STACK_OF(X509) * trusted,
                        STACK_OF(X509) * *ret) {
     X509_STORE_CTX *context = X509_STORE_CTX_new();
@@ -83,6 +93,7 @@ static int verify_with(const struct attempt *attempt, STACK_OF(X509) * trusted,
             X509_VERIFY_PARAM_set_auth_level(parameters, SECURITY_LEVEL);
         } else {
             X509_STORE_CTX_set_flags(context, X509_V_FLAG_NO_CHECK_TIME);
+            X509_STORE_CTX_set_verify_cb(context, ignore_constraints);
         }
         if (X509_verify_cert(context) == 1) {
             result = ret == NULL || (*ret = X509_STORE_CTX_get1_chain(context)) != NULL
@@ -119,6 +130,33 @@ static int verify(const struct attempt *attempt, STACK_OF(X509) * *ret) {
     return result;
 }
 
+static bool has_issued(X509 *authority, X509 *x509) {
+    return X509_check_issued(authority, x509) == X509_V_OK &&
+           X509_verify(x509, X509_get0_pubkey(authority)) == 1;
+}
+
+/* A bundle can hold a whole hierarchy, and the path may end at its lowest CA. The function moves
+ * the CAs above that one to the path, so that a CRL which lists any of them revokes the path. */
+static bool add_superiors(STACK_OF(X509) * path, STACK_OF(X509) * authorities) {
+    for (int top = sk_X509_num(path) - 1; top < sk_X509_num(path); top++) {
+        X509 *x509 = sk_X509_value(path, top);
+
+        if (X509_self_signed(x509, 0) == 1) {
+            continue;
+        }
+        for (int i = sk_X509_num(authorities) - 1; i >= 0; i--) {
+            if (!has_issued(sk_X509_value(authorities, i), x509)) {
+                continue;
+            }
+            if (sk_X509_push(path, sk_X509_value(authorities, i)) <= 0) {
+                return false;
+            }
+            (void)sk_X509_delete(authorities, i);
+        }
+    }
+    return true;
+}
+
 static enum errc find_path(const struct attempt *attempt, struct arena *arena,
                            struct pki_path *path, struct err *err) {
     int result = verify(attempt, &path->certificates);
@@ -133,13 +171,15 @@ static enum errc find_path(const struct attempt *attempt, struct arena *arena,
         }
     }
     if (result == X509_V_OK) {
-        return OK;
+        return add_superiors(path->certificates, attempt->authorities)
+                   ? OK
+                   : err_default(err, ERR_NO_MEMORY);
     }
     if (result == X509_V_ERR_UNSPECIFIED) {
         return err_set(err, ERR_ACCESS_DENIED, PKI_UNTRUSTED);
     }
     return err_set(err, ERR_ACCESS_DENIED,
-                   PKI_UNTRUSTED ". A CA certificate in its chain cannot be used: %s.",
+                   PKI_UNTRUSTED ". A certificate in its chain cannot be used: %s.",
                    X509_verify_cert_error_string(result));
 }
 
