@@ -77,6 +77,15 @@ enum errc access_target_of_labelled(struct op_context *context, const char *secr
     return of_secret(context, secret_id, true, ret);
 }
 
+bool access_target_has_version(const Redoubt__Secret *secret, const char *id) {
+    for (size_t i = 0; secret != NULL && id != NULL && i < secret->n_versions; i++) {
+        if (strcmp(secret->versions[i]->id, id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A secret to be: its suffix is not known yet, so a pattern may leave room for any, and name none.
  */
 static enum errc of_name(struct op_context *context, const char *name, struct op_target *ret) {

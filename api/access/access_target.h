@@ -15,4 +15,7 @@ MUSTCHECK enum errc access_target_of_secret(struct op_context *context, const ch
 MUSTCHECK enum errc access_target_of_labelled(struct op_context *context, const char *secret_id,
                                               struct op_target *ret);
 
+/* Returns true if the secret has a version with this id. Either argument may be NULL. */
+bool access_target_has_version(const Redoubt__Secret *secret, const char *id);
+
 #endif

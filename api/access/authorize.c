@@ -3,6 +3,7 @@
 #include "api/access/access_policies.h"
 #include "api/access/access_target.h"
 #include "api/access/admin_access.h"
+#include "api/access/anywhere_access.h"
 #include "api/access/condition_keys.h"
 #include "api/access/group_access.h"
 #include "model/access.h"
@@ -199,7 +200,9 @@ static enum errc decide(struct op_context *context, const struct access_question
     if (rc != OK) {
         return rc;
     }
-    ret->rule = admin_access_narrow(question, &policies, &request, &ret->decision);
+    ret->rule = question->op != NULL
+                    ? admin_access_narrow(question, &policies, &request, &ret->decision)
+                    : anywhere_access_narrow(&policies, &request, &ret->decision);
     ret->action = request.action;
     return ret->decision.answer == ACCESS_NO_MEMORY ? op_no_memory(context) : OK;
 }
@@ -323,6 +326,14 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
     if (op->is_free) {
         return OK;
     }
+    /* A trust anchor would turn a stolen session into permanent access. */
+    if (op->service == AWS_ROLESANYWHERE && op->class == OP_WRITE &&
+        context->caller->is_restricted) {
+        return err_set(context->err, ERR_ACCESS_DENIED,
+                       "Credentials from GetSessionToken or GetFederationToken cannot perform %s. "
+                       "Use an access key or a role.",
+                       op->iam_action);
+    }
     rc = access_target_find(context, op, in, &question.target);
     context->target = question.target.arn;
     context->secret = question.target.secret;
@@ -345,10 +356,16 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
     return rc;
 }
 
-enum errc authorize_secret(struct op_context *context, const char *action, const char *secret_id) {
-    struct access_question question = {.action = action};
+enum errc authorize_secret(struct op_context *context, const char *action, const char *secret_id,
+                           const char *selector) {
+    struct policy_key key = {.values = &selector, .n = 1};
+    struct access_question question = {
+        .action = action, .more = &key, .n_more = selector != NULL ? 1 : 0};
     enum errc rc = access_target_of_secret(context, secret_id, &question.target);
 
+    key.name = access_target_has_version(question.target.secret, selector)
+                   ? "secretsmanager:VersionId"
+                   : "secretsmanager:VersionStage";
     context->secret = question.target.secret;
     if (rc == OK) {
         rc =

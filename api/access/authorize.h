@@ -42,9 +42,10 @@ MUSTCHECK enum errc authorize_unless_denied(struct op_context *context,
  * that owns the resource, and context->secret is the secret, if the resource is one. */
 MUSTCHECK enum errc authorize_operation(struct op_context *context, const struct op *op,
                                         const void *in);
-/* Works like authorize_operation(), for one action on one secret. `secret_id` may be NULL. */
+/* Works like authorize_operation(), for one action on one secret. Policies see `selector` as the id
+ * of one of the secret's versions, or else as a staging label. Both texts may be NULL. */
 MUSTCHECK enum errc authorize_secret(struct op_context *context, const char *action,
-                                     const char *secret_id);
+                                     const char *secret_id, const char *selector);
 
 /* Sets *ret to whether the request would be allowed. A refusal is not an error. */
 MUSTCHECK enum errc authorize_would_allow(struct op_context *context,

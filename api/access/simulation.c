@@ -2,6 +2,7 @@
 
 #include "api/access/access_policies.h"
 #include "api/access/admin_access.h"
+#include "api/access/anywhere_access.h"
 #include "api/access/condition_keys.h"
 #include "api/access/group_access.h"
 #include "api/access/managed_policy.h"
@@ -225,14 +226,15 @@ static enum errc sum_up(struct simulation *simulation) {
     return OK;
 }
 
-/* Applies the additional rules for administrative operations (admin_access.h). */
+/* Applies the additional rules for administrative operations (admin_access.h) and for Roles
+ * Anywhere. */
 static void narrow_administration(const struct simulation *simulation,
                                   const struct access_question *question, struct simulated *made) {
     static const char prefix[] = "redoubt:";
     const struct op_context *context = simulation->context;
     struct access_question asked = *question;
 
-    made->rule = NULL;
+    made->rule = anywhere_access_narrow(&simulation->sums, &made->request, &made->decision);
     made->is_guest = false;
     if (made->decision.answer != ACCESS_ALLOWED ||
         strncasecmp(question->action, prefix, strlen(prefix)) != 0) {

@@ -128,6 +128,7 @@ static struct condition_keys keys_of(struct arena *arena, const struct certifica
     return keys;
 }
 
+/* A trust policy for the principal "*" may predate this service, so it admits no certificate. */
 static bool is_trusted(struct op_context *context, const struct certificate_terms *terms,
                        const char *role_arn, const Redoubt__Role *role,
                        const Redoubt__Session *session) {
@@ -150,7 +151,8 @@ static bool is_trusted(struct op_context *context, const struct certificate_term
         const struct sts_asker asker = {
             .principal = {.kind = PRINCIPAL_SERVICE, .text = SERVICE_PRINCIPAL},
             .keys = keys.items,
-            .n_keys = keys.n};
+            .n_keys = keys.n,
+            .must_be_named = true};
 
         admits = !context->arena->failed && sts_role_admits(context, role, &asker, actions[i]);
     }

@@ -89,7 +89,7 @@ static enum errc read_value(struct batch *batch, const char *secret_id) {
     const Redoubt__Secret *secret = NULL;
     const Redoubt__Version *version = NULL;
     /* Reading a value is GetSecretValue's business, for each secret anew. */
-    enum errc rc = secret_value_admit(context, secret_id, &secret);
+    enum errc rc = secret_value_admit(context, secret_id, NULL, &secret);
 
     if (rc == OK) {
         rc = secret_value_find(context, secret, NULL, NULL, &version);

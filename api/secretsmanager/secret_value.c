@@ -62,8 +62,9 @@ const Redoubt__Version *secret_value_current(const Redoubt__Secret *secret) {
 }
 
 enum errc secret_value_admit(struct op_context *context, const char *secret_id,
-                             const Redoubt__Secret **ret) {
-    const enum errc rc = authorize_secret(context, "secretsmanager:GetSecretValue", secret_id);
+                             const char *selector, const Redoubt__Secret **ret) {
+    const enum errc rc =
+        authorize_secret(context, "secretsmanager:GetSecretValue", secret_id, selector);
 
     if (rc != OK) {
         return rc;

@@ -23,9 +23,10 @@ DECLARE_SHAPE_STRUCT(secret_value, SECRET_VALUE)
 extern const struct shape secret_value_shape;
 
 /* Authorizes GetSecretValue for one of the secrets that a request reads, adds the id to
- * context->read_ids, and finds the secret. A request may call this LIMIT_BATCH_GET times. */
+ * context->read_ids, and finds the secret. `selector` is the version id or the staging label that
+ * the caller asks for, or NULL. A request may call this LIMIT_BATCH_GET times. */
 MUSTCHECK enum errc secret_value_admit(struct op_context *context, const char *secret_id,
-                                       const Redoubt__Secret **ret);
+                                       const char *selector, const Redoubt__Secret **ret);
 /* The version that is meant, with its value; both NULL: the one labelled AWSCURRENT.
  * ERR_INVALID_REQUEST: scheduled for deletion, or the label is not on that version;
  * ERR_RESOURCE_NOT_FOUND: no such version, or one without a value. *ret is the secret's. */

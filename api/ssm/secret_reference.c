@@ -1,5 +1,6 @@
 #include "api/ssm/secret_reference.h"
 
+#include "api/access/access_target.h"
 #include "api/secretsmanager/secret_value.h"
 #include "crypto/digest.h"
 #include "model/json_text.h"
@@ -60,24 +61,15 @@ static enum errc check_reference(struct op_context *context, const char *paramet
     return OK;
 }
 
-static bool has_version(const Redoubt__Secret *secret, const char *id) {
-    for (size_t i = 0; i < secret->n_versions; i++) {
-        if (strcmp(secret->versions[i]->id, id) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Reads the value as GetSecretValue does. `selector` has no colon, and may be NULL. */
 static enum errc read_value(struct op_context *context, const char *name, const char *selector,
                             struct secret_value *ret) {
     const Redoubt__Secret *secret = NULL;
     const Redoubt__Version *version = NULL;
-    enum errc code = secret_value_admit(context, name, &secret);
+    enum errc code = secret_value_admit(context, name, selector, &secret);
 
     if (code == OK) {
-        const bool is_id = selector != NULL && has_version(secret, selector);
+        const bool is_id = access_target_has_version(secret, selector);
 
         code = secret_value_find(context, secret, is_id ? selector : NULL, is_id ? NULL : selector,
                                  &version);

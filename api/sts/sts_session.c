@@ -58,6 +58,24 @@ enum errc sts_find_role(struct op_context *context, const char *arn, const Redou
     return OK;
 }
 
+static bool allows_service(const struct policy *policy, const struct policy_request *request) {
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        const struct policy_statement *statement = &policy->statements[i];
+
+        if (statement->effect != POLICY_ALLOW || statement->not_principal) {
+            continue;
+        }
+        for (size_t k = 0; k < statement->n_principals; k++) {
+            if (statement->principals[k].kind == PRINCIPAL_SERVICE &&
+                policy_principal_covers(&statement->principals[k], request->caller) &&
+                policy_statement_speaks(policy, statement, request)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 bool sts_role_admits(struct op_context *context, const Redoubt__Role *role,
                      const struct sts_asker *asker, const char *action) {
     const char *text = role->trust_policy != NULL ? role->trust_policy : "";
@@ -70,7 +88,7 @@ bool sts_role_admits(struct op_context *context, const Redoubt__Role *role,
     struct policy *policy = NULL;
     enum policy_fault fault = policy_parse(POLICY_OF_ROLE, text, strlen(text), &policy);
 
-    if (fault == POLICY_SOUND) {
+    if (fault == POLICY_SOUND && (!asker->must_be_named || allows_service(policy, &request))) {
         verdict = policy_evaluate(policy, &request);
     } else if (fault == POLICY_NO_MEMORY) {
         context->arena->failed = true;

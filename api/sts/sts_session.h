@@ -15,6 +15,7 @@ struct sts_asker {
     struct policy_principal principal;
     const struct policy_key *keys;
     size_t n_keys;
+    bool must_be_named; /* an Allow for everybody does not admit this service */
 };
 
 /* *ret NULL: there is no such role. The session becomes one of it. */
