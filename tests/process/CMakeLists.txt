@@ -74,8 +74,8 @@ needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, 
 needs("mariadb-server-core;mariadb-client-core;cracklib-runtime" database_mariadb)
 needs("systemd;libseccomp2" sandbox)
 needs("softhsm2;opensc" root_key)
-needs(python3-cryptography create_session signing_helper trust_anchors)
-needs("softhsm2;iproute2;golang-go;ca-certificates" signing_helper)
+needs(python3-cryptography backup_restore create_session signing_helper trust_anchors)
+needs("softhsm2;iproute2;golang-go;ca-certificates;jq" signing_helper)
 needs(valgrind budget)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)

@@ -33,7 +33,7 @@ class Certificate:
     """A certificate with its key. Without an issuer it is self-signed. `public_key` stands for a key that is kept in a device."""
 
     def __init__(self, subject, issuer=None, *, is_ca=False, key=None, public_key=None, days=(-1, 30), usage=None, digest=None, serial=None,
-                 extensions=(), path_length=None):
+                 extensions=(), critical=False, path_length=None):
         self.key, self.issuer = key or ec.generate_private_key(ec.SECP256R1()), issuer
         now = datetime.datetime.utcnow()
         builder = x509.CertificateBuilder(issuer.x509.subject if issuer else name_of(subject), name_of(subject), public_key or self.key.public_key(),
@@ -43,7 +43,7 @@ class Certificate:
         if usage:
             builder = builder.add_extension(x509.KeyUsage(**{name: name in usage for name in USAGES}), True)
         for extension in extensions:
-            builder = builder.add_extension(extension, False)
+            builder = builder.add_extension(extension, critical)
         self.x509 = builder.sign((issuer or self).key, digest or hashes.SHA256())
         self.pem = self.x509.public_bytes(PEM).decode()
         self.base64 = base64.b64encode(self.x509.public_bytes(DER)).decode()

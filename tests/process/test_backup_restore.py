@@ -10,6 +10,7 @@ import time
 import pytest
 
 from backups import backup, burn, configure, make_recovery_key, wait_safe
+from certificates import Certificate
 from cluster import ACCOUNT, BINARY, Cluster, eventually, statuses, wait_in_sync
 from rotations import Region
 from runbook import assert_same_on, join, new_token, wait_voter
@@ -186,6 +187,39 @@ def test_what_was_taken_away_since_is_named(world):
     # This region is the home of the identities: the other one follows it back.
     west = world.client(WEST, access_key=deleted["AccessKeyId"], secret_key=deleted["SecretAccessKey"])
     eventually(lambda: lists(west), what="the other region knows the key again")
+
+
+def test_roles_anywhere_comes_back_and_undone_revocations_are_named(world):
+    api, authority = world.client(EAST, service="rolesanywhere"), Certificate("CN=CA", is_ca=True)
+
+    def source(pem):
+        return {"sourceType": "CERTIFICATE_BUNDLE", "sourceData": {"x509CertificateData": pem}}
+
+    def everything():
+        return api.list_trust_anchors()["trustAnchors"], api.list_profiles()["profiles"], api.list_crls()["crls"]
+    same, disabled, replaced, revoking = (api.create_trust_anchor(name="ca", enabled=True, source=source(authority.pem))["trustAnchor"]
+                                          for _ in range(4))
+    narrowed, deleted = (api.create_profile(name="app", enabled=True, roleArns=[f"arn:aws:iam::{ACCOUNT}:role/app"])["profile"]["profileId"]
+                         for _ in range(2))
+    crl = api.import_crl(name="crl", enabled=True, crlData=authority.crl(1), trustAnchorArn=same["trustAnchorArn"])["crl"]["crlId"]
+    before = everything()
+    wait_safe(world, EAST)
+    moment = now()
+    api.update_trust_anchor(trustAnchorId=same["trustAnchorId"], name="only a new name")
+    api.disable_trust_anchor(trustAnchorId=disabled["trustAnchorId"])
+    api.update_trust_anchor(trustAnchorId=replaced["trustAnchorId"], source=source(Certificate("CN=Next CA", is_ca=True).pem))
+    api.import_crl(name="crl", enabled=True, crlData=authority.crl(1), trustAnchorArn=revoking["trustAnchorArn"])
+    api.update_crl(crlId=crl, crlData=authority.crl(1, 2))
+    api.update_profile(profileId=narrowed, roleArns=[])
+    api.delete_profile(profileId=deleted)
+    wait_safe(world, EAST)
+    burn(world, EAST)
+    since = json.loads(backup(world, EAST, "restore", "--at", moment, "--json"))["since"]
+    assert {item["name"]: item["kind"] for item in since} == {
+        **{f"trust-anchor/{ACCOUNT}/{anchor['trustAnchorId']}": "changed" for anchor in (disabled, replaced, revoking)},
+        f"crl/{ACCOUNT}/{crl}": "changed", f"anywhere-profile/{ACCOUNT}/{narrowed}": "changed", f"anywhere-profile/{ACCOUNT}/{deleted}": "deleted"}
+    world.start(EAST)
+    assert everything() == before
 
 
 def differences(world):

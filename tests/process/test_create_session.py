@@ -1,6 +1,8 @@
 """Roles Anywhere's CreateSession, called by a signer in Python. test_signing_helper.py runs AWS's own client."""
+import base64
 import datetime
 import json
+import ssl
 import subprocess
 import uuid
 
@@ -142,14 +144,54 @@ def test_intermediates(site):
     only_example = x509.NameConstraints([x509.DNSName("example.com")], None)
     elsewhere = [x509.SubjectAlternativeName([x509.DNSName("example.org")])]
     for options, reason in [({"is_ca": False}, ""), ({"is_ca": True, "usage": ["digital_signature"]}, ""),
-                            ({"is_ca": True, "extensions": [only_example]}, ""),
+                            ({"is_ca": True, "extensions": [only_example]}, "permitted subtree violation"),
                             ({"is_ca": True, "days": (-2, -1)}, "certificate has expired"), ({"is_ca": True, "digest": hashes.SHA224()}, "too weak")]:
         middle = site.issue("CN=Middle", **options)
         message = site.refusal(Certificate("CN=web-1", middle, extensions=elsewhere), chain=[middle])
         assert message.startswith(UNTRUSTED) and reason in message
     last = site.issue("CN=Last", is_ca=True, path_length=0)
     beyond = Certificate("CN=Beyond", last, is_ca=True)
-    assert site.refusal(Certificate("CN=web-1", beyond), chain=[beyond, last]) == UNTRUSTED
+    assert "path length constraint exceeded" in site.refusal(Certificate("CN=web-1", beyond), chain=[beyond, last])
+
+
+def test_only_a_certificate_of_the_ca_is_told_its_fault(shared):
+    unknown = [x509.UnrecognizedExtension(x509.ObjectIdentifier("1.3.6.1.4.1.32473.1"), b"\5\0")]
+    assert shared.session(shared.issue(extensions=unknown))
+    assert "unhandled critical extension" in shared.refusal(shared.issue(extensions=unknown, critical=True))
+    foreign = Certificate("O=Example;CN=Example CA", is_ca=True)
+    assert shared.refusal(Certificate("CN=web-1", foreign, extensions=unknown, critical=True)) == UNTRUSTED
+
+
+def test_a_key_with_explicit_parameters_is_refused_unparsed(shared):
+    """OpenSSL needs half a second to parse a key on a crafted curve, and nobody is authenticated by then."""
+    def openssl(*words, data=b""):
+        return subprocess.run(["openssl", *words], input=data, check=True, capture_output=True, timeout=60).stdout
+    key = openssl("ecparam", "-name", "prime256v1", "-param_enc", "explicit", "-genkey", "-noout")
+    der = openssl("req", "-x509", "-key", "/dev/stdin", "-subj", "/CN=explicit", "-outform", "DER", data=key)
+    explicit = shared.issue()
+    explicit.base64 = base64.b64encode(der).decode()
+    assert "explicit parameters" in shared.refusal(explicit, expected=INVALID)
+    assert "explicit parameters" in shared.refusal(shared.issue(), chain=[explicit], expected=INVALID)
+    with pytest.raises(ClientError, match="Certificate 1 of the bundle has a key with explicit parameters"):
+        shared.new_anchor(ssl.DER_cert_to_PEM_cert(der))
+
+
+def test_revoking_a_ca_of_the_bundle_refuses_everything_below_it(site):
+    upper, other = site.issue("CN=Upper", is_ca=True), site.issue("CN=Other", is_ca=True)
+    lower = Certificate("CN=Lower", upper, is_ca=True)
+    site.anchor = site.new_anchor(lower.pem + other.pem + upper.pem + site.authority.pem)
+    certificate = Certificate("CN=web-1", lower)
+    assert site.session(certificate)
+    site.revoke(site.authority.crl(upper.serial))
+    for chain in ([], [lower, upper]):
+        assert site.refusal(certificate, chain=chain).startswith("Certificate revoked")
+    assert site.session(Certificate("CN=web-2", other))
+
+
+def test_the_crl_of_another_ca_revokes_nothing(site):
+    certificate = site.issue()
+    site.revoke(Certificate("CN=Unrelated", is_ca=True).crl(certificate.serial))
+    assert site.session(certificate)
 
 
 def test_a_bundle_with_two_generations_of_a_ca(site):
@@ -239,6 +281,18 @@ def test_the_trust_policy(site):
     # Another region in the ARN names the same anchor, so it must not get round a condition.
     site.trust({"ArnNotEquals": {"aws:SourceArn": anchor}})
     assert site.refusal(certificate, {"trustAnchorArn": anchor.replace(EAST, WEST)}).startswith("Unable to assume role")
+
+
+def test_the_trust_policy_must_name_the_service(site):
+    def refusal(*statements):
+        document = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sts:*", **statement} for statement in statements]}
+        site.iam.update_assume_role_policy(RoleName=site.name, PolicyDocument=json.dumps(document))
+        return site.call(site.issue())[2].get("message", "")
+    anybody, service = {"Principal": {"AWS": "*"}}, {"Principal": {"Service": "rolesanywhere.amazonaws.com"}}
+    assert refusal(anybody, service) == ""
+    for statements in ([anybody], [anybody, {**service, "Condition": {"StringEquals": {"sts:SourceIdentity": "CN=other"}}}],
+                       [service, {**anybody, "Effect": "Deny"}]):
+        assert refusal(*statements).startswith("Unable to assume role")
 
 
 def test_certificate_fields_become_tags(site):

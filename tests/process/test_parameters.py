@@ -114,6 +114,17 @@ def test_the_caller_needs_both_permissions_for_each_name(running, secrets):
             assert code == "AccessDeniedException" and lacking in message
 
 
+def test_policies_see_the_selector_as_a_label_or_a_version(running, secrets):
+    ssm = ssm_of_user(running, "current-only", ("*", "*"))
+    only_current = [{"Effect": "Deny", "Action": "secretsmanager:GetSecretValue", "Resource": "*", "Condition": {"StringEquals": {key: value}}}
+                    for key, value in (("secretsmanager:VersionStage", "AWSPREVIOUS"), ("secretsmanager:VersionId", secrets["VersionId"]))]
+    running.client(REGION, service="iam").put_user_policy(UserName="current-only", PolicyName="only-current",
+                                                          PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": only_current}))
+    assert get(ssm, "app/db")["Value"] == get(ssm, "app/db:AWSCURRENT")["Value"] == VALUE
+    for name in ("app/db:AWSPREVIOUS", "app/db:" + secrets["VersionId"]):
+        assert refusal(get, ssm, name)[0] == refusal(get_all, ssm, "other", name)[0] == "AccessDeniedException"
+
+
 def test_the_audit_trail_names_the_secret_and_has_no_value(running, ssm, secrets):
     request = ssm.get_parameter(Name=PREFIX + "app/db", WithDecryption=True)["ResponseMetadata"]["RequestId"]
 

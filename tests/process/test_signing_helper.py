@@ -4,11 +4,13 @@ import fcntl
 import json
 import os
 import pathlib
+import re
 import shutil
 import socket
 import struct
 import subprocess
 import termios
+import textwrap
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -16,7 +18,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from certificates import Certificate, Site, rsa_key
 from cluster import BINARY, eventually
 from machine import lacks
-from programs import find_sources
+from programs import find_program, find_sources
 from pytest_redoubt import Redoubt
 from signing_helper import find_signing_helper
 from tools import leave_the_network
@@ -30,9 +32,10 @@ TPM_HANDLE = 0x81000002
 def programs():
     """Fetches the programs first, because the tests run in a network that has only loopback."""
     try:
-        found = {"helper": find_signing_helper(), "swtpm": find_sources("usr/bin/swtpm", "swtpm", "swtpm-libs", "libtpms0")}
+        found = {"helper": find_signing_helper(), "swtpm": find_sources("usr/bin/swtpm", "swtpm", "swtpm-libs", "libtpms0"),
+                 "aws": find_program("aws", "awscli", "python")}
     except LookupError as error:
-        lacks(f"aws_signing_helper and swtpm: {error}")
+        lacks(f"aws_signing_helper, swtpm and the AWS CLI: {error}")
     leave_the_network()
     return found
 
@@ -137,6 +140,41 @@ def test_refusals_reach_the_user(host):
 def test_the_cli_runs_it_as_credential_process(host):
     config = host.file("config", "[default]\ncredential_process = " + " ".join(host.command("credential-process", host.site.issue())))
     assert host.read_secret(AWS_CONFIG_FILE=config) == "password"
+
+
+def test_the_manual(programs, tmp_path):
+    """Types the examples of docs/roles-anywhere.md."""
+    page = (pathlib.Path(__file__).parents[2] / "docs" / "roles-anywhere.md").read_text()
+    anchor, trust, role, config, trial, revoke = (textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", page, re.MULTILINE))
+    with Redoubt.launch(program=BINARY) as instance:
+        site = Site(instance)
+        host, words = Host(programs["helper"], site, tmp_path), {"https://secrets.example.com:7401": instance.endpoint}
+        instance.client().create_secret(Name="app/db", SecretString="password")
+        path = f"{programs['helper'].parent}:{pathlib.Path(programs['aws']).parent}:{os.environ['PATH']}"
+
+        def filled(text):
+            return re.sub("|".join(map(re.escape, words)), lambda match: words[match[0]], text)
+
+        def shell(text, **variables):
+            return host.run(["bash", "-ec", f"cd; {filled(text)}"], **{**variables, "PATH": path, "HOME": str(tmp_path), "AWS_PAGER": ""})
+
+        def administer(text):
+            done = shell(text, **instance.environment())
+            assert done.returncode == 0, done.stderr
+            return done.stdout.strip().rpartition("\n")[2]
+
+        def read():
+            return shell("aws secretsmanager get-secret-value --secret-id app/db --query SecretString",
+                         AWS_CONFIG_FILE=host.file("config", filled(config)))
+        administer(trial)
+        words["TRUST_ANCHOR_ARN"] = administer(anchor)
+        host.file("trust.json", filled(trust))
+        words["PROFILE_ARN"] = administer(role)
+        assert read().stdout.strip() == '"password"'
+        host.file("ca.conf", "[ca]\ndefault_ca = own\n[own]\ndatabase = index\ndefault_md = sha256\ndefault_crl_days = 7\n")
+        ca = "openssl ca -config ca.conf -cert ca.pem -keyfile ca.key"
+        administer(f"touch index; {ca} -revoke host.pem; {ca} -gencrl -out ca.crl; {revoke}")
+        assert "Certificate revoked" in read().stderr
 
 
 def test_update(host):

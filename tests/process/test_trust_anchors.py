@@ -210,6 +210,30 @@ def test_a_profile_needs_the_right_to_pass_its_roles(instance, api):
     user.disable_profile(profileId=other)
 
 
+def test_a_policy_that_withholds_iam_does_not_change_trust_anchors(instance, api):
+    iam, named = instance.client(EAST, "iam"), {"trustAnchorId": new_anchor(api)["trustAnchorId"], "source": source()}
+    power_user = user_with(instance, "power", {"NotAction": "iam:*"})
+    assert "a name that begins with rolesanywhere:" in refusal(DENIED, power_user.update_trust_anchor, **named)
+    assert power_user.get_trust_anchor(trustAnchorId=named["trustAnchorId"])
+    results = iam.simulate_principal_policy(PolicySourceArn=f"arn:aws:iam::{ACCOUNT}:user/power",
+                                            ActionNames=["rolesanywhere:UpdateTrustAnchor", "rolesanywhere:ListCrls"])["EvaluationResults"]
+    assert [result["EvalDecision"] for result in results] == ["implicitDeny", "allowed"]
+    refusal(DENIED, user_with(instance, "fenced", {"Action": "*"}, {"Effect": "Deny", "Action": "iam:*"}).update_trust_anchor, **named)
+    assert user_with(instance, "everything", {"Action": "*"}).update_trust_anchor(**named)
+    chosen = user_with(instance, "chosen", {"Action": "rolesanywhere:Update*"}, {"Effect": "Deny", "Action": "iam:*"})
+    assert chosen.update_trust_anchor(**named)
+    iam.put_user_permissions_boundary(UserName="chosen", PermissionsBoundary="arn:aws:iam::aws:policy/PowerUserAccess")
+    assert "permissions boundary" in refusal(DENIED, chosen.update_trust_anchor, **named)
+
+
+def test_a_session_token_cannot_become_permanent_access(instance, api):
+    keys = eventually(lambda: instance.client(EAST, "sts", retries=5).get_session_token(), what="the region's session key")["Credentials"]
+    session, anchor = instance.client(EAST, "rolesanywhere", credentials=keys), new_anchor(api)["trustAnchorId"]
+    assert session.get_trust_anchor(trustAnchorId=anchor)
+    assert "GetSessionToken" in refusal(DENIED, session.update_trust_anchor, trustAnchorId=anchor, source=source())
+    assert "GetSessionToken" in refusal(DENIED, new_anchor, session)
+
+
 def test_policies_see_tags_and_the_stored_arn(instance, api):
     tags = [{"key": "team", "value": "a"}]
     guarded, foreign = new_anchor(api, tags=tags), new_anchor(api)
@@ -268,6 +292,8 @@ def test_the_quota_pages_audit_records_and_the_deletion_of_an_account():
         assert (event["eventSource"], event["resources"][0]["ARN"]) == ("rolesanywhere.amazonaws.com", anchors[0]["trustAnchorArn"])
         assert event["responseElements"]["trustAnchor"]["source"] == source()
         assert '"UpdateTrustAnchor"' in trail and CA.key_pem().splitlines()[1] not in trail
+        Shell(cluster, EAST).apply({"accounts": {other: {"name": "other"}}}, "--prune")
+        assert [len(api.list_trust_anchors()["trustAnchors"]), len(api.list_profiles()["profiles"]), len(api.list_crls()["crls"])] == [50, 1, 1]
         account(None)
         api = account({"name": "other"})
         assert api.list_trust_anchors()["trustAnchors"] == api.list_profiles()["profiles"] == api.list_crls()["crls"] == []
