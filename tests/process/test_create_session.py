@@ -268,6 +268,15 @@ def test_the_profile_limits_the_session(site, shared):
     assert may_read(site, site.session(certificate))
 
 
+def test_the_longest_session_policy_leaves_room_for_ordinary_tags(site):
+    policy = json.dumps({"Statement": {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}}).ljust(2048)
+    site.api.update_profile(profileId=site.profile["profileId"], sessionPolicy=policy)
+    names = [x509.SubjectAlternativeName([x509.DNSName("web-1.shop.example.com"), x509.UniformResourceIdentifier("spiffe://example.com/shop/web")])]
+    assert may_read(site, site.session(site.issue("CN=web-1.shop.example.com;OU=Web;O=Example", extensions=names)))
+    crowded = site.issue(";".join(f"{name}={'a' * 60}" for name in ["CN", "O", "OU"] * 4))
+    assert "Packed policy and tags" in site.refusal(crowded, expected=(400, "PackedPolicyTooLarge"))
+
+
 def test_the_trust_policy(site):
     certificate, anchor = site.issue(), site.anchor["trustAnchorArn"]
     for options in [*({"actions": [other for other in ACTIONS if other != action]} for action in ACTIONS), {"service": "ec2.amazonaws.com"}]:
