@@ -19,8 +19,11 @@ const struct aws_policy aws_policies[] = {
 const size_t aws_policies_len = sizeof(aws_policies) / sizeof(aws_policies[0]);
 
 unsigned aws_policy_level(const struct aws_policy *policy) {
-    enum { LEVEL_OF_OWN_POLICIES = 8 };
+    enum { LEVEL_OF_OWN_POLICIES = 8, LEVEL_OF_LOGIN_POLICY = 11 };
 
+    if (strcmp(policy->name, "SignInLocalDevelopmentAccess") == 0) {
+        return LEVEL_OF_LOGIN_POLICY;
+    }
     return strncmp(policy->name, "Redoubt", strlen("Redoubt")) == 0 ? LEVEL_OF_OWN_POLICIES : 0;
 }
 

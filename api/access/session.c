@@ -9,6 +9,9 @@
 
 enum {
     TOKEN_VERSION = 1,
+    /* Former releases must not open a login's token. They would ignore its parent key and its
+     * sign-out, and still let it use IAM. */
+    TOKEN_OF_LOGIN = 2,
     TOKEN_HEAD = 5,
     TOKEN_BYTES = SIGV4_TOKEN_MAX / 4 * 3,
     SESSION_BYTES = TOKEN_BYTES - TOKEN_HEAD - GCM_OVERHEAD,
@@ -17,8 +20,12 @@ enum {
     SECRET_FIELD = 42,  /* the packed secret, with its tag and length */
 };
 
-static struct gcm_binding binding_of(const char *access_key_id) {
-    return (struct gcm_binding){.label = "session token", .texts = {access_key_id}, .n_texts = 1};
+/* Each version has its own label, so that the holder of a token cannot change its version. */
+static struct gcm_binding binding_of(const char *access_key_id, uint8_t version) {
+    return (struct gcm_binding){.label =
+                                    version == TOKEN_OF_LOGIN ? "login token" : "session token",
+                                .texts = {access_key_id},
+                                .n_texts = 1};
 }
 
 /* --- session keys --- */
@@ -113,13 +120,14 @@ static char *new_secret(struct op_context *context) {
 }
 
 /* Appends the head and the ciphertext. The binding's number selects the session key. */
-static enum errc seal(struct op_context *context, const struct gcm_binding *binding,
-                      const void *plain, size_t size, struct buf *out) {
+static enum errc seal(struct op_context *context, uint8_t version,
+                      const struct gcm_binding *binding, const void *plain, size_t size,
+                      struct buf *out) {
     struct secret key = {NULL, 0};
     enum errc code = open_key(context->view, context->keyring, binding->number, &key);
 
     if (code == OK) {
-        buf_append_u8(out, TOKEN_VERSION);
+        buf_append_u8(out, version);
         buf_append_le32(out, binding->number);
         code = gcm_seal(context->world, key.data, binding, plain, size, out);
     }
@@ -135,7 +143,7 @@ enum errc session_seal_bytes(struct op_context *context, const char *label, cons
     if (code != OK) {
         return code;
     }
-    code = seal(context, &binding, data, len, out);
+    code = seal(context, TOKEN_VERSION, &binding, data, len, out);
     return code == OK ? OK : err_default(context->err, code);
 }
 
@@ -160,7 +168,8 @@ enum errc session_check_size(struct op_context *context, const Redoubt__Session 
 enum errc session_seal(struct op_context *context, Redoubt__Session *session,
                        struct session_credentials *ret) {
     const char *access_key_id = op_new_id(context, "ASIA", ID_RANDOM);
-    struct gcm_binding binding = binding_of(access_key_id);
+    const uint8_t version = session->has_login ? TOKEN_OF_LOGIN : TOKEN_VERSION;
+    struct gcm_binding binding = binding_of(access_key_id, version);
     struct buf sealed;
     enum errc code = choose_key(context, &binding.number);
 
@@ -182,7 +191,7 @@ enum errc session_seal(struct op_context *context, Redoubt__Session *session,
     }
     (void)redoubt__session__pack(session, plain);
     buf_init(&sealed, TOKEN_BYTES);
-    code = seal(context, &binding, plain, size, &sealed);
+    code = seal(context, version, &binding, plain, size, &sealed);
     if (code == OK) {
         ret->token = text_of(context, sealed.data, sealed.len);
         code = ret->token != NULL ? OK : ERR_NO_MEMORY;
@@ -199,12 +208,12 @@ static bool is_whole(const Redoubt__Session *session) {
            session->transitive_tags <= session->n_tags;
 }
 
-static enum errc unseal(const struct view *view, struct keyring *keyring,
+static enum errc unseal(const struct view *view, struct keyring *keyring, uint8_t version,
                         struct gcm_binding binding, const uint8_t *sealed, size_t len,
                         struct arena *arena, uint8_t **ret, size_t *ret_len) {
     struct secret key = {NULL, 0};
 
-    if (len < TOKEN_HEAD + GCM_OVERHEAD || sealed[0] != TOKEN_VERSION) {
+    if (len < TOKEN_HEAD + GCM_OVERHEAD || sealed[0] != version) {
         return ERR_UNRECOGNIZED_CLIENT;
     }
     binding.number = get_le32(sealed + 1);
@@ -224,8 +233,8 @@ static enum errc unseal(const struct view *view, struct keyring *keyring,
 enum errc session_open_bytes(const struct view *view, struct keyring *keyring, const char *label,
                              const uint8_t *sealed, size_t len, struct arena *arena, uint8_t **ret,
                              size_t *ret_len) {
-    return unseal(view, keyring, (struct gcm_binding){.label = label}, sealed, len, arena, ret,
-                  ret_len);
+    return unseal(view, keyring, TOKEN_VERSION, (struct gcm_binding){.label = label}, sealed, len,
+                  arena, ret, ret_len);
 }
 
 enum errc session_open(const struct view *view, struct keyring *keyring, const char *access_key_id,
@@ -239,8 +248,10 @@ enum errc session_open(const struct view *view, struct keyring *keyring, const c
     if (len > SIGV4_TOKEN_MAX || !base64_decode(token, len, sealed, &size)) {
         return ERR_UNRECOGNIZED_CLIENT;
     }
-    const enum errc code =
-        unseal(view, keyring, binding_of(access_key_id), sealed, size, arena, &plain, &size);
+    const uint8_t version =
+        size > 0 && sealed[0] == TOKEN_OF_LOGIN ? TOKEN_OF_LOGIN : TOKEN_VERSION;
+    const enum errc code = unseal(view, keyring, version, binding_of(access_key_id, version),
+                                  sealed, size, arena, &plain, &size);
 
     if (code != OK) {
         return code;

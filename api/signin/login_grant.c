@@ -17,8 +17,8 @@ enum errc login_check_level(struct op_context *context) {
     }
     if (level < LEVEL_OF_SIGN_OUTS) {
         return err_set(context->err, ERR_UNAVAILABLE,
-                       "The region %s is at level %u, but logins need level %d. Upgrade all nodes "
-                       "of the region, then run: redoubt node raise-level",
+                       "The region %s is at level %u, but logins and sign-outs need level %d. "
+                       "Upgrade all nodes of the region, then run: redoubt node raise-level",
                        context->region, level, LEVEL_OF_SIGN_OUTS);
     }
     return OK;

@@ -17,6 +17,11 @@ static enum errc sign_out(struct op_context *context, const void *in, struct op_
                        "Only a session can be signed out, and this access key is not one. To stop "
                        "an access key from working, deactivate it.");
     }
+    const enum errc code = login_check_level(context);
+
+    if (code != OK) {
+        return code;
+    }
     /* A login's credentials do not say when its refresh token expires. */
     return lineage_end(context, session,
                        session->has_login ? session->issued_ms + (int64_t)LIMIT_SESSION_S * 1000
@@ -40,8 +45,9 @@ static enum errc revoke_token(struct op_context *context, const void *in_any,
                               struct op_command *ret) {
     const struct in *in = in_any;
     Redoubt__LoginGrant *grant = NULL;
-    enum errc code = login_grant_open(context, LOGIN_REFRESH_TOKEN, in->token, &grant);
+    enum errc code = login_check_level(context);
 
+    code = code == OK ? login_grant_open(context, LOGIN_REFRESH_TOKEN, in->token, &grant) : code;
     if (code != OK) {
         return code;
     }

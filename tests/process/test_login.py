@@ -22,6 +22,7 @@ from cluster import ACCOUNT, BINARY, Cluster, eventually
 from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, aws_cli, log_in, post, send
 from npm import installed_client
 from pytest_redoubt import Redoubt
+from releases import PREVIOUS, release_binary
 from test_sessions import ISSUER, PROVIDER, Provider, allow, trust
 from tools import find_tool
 
@@ -237,6 +238,13 @@ def test_a_login_keeps_the_limits_of_a_session(place):
     assert outcome(client(place.east, "iam", restricted.keys).get_user) == "InvalidClientTokenId"
 
 
+def test_a_logins_token_cannot_pass_for_one_that_former_releases_open(place):
+    keys = log_in(place.east, place.alice).keys
+    token = base64.b64decode(keys["SessionToken"])
+    assert token[0] == 2 and base64.b64decode(assume(place.east, keys)["SessionToken"])[0] == 1
+    assert state_of(place.east, {**keys, "SessionToken": base64.b64encode(b"\1" + token[1:]).decode()}) == "UnrecognizedClient"
+
+
 def test_signing_out_ends_a_session_and_what_came_from_it(place):
     session, other = (client(place.east, "sts", place.alice).get_session_token()["Credentials"] for _ in range(2))
     login = log_in(place.east, session)
@@ -286,6 +294,34 @@ def test_logins_and_sign_outs_need_no_home(place):
     place.cluster.start(EAST)
     eventually(lambda: error_of(before.refresh(place.east)) == (403, "TOKEN_EXPIRED"), what="the sign-out in the home region")
     assert during.refresh(place.east)[0] == 200
+
+
+@pytest.mark.tier_all
+def test_a_region_of_a_former_release_refuses_logins_and_keeps_working():
+    with Cluster([EAST, WEST]) as cluster:
+        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        east, west = cluster.start().endpoint(EAST), cluster.endpoint(WEST)
+        iam = cluster.client(EAST, service="iam", retries=3)
+        iam.create_user(UserName="alice")
+        iam.put_user_policy(UserName="alice", PolicyName="own", PolicyDocument=allow(["secretsmanager:ListSecrets", "signin:*"]))
+        key = iam.create_access_key(UserName="alice")["AccessKey"]
+        session = eventually(lambda: client(east, "sts", key).get_session_token()["Credentials"], what="a session key")
+        eventually(lambda: state_of(west, session, WEST) == "ok", what="the user and the session key in the former region")
+        # The former region would refuse every request of a user who has a policy that it does not know.
+        with pytest.raises(ClientError, match=f"Region {WEST} is at level"):
+            cluster.client(EAST, service="iam").attach_user_policy(UserName="alice", PolicyArn=LOGIN_POLICY)
+        login = log_in(east, key)
+        assert (state_of(east, login.keys), state_of(west, login.keys, WEST)) == ("ok", "UnrecognizedClient")
+        assert post(east, "/v1/sign-out", {}, session) == (200, {})
+
+        cluster.kill(WEST)
+        del cluster.binaries[WEST]
+        cluster.start(WEST)
+        for answer in (login.refresh(west), post(west, "/v1/revoke", {"token": login.refresh_token}), post(west, "/v1/sign-out", {}, login.keys)):
+            assert answer[0] == 503 and "raise-level" in answer[1]["message"], answer
+        subprocess.run([BINARY, "node", "raise-level", "--config", cluster.config(WEST)], timeout=60, check=True)
+        eventually(lambda: state_of(west, session, WEST) == ENDED, what="the sign-out in the upgraded region")
+        assert login.refresh(west)[0] == 200
 
 
 @pytest.fixture
