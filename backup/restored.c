@@ -10,6 +10,7 @@ static enum errc read_since(struct restored *restored, struct repository *reposi
     struct since_options options = {.repository = repository,
                                     .engine = rebuilt->engine,
                                     .index = rebuilt->index,
+                                    .now_ms = world_wall_ms(repository_world(repository)),
                                     .moment_ms =
                                         rebuilt->is_exact ? restored->at_ms : rebuilt->moment_ms};
     Redoubt__Backup *backup = NULL;

@@ -6,10 +6,13 @@
 #include "state/commands/command.h"
 #include "state/commands/envelope.h"
 #include "storage/directory.h"
+#include "storage/sign_outs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define SIGN_OUT "sign-out/"
 
 enum {
     NOTES_MAX = 200 * 1000, /* limits the notes to about 20 MiB */
@@ -31,7 +34,7 @@ struct reading {
     struct note *notes;
     size_t n, room;
     uint64_t place;
-    int64_t after_ms;
+    int64_t after_ms, now_ms;
     bool is_later; /* the most recent entry that has a date is later than `after_ms` */
     bool is_cut;
 };
@@ -213,6 +216,20 @@ static void note_rotation(struct reading *reading, const Redoubt__RotationEnd *e
     }
 }
 
+static void note_sign_outs(struct reading *reading, const Redoubt__SignOutsMerge *merge) {
+    char name[sizeof(SIGN_OUT) + SIGN_OUT_IDENTITY_MAX];
+
+    for (size_t i = 0; i < merge->n_rows; i++) {
+        Redoubt__SignOuts *row = merge->rows[i];
+
+        sign_outs_expire(&row->records, reading->now_ms);
+        if (row->records.len > 0 && row->identity != NULL) {
+            (void)snprintf(name, sizeof(name), SIGN_OUT "%s", row->identity);
+            add_note(reading, name, &(struct note){.is_there = true});
+        }
+    }
+}
+
 static void note_command(struct reading *reading, uint16_t type, const ProtobufCMessage *message) {
     const Redoubt__DirectoryChange *change = (const Redoubt__DirectoryChange *)message;
     const Redoubt__DirectoryCopy *copy = (const Redoubt__DirectoryCopy *)message;
@@ -232,13 +249,15 @@ static void note_command(struct reading *reading, uint16_t type, const ProtobufC
         note_key(reading, purge->account, purge->key_id, &(struct note){.is_there = false});
     } else if (type == COMMAND_ROTATION_END) {
         note_rotation(reading, (const Redoubt__RotationEnd *)message);
+    } else if (type == COMMAND_SIGN_OUTS_MERGE) {
+        note_sign_outs(reading, (const Redoubt__SignOutsMerge *)message);
     }
 }
 
 static bool is_of_interest(uint16_t type) {
     return type == COMMAND_DIRECTORY_CHANGE || type == COMMAND_DIRECTORY_COPY ||
            type == COMMAND_KEY_CREATE || type == COMMAND_KEY_PUT || type == COMMAND_KEY_PURGE ||
-           type == COMMAND_ROTATION_END;
+           type == COMMAND_ROTATION_END || type == COMMAND_SIGN_OUTS_MERGE;
 }
 
 /* Commands that this release cannot decode are ignored. */
@@ -359,6 +378,9 @@ static enum since_kind judge(const struct view *view, const struct note *note) {
     if (directory_kind_of(note->name) != DIRECTORY_KINDS) {
         return judge_entry(view, note);
     }
+    if (strncmp(note->name, SIGN_OUT, strlen(SIGN_OUT)) == 0) {
+        return SINCE_SIGNED_OUT;
+    }
     rest = split(note->name, account);
     if (is_key) {
         was_there = view_key(view, account, rest, &key) == OK && key != NULL;
@@ -401,7 +423,7 @@ static enum errc judge_all(struct reading *reading, struct engine *engine, struc
 }
 
 enum errc since_read(const struct since_options *options, struct since *ret, struct err *err) {
-    struct reading reading = {.after_ms = options->moment_ms};
+    struct reading reading = {.after_ms = options->moment_ms, .now_ms = options->now_ms};
     struct err why;
     enum errc code, judged;
 

@@ -14,6 +14,7 @@ enum since_kind {
     SINCE_DISABLED,    /* a disabled access key is valid again */
     SINCE_CHANGED,     /* a user, role or policy has its former permissions again */
     SINCE_SESSIONS,    /* sessions that were ended are valid again */
+    SINCE_SIGNED_OUT,  /* sessions that were signed out are valid again */
     SINCE_KEY_DELETED, /* a deleted KMS key exists again */
     SINCE_KEY_MADE,    /* a new KMS key is lost, with everything that it encrypted */
     SINCE_ROTATED,     /* a rotated secret has an outdated password */
@@ -22,8 +23,8 @@ enum since_kind {
 
 struct since_item {
     enum since_kind kind;
-    /* A directory entry's name (storage/directory.h), "kms-key/ACCOUNT/ID" or
-     * "secret/ACCOUNT/NAME". */
+    /* A directory entry's name (storage/directory.h), "kms-key/ACCOUNT/ID",
+     * "secret/ACCOUNT/NAME", or "sign-out/ID" with the unique id of a user or role. */
     char *name;
 };
 
@@ -40,6 +41,7 @@ struct since_options {
     uint64_t index;                /* the last applied entry of the restored state */
     /* in series newer than `series`, only entries dated after this time are examined */
     int64_t moment_ms;
+    int64_t now_ms; /* sign-outs that have expired by this time are not reported */
 };
 
 /* Call since_free on *ret, even after an error. If a part of the log is unreadable, *ret still

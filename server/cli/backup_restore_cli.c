@@ -185,6 +185,10 @@ static const struct {
     [SINCE_SESSIONS] = {"sessions-ended",
                         "Temporary credentials issued under these keys were revoked later, and are "
                         "now valid again. Run redoubt key end-sessions:"},
+    [SINCE_SIGNED_OUT] = {"signed-out",
+                          "Sessions of these identities were signed out later, and are now valid "
+                          "again, at least until this region reaches a peer that remembers the "
+                          "sign-outs. Run redoubt key end-sessions:"},
     [SINCE_KEY_DELETED] = {"key-deleted",
                            "These KMS keys were deleted later, and now exist again:"},
     [SINCE_KEY_MADE] =

@@ -159,6 +159,10 @@ def test_what_was_taken_away_since_is_named(world):
     deleted, disabled, kept = (key_of(world), key_of(world, "--user", "same"), key_of(world, "--user", "same"))
     client.create_secret(Name="one", SecretString="old")
     run(world, EAST, "node", "token", *config)
+    sts = world.client(EAST, service="sts", access_key=kept["AccessKeyId"], secret_key=kept["SecretAccessKey"])
+    session = eventually(lambda: sts.get_session_token()["Credentials"], what="a session key")
+    run(world, EAST, "user", "sign-out", "same", "--account", ACCOUNT, *config)
+    changed = world.client(EAST, service="iam").get_user(UserName="changed")["User"]["UserId"]
     wait_safe(world, EAST)
     moment = now()
     client.put_secret_value(SecretId="one", SecretString="new")
@@ -168,6 +172,7 @@ def test_what_was_taken_away_since_is_named(world):
     run(world, EAST, "access-key", "delete", deleted["AccessKeyId"], *config)
     run(world, EAST, "access-key", "deactivate", disabled["AccessKeyId"], *config)
     run(world, EAST, "key", "end-sessions", *config)
+    run(world, EAST, "user", "sign-out", "changed", "--account", ACCOUNT, *config)
     made = kms.create_key()["KeyMetadata"]["KeyId"]
     wait_safe(world, EAST)
     burn(world, EAST)
@@ -178,10 +183,14 @@ def test_what_was_taken_away_since_is_named(world):
     assert f"user/{ACCOUNT}/gone" in paragraphs["These identities were deleted"]
     assert f"access-key/{disabled['AccessKeyId']}" in paragraphs["These access keys were disabled"]
     assert f"user/{ACCOUNT}/changed" in said and f"kms-key/{ACCOUNT}/{made}" in said and "session-key/" in said
+    assert paragraphs["Sessions of these identities were signed out"].partition("end-sessions:")[2].split() == [f"sign-out/{changed}"]
     assert kept["AccessKeyId"] not in said and f"user/{ACCOUNT}/same" not in said
     assert "1 join token." in said and "later changes are undone" in said
     world.start(EAST)
     assert value(client, "one") == "old"
+    ended = world.client(EAST, access_key=session["AccessKeyId"], secret_key=session["SecretAccessKey"], session_token=session["SessionToken"])
+    with pytest.raises(ended.exceptions.ClientError, match="ExpiredToken"):
+        ended.list_secrets()
     with pytest.raises(client.exceptions.ResourceNotFoundException):
         value(client, "two")
     # This region is the home of the identities: the other one follows it back.
