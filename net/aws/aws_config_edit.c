@@ -140,32 +140,62 @@ static void write_file(const char *text, const struct aws_files *files,
     write_section(body != NULL ? body : "", settings, n, out);
 }
 
+/* The result has "\n" between its lines. A byte order mark is dropped for good, because AWS's tools
+ * cannot read a file that has one. */
+static enum errc read_file(const char *path, struct secret *ret, bool *ret_has_crlf,
+                           struct err *err) {
+    enum errc code = text_file_read_bytes(path, FILE_MAX, ret, err);
+
+    code = code == OK ? text_decode_characters(ret, err) : code;
+    if (code == OK) {
+        *ret_has_crlf = strstr((const char *)ret->data, "\r\n") != NULL;
+        text_unify_lines(ret);
+    }
+    return code;
+}
+
+static enum errc replace_file(const char *path, const struct buf *text, bool has_crlf,
+                              struct err *err) {
+    AUTO(buf_fini) struct buf bytes;
+
+    buf_init(&bytes, FILE_MAX);
+    for (size_t i = 0; i < text->len; i++) {
+        if (has_crlf && text->data[i] == '\n') {
+            buf_append_u8(&bytes, '\r');
+        }
+        buf_append_u8(&bytes, text->data[i]);
+    }
+    return text->failed || bytes.failed
+               ? err_set(err, ERR_IO, "%.600s would become too long", path)
+               : key_file_replace(path, KEY_FILE_PRIVATE, bytes.data, bytes.len, err);
+}
+
 enum errc aws_config_set(const struct aws_files *files, const struct aws_setting *settings,
                          size_t n, struct err *err) {
     AUTO(secret_fini) struct secret text = {NULL, 0};
     AUTO(buf_fini) struct buf changed;
     char path[PATH_MAX];
     struct stat file;
+    bool has_crlf = false, has_change = false;
     enum errc code = find_file(path, &file, err);
 
     buf_init(&changed, FILE_MAX);
     for (size_t i = 0; code == OK && i < n; i++) {
+        has_change = has_change || settings[i].value != NULL;
         if (settings[i].value != NULL && strpbrk(settings[i].value, "\r\n") != NULL) {
             code = err_set(err, ERR_INVALID_PARAMETER, "the value of %s has a line break",
                            settings[i].key);
         }
     }
     if (code == OK) {
-        code = file.st_mode != 0 ? text_file_read(path, FILE_MAX, &text, err)
+        code = file.st_mode != 0 ? read_file(path, &text, &has_crlf, err)
                                  : aws_path_prepare(path, err);
     }
-    if (code != OK) {
+    if (code != OK || !has_change) {
         return code;
     }
     write_file(text.len > 0 ? (const char *)text.data : "", files, settings, n, &changed);
-    code = changed.failed
-               ? err_set(err, ERR_IO, "%.600s would become too long", path)
-               : key_file_replace(path, KEY_FILE_PRIVATE, changed.data, changed.len, err);
+    code = replace_file(path, &changed, has_crlf, err);
     if (code == OK && file.st_mode != 0) {
         (void)chmod(path, file.st_mode & 0777);
     }

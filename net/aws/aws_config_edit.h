@@ -12,7 +12,8 @@ struct aws_setting {
 /* Returns ERR_INVALID_PARAMETER if the profile's name or the config file cannot be written. */
 MUSTCHECK enum errc aws_config_check(const char *profile, struct err *err);
 /* Sets the settings of the profile `files->name`, and adds the profile and the file if needed. The
- * file is replaced atomically, behind its symbolic links. */
+ * file is replaced atomically, behind its symbolic links. If all settings are skipped, it is not
+ * written. */
 MUSTCHECK enum errc aws_config_set(const struct aws_files *files,
                                    const struct aws_setting *settings, size_t n, struct err *err);
 

@@ -173,7 +173,9 @@ enum errc aws_credentials_renew(struct aws_credentials *credentials, const struc
     /* Only the holder of fetch_lock changes the key, so it may read the key without `lock`. */
     CHECK(pthread_mutex_lock(&credentials->fetch_lock) == 0);
     if (aws_key_equal(&credentials->key, used)) {
+        credentials->options.was_refused = true;
         code = fetch(credentials, is_cancelled, err);
+        credentials->options.was_refused = false;
     }
     if (code == OK && aws_key_equal(&credentials->key, used)) {
         code = err_set(err, ERR_EXPIRED_TOKEN, AWS_CREDENTIALS_EXPIRED);

@@ -161,7 +161,8 @@ static enum errc fetch_login(const struct fetching *fetching, struct aws_key *re
         .timeout_ms = fetching->sts.timeout_ms,
         .is_cancelled = fetching->sts.is_cancelled};
 
-    return login_key_get(&how, fetching->chain.login_session, ret, err);
+    return login_key_get(&how, fetching->chain.login_session, fetching->options->was_refused, ret,
+                         err);
 }
 
 static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, struct err *err) {

@@ -20,6 +20,7 @@ struct credential_options {
     /* `endpoint` is one of several, and the caller tries the next after ERR_UNAVAILABLE. It then
      * also replaces an endpoint that AWS's settings name for all services. */
     bool is_failover;
+    bool was_refused;    /* a server has refused the last key, so a cached login is refreshed */
     unsigned timeout_ms; /* for each request; 0 selects the default */
 };
 

@@ -104,11 +104,12 @@ enum errc login_cache_remove(const char *session, struct err *err) {
 
 static enum errc explain_refusal(long status, const json_t *response, struct err *err) {
     const char *message = text_of(response, "message");
-    const bool is_temporary = status >= 500 || status == 429 || status == 200;
+    const bool is_temporary = status >= 500 || status == 429;
 
+    /* During an upgrade, another endpoint may support logins. */
     if (message[0] == '\0') {
-        return err_set(err, is_temporary ? ERR_UNAVAILABLE : ERR_ACCESS_DENIED,
-                       "the server does not support logins (HTTP status %ld)", status);
+        return err_set(err, ERR_UNAVAILABLE, "the server does not support logins (HTTP status %ld)",
+                       status);
     }
     return err_set(err,
                    is_temporary                                               ? ERR_UNAVAILABLE
@@ -288,8 +289,8 @@ static enum errc refresh(const struct http_call *how, const char *session, json_
                      session, how->url, why.message);
 }
 
-enum errc login_key_get(const struct http_call *how, const char *session, struct aws_key *ret,
-                        struct err *err) {
+enum errc login_key_get(const struct http_call *how, const char *session, bool was_refused,
+                        struct aws_key *ret, struct err *err) {
     AUTO(json_text_release) json_t *login = NULL;
     enum errc code = login_cache_read(session, &login, err);
     int64_t expires_ms = 0;
@@ -298,7 +299,8 @@ enum errc login_key_get(const struct http_call *how, const char *session, struct
     if (code != OK) {
         return err->code = ERR_MISSING_AUTHENTICATION;
     }
-    if (!iso_time_read(text_of(json_object_get(login, "accessToken"), "expiresAt"), &expires_ms) ||
+    if (was_refused ||
+        !iso_time_read(text_of(json_object_get(login, "accessToken"), "expiresAt"), &expires_ms) ||
         expires_ms - world_wall_ms(world_system()) <= REFRESH_BEFORE_MS) {
         code =
             how->url != NULL
@@ -308,6 +310,7 @@ enum errc login_key_get(const struct http_call *how, const char *session, struct
                           "AWS_ENDPOINT_URL_SIGNIN, or run any command of the AWS CLI first",
                           session);
     }
+    /* After a refusal `expires_ms` is 0, so the cached key is not used again. */
     if (code == ERR_ACCESS_DENIED ||
         (code != OK && expires_ms - world_wall_ms(world_system()) < USABLE_MS)) {
         return code;

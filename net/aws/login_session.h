@@ -33,10 +33,11 @@ struct login_code {
 MUSTCHECK enum errc login_redeem(const struct http_call *how, const struct login_code *code,
                                  json_t **ret, char ret_session[LOGIN_SESSION_ARN],
                                  struct err *err);
-/* Gets the session's access key from the cache, and refreshes it if it expires within five minutes.
- * Without `how->url` it cannot refresh. *ret must be empty, and is owned by the caller after OK. */
+/* Gets the session's access key from the cache, and refreshes it if it expires within five minutes,
+ * or if a server has refused it. Without `how->url` it cannot refresh. *ret must be empty, and is
+ * owned by the caller after OK. */
 MUSTCHECK enum errc login_key_get(const struct http_call *how, const char *session,
-                                  struct aws_key *ret, struct err *err);
+                                  bool was_refused, struct aws_key *ret, struct err *err);
 /* Ends the login on the server. Returns ERR_EXPIRED_TOKEN if the server cannot read its token. */
 MUSTCHECK enum errc login_revoke(const struct http_call *how, const json_t *login, struct err *err);
 

@@ -188,26 +188,34 @@ static enum errc check_profile(const struct aws_files *files, struct err *err) {
     return aws_config_check(files->name, err);
 }
 
-/* The profile also gets the settings that came from options or are missing, so that later commands
- * need no options, and so that AWS's tools do not send the login's tokens to AWS. */
+/* Leaves out a value that the profile has already, so that a read-only config file works. */
+static struct aws_setting setting_for(const struct aws_sections *sections, const char *key,
+                                      const char *value, bool replaces) {
+    const char *former = aws_sections_get(sections, key);
+    const bool is_needed = value != NULL && value[0] != '\0' &&
+                           (former == NULL || (replaces && strcmp(former, value) != 0));
+
+    return (struct aws_setting){.key = key, .value = is_needed ? value : NULL};
+}
+
+/* The profile also gets the settings that came from options or that it lacks. The environment does
+ * not count, because AWS's tools would send the login's tokens to AWS from any other shell. */
 static enum errc save(const struct cli *cli, const struct aws_files *files,
-                      const struct login *login, const char *region, struct err *err) {
-    struct aws_profile profile;
+                      const struct login *login, const struct app_client *client, struct err *err) {
+    const struct app_origin origin = app_client_origin(client);
+    struct aws_sections sections;
     char ca[PATH_MAX];
-    enum errc code = aws_profile_of(files, &profile, err);
 
-    if (code != OK) {
-        return code;
-    }
-    const bool sets_endpoint = arg_given(cli, "endpoint") || profile.endpoint[0] == '\0';
-    const bool sets_region = arg_given(cli, "region") || profile.region[0] == '\0';
+    (void)aws_sections_find(files, files->name, &sections);
     const struct aws_setting settings[] = {
-        {"login_session", login->session},
-        {"endpoint_url", sets_endpoint ? login->endpoint : NULL},
-        {"region", sets_region && region[0] != '\0' ? region : NULL},
-        {"ca_bundle", arg_given(cli, "ca") ? realpath(arg_text(cli, "ca"), ca) : NULL}};
+        setting_for(&sections, "login_session", login->session, true),
+        setting_for(&sections, "endpoint_url", login->endpoint, arg_given(cli, "endpoint")),
+        setting_for(&sections, "region", origin.is_region_guessed ? NULL : origin.region,
+                    arg_given(cli, "region")),
+        setting_for(&sections, "ca_bundle",
+                    arg_given(cli, "ca") ? realpath(arg_text(cli, "ca"), ca) : NULL, true)};
+    const enum errc code = login_cache_write(login->session, login->cached, err);
 
-    code = login_cache_write(login->session, login->cached, err);
     return code == OK ? aws_config_set(files, settings, ARRAY_LEN(settings), err) : code;
 }
 
@@ -251,7 +259,7 @@ static enum errc run_login(struct cli *cli, struct err *err) {
         code = (arg_on(cli, "remote") ? approve_remotely : approve_locally)(&login, &address, err);
     }
     code = code == OK ? app_try(client, redeem, &login, err) : code;
-    code = code == OK ? save(cli, &files, &login, app_client_origin(client).region, err) : code;
+    code = code == OK ? save(cli, &files, &login, client, err) : code;
     if (code == OK) {
         report_login(cli, files.name, login.session);
     }

@@ -2,9 +2,11 @@
 import base64
 import contextlib
 import hashlib
+import http.server
 import json
 import socket
 import subprocess
+import threading
 import urllib.parse
 
 import pytest
@@ -82,7 +84,8 @@ def test_a_login_is_used_refreshed_and_ended(region, env, tmp_path, nowhere):
             assert visit(redirect.replace("state=", "state=x")) == 400
             assert visit(redirect) == 200
         assert f"Logged in as {region.alice}" in process.communicate(timeout=60)[0] and process.returncode == 0
-    assert (tmp_path / ".aws/config").read_text() == f"[default]\nlogin_session = {region.alice}\nendpoint_url = {endpoint}\nregion = {REGION}\n"
+    # The region is only a guess, because the first endpoint has not answered.
+    assert (tmp_path / ".aws/config").read_text() == f"[default]\nlogin_session = {region.alice}\nendpoint_url = {endpoint}\n"
     assert (cache.stat().st_mode & 0o777, cache.parent.stat().st_mode & 0o777) == (0o600, 0o700)
     assert run(env, "secret", "get", "db").stdout == b"1"
 
@@ -95,9 +98,8 @@ def test_a_login_is_used_refreshed_and_ended(region, env, tmp_path, nowhere):
     assert b"ended on the server" in run(env, "logout").stdout and not cache.exists()
     assert "redoubt login" in refusal(env, "secret", "get", "db") and b"not logged in" in run(env, "logout").stdout
     cache.write_text(copy)
-    assert "expired" in refusal(env, "secret", "get", "db")
-    expire(cache)
-    assert "redoubt login" in refusal(env, "secret", "get", "db")
+    message = refusal(env, "secret", "get", "db")
+    assert "signed out" in message and "redoubt login" in message
     cache.write_text("{")
     assert "damaged" in refusal(env, "secret", "get", "db")
     run(env, "logout", "--local")
@@ -113,9 +115,55 @@ def test_a_remote_login_changes_only_its_profile(region, env, tmp_path):
     assert "other credentials (aws_access_key_id)" in refusal(env, "login")
     log_in_remotely(region, env, BINARY, "login", "--profile", "my work")
     log_in_remotely(region, {**env, "AWS_PROFILE": "new"}, BINARY, "login")
-    assert (tmp_path / "dotfile").read_text() == (before.replace("Login_Session: old", f"login_session = {region.alice}") +
-                                                  f"\n\n[profile new]\nlogin_session = {region.alice}\nregion = {REGION}\n")
-    assert run(env, "secret", "get", "db", "--profile", "my work").stdout == b"1"
+    session, endpoint = f"login_session = {region.alice}", f"endpoint_url = {region.endpoint(REGION)}"
+    assert (tmp_path / "dotfile").read_text() == (before.replace("Login_Session: old", f"{session}\n  {endpoint}") +
+                                                  f"\n\n[profile new]\n{session}\n{endpoint}\nregion = {REGION}\n")
+    assert run(without(env, "AWS_ENDPOINT"), "secret", "get", "db", "--profile", "my work").stdout == b"1"
+
+
+def test_a_config_file_keeps_its_line_endings_and_is_written_only_for_a_change(region, env, tmp_path):
+    config, endpoint = tmp_path / "config", region.endpoint(REGION)
+    config.write_bytes("\ufeff# café\r\n[default]\r\n; why\r\nregion=us-east-1\r\n".encode())
+    env = {**env, "AWS_CONFIG_FILE": str(config), "AWS_ENDPOINT_URL_SECRETS_MANAGER": endpoint}
+    log_in_remotely(region, env, BINARY, "login")
+    assert config.read_bytes().decode() == (f"# café\r\n[default]\r\nlogin_session = {region.alice}\r\nendpoint_url = {endpoint}\r\n"
+                                            "; why\r\nregion=us-east-1\r\n")
+    file = config.stat().st_ino
+    log_in_remotely(region, env, BINARY, "login", "--endpoint", endpoint)
+    assert config.stat().st_ino == file
+
+
+def test_a_refresh_and_a_logout_pass_a_server_without_logins(region, env, tmp_path):
+    class Former(http.server.BaseHTTPRequestHandler):
+        """Answers as release 0.2.0 does."""
+
+        def reply(self, status, document):
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(json.dumps(document).encode())
+
+        def do_GET(self):
+            self.reply(200, {"region": REGION})
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.reply(400, {"__type": "UnrecognizedClientException", "message": "The token is invalid."} if self.path == "/" else
+                       {"Output": {"__type": "com.amazon.coral.service#UnknownOperationException"}, "Version": "1.0"})
+
+        def log_message(self, *arguments):
+            pass
+
+    log_in_remotely(region, env, BINARY, "login", "--endpoint", region.endpoint(REGION))
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Former) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            env = {**env, "REDOUBT_ENDPOINTS": f"http://127.0.0.1:{server.server_port},{region.endpoint(REGION)}"}
+            assert run(env, "secret", "get", "db").stdout == b"1"
+            expire(cache_of(region, tmp_path))
+            assert run(env, "secret", "get", "db").stdout == b"1"
+            assert b"ended on the server" in run(env, "logout").stdout
+        finally:
+            server.shutdown()
 
 
 def test_a_declined_or_foreign_login_stores_nothing(region, env, tmp_path):
