@@ -9,6 +9,7 @@
 #include "server/dev/dev.h"
 #include "server/full_disk_exit.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -76,12 +77,24 @@ static bool serves_secrets(int argc, char **argv) {
     return strcmp(argv[1], "server") == 0 || strcmp(argv[1], DEV_TEST_NODE) == 0;
 }
 
+/* A closed standard stream would become the next socket or file that the program opens, which would
+ * then receive a secret's value. The placeholder cannot be read or written, and is not inherited.
+ */
+static void reserve_closed_streams(void) {
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0) {
+            (void)open("/", O_PATH | O_CLOEXEC);
+        }
+    }
+}
+
 int main(int argc, char **argv) {
     int status;
 
     if (serves_secrets(argc, argv)) {
         bind_libraries_now(argv);
     }
+    reserve_closed_streams();
     harden();
     full_disk_exit_init(argv);
     folder_note_start();

@@ -27,11 +27,12 @@ struct app_client {
     struct http_connections *connections; /* owned */
     struct aws_credentials *credentials;  /* owned */
     bool is_healthy[ENDPOINTS_MAX];       /* the endpoint gave a response to its last request */
-    bool is_region_guessed;
+    bool is_region_guessed;   /* settings.region comes from another endpoint than the first */
     char lost_region[REGION]; /* the region that did not answer before the last fallback */
     uint64_t fallback_end_ms;
     char signed_region[REGION]; /* the last request was signed for it */
     bool is_fallback;
+    bool has_named_region; /* the last request named its region, for example by an ARN */
 };
 
 static const char *unless_empty(const char *text) {
@@ -90,7 +91,8 @@ struct app_origin app_client_origin(const struct app_client *client) {
     return (struct app_origin){.url = endpoints->all[endpoints->current].url,
                                .region = client->signed_region,
                                .is_fallback = client->is_fallback,
-                               .is_region_guessed = client->is_region_guessed};
+                               .is_region_guessed =
+                                   client->is_region_guessed && !client->has_named_region};
 }
 
 /* --- choosing an endpoint --- */
@@ -149,7 +151,7 @@ enum errc app_try(struct app_client *client, app_attempt_fn *attempt, void *arg,
     const enum errc code =
         endpoints_try(&client->settings.endpoints, &client->policy, attempt_foreign, &try, err);
 
-    client->is_fallback = false;
+    client->is_fallback = client->has_named_region = false;
     copy_region(client->signed_region, client->settings.region);
     return code;
 }
@@ -356,6 +358,15 @@ static enum errc check_endpoint(struct calling *calling, const struct endpoint_a
     if (calling->region[0] == '\0') {
         copy_region(calling->region, client->settings.region);
     }
+    /* The guess may be another region, where the same name means another secret. */
+    if (code == OK && app_client_origin(client).is_region_guessed &&
+        (calling->request->kind != APP_READ || calling->request->has_no_fallback)) {
+        return err_set(err, ERR_INVALID_REQUEST,
+                       "no region is set, and the first endpoint, which would decide it, does not "
+                       "answer. Another endpoint belongs to %s. If you mean that region, use "
+                       "--region, or set AWS_REGION",
+                       client->settings.region);
+    }
     return code == OK && calling->region[0] == '\0'
                ? err_set(err, ERR_INVALID_PARAMETER,
                          "no region is set, and %s does not name its region. Use --region, or set "
@@ -431,6 +442,7 @@ enum errc app_call(struct app_client *client, const struct app_request *request,
 
     copy_region(calling.region, request->region != NULL ? request->region : "");
     find_arn_region(request->body, calling.region);
+    client->has_named_region = calling.region[0] != '\0' || request->is_local;
     if (calling.region[0] == '\0') {
         copy_region(calling.region, client->settings.region);
     }

@@ -83,7 +83,8 @@ struct app_origin {
     const char *url;
     const char *region; /* the region for which the request was signed */
     bool is_fallback;   /* the client's own region did not answer */
-    /* No region was set and the first endpoint did not answer, so another endpoint decided. */
+    /* No region was set and the first endpoint did not answer, so another endpoint decided. Writes
+     * and reads with `has_no_fallback` are then refused. */
     bool is_region_guessed;
 };
 struct app_origin app_client_origin(const struct app_client *client);

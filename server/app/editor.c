@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/print.h"
 #include "base/text_file.h"
+#include "crypto/key_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +16,8 @@
 #include <sys/statfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define MARK "\xEF\xBB\xBF" /* the byte order mark of UTF-8 */
 
 enum { COMMAND_MAX = 4096, EXIT_NOT_RUN = 127 };
 
@@ -161,23 +164,42 @@ static bool ends_line(const struct secret *text) {
     return text->len > 0 && text->data[text->len - 1] == '\n';
 }
 
+static bool has_mark(const struct secret *text) {
+    return text->len >= strlen(MARK) && memcmp(text->data, MARK, strlen(MARK)) == 0;
+}
+
+/* Removes the byte order mark and the final newline that an editor has added to `text`. */
+static void drop_additions(const struct secret *text, struct secret *edited) {
+    if (has_mark(edited) && !has_mark(text)) {
+        edited->len -= strlen(MARK);
+        memmove(edited->data, edited->data + strlen(MARK), edited->len);
+        wipe(edited->data + edited->len, strlen(MARK));
+    }
+    if (ends_line(edited) && !ends_line(text)) {
+        edited->len--;
+        if (edited->len > 0 && edited->data[edited->len - 1] == '\r' &&
+            (text->len == 0 || text->data[text->len - 1] != '\r')) {
+            edited->len--;
+        }
+    }
+}
+
 static enum errc read_edit(struct editor *editor, const struct secret *text, struct secret *ret,
                            struct err *err) {
-    const enum errc code = text_file_read_bytes(editor->file, LIMIT_VALUE_MOST + 1, ret, err);
+    const enum errc code =
+        text_file_read_bytes(editor->file, LIMIT_VALUE_MOST + sizeof(MARK "\r\n"), ret, err);
 
     editor->is_kept = code != OK && access(editor->file, F_OK) == 0;
-    if (code != OK || ends_line(text) || !ends_line(ret)) {
+    if (code != OK) {
         return code;
     }
-    ret->len--;
-    if (ret->len > 0 && ret->data[ret->len - 1] == '\r' &&
-        (text->len == 0 || text->data[text->len - 1] != '\r')) {
-        ret->len--;
-    }
+    const size_t written = ret->len;
+
+    drop_additions(text, ret);
     /* If the file is kept, it must hold exactly the value that would have been saved. */
-    return truncate(editor->file, (off_t)ret->len) == 0
+    return ret->len == written
                ? OK
-               : err_set(err, ERR_IO, "cannot change %.600s: %s", editor->file, strerror(errno));
+               : key_file_replace(editor->file, KEY_FILE_PRIVATE, ret->data, ret->len, err);
 }
 
 enum errc editor_run(struct editor *editor, const char *name, const struct secret *text,

@@ -18,8 +18,9 @@ struct editor {
 };
 
 /* Writes `text` to a file called `name`, runs the editor, and reads the file into *ret, which the
- * caller owns. Editors end the last line, so a final newline is dropped if `text` had none. Returns
- * ERR_IO if there is no memory file system, and ERR_INVALID_REQUEST if the editor fails. */
+ * caller owns. Editors end the last line, so a final newline is dropped if `text` had none. So is a
+ * byte order mark. Returns ERR_IO if there is no memory file system, and ERR_INVALID_REQUEST if the
+ * editor fails. */
 MUSTCHECK enum errc editor_run(struct editor *editor, const char *name, const struct secret *text,
                                struct secret *ret, struct err *err);
 /* Removes the folder, unless `is_kept` is set. */

@@ -79,17 +79,9 @@ static enum errc put(const struct version *version, const char *label, struct se
 }
 
 static enum errc create(const struct version *version, struct secret_saved *ret, struct err *err) {
-    const struct app_origin origin = app_client_origin(version->client);
-    enum errc code;
+    const enum errc code = send_value(version, "secretsmanager.CreateSecret",
+                                      MEMBERS("Name", version->secret), ret, err);
 
-    if (origin.is_region_guessed) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "it does not exist in %s, and the first endpoint, which may belong to "
-                       "another region, does not answer. To create the secret, use --region",
-                       origin.region);
-    }
-    code = send_value(version, "secretsmanager.CreateSecret", MEMBERS("Name", version->secret), ret,
-                      err);
     ret->is_created = code == OK;
     return code;
 }
@@ -152,6 +144,28 @@ static enum errc report_conflict(struct err *err) {
     return err_set(err, ERR_PRECONDITION_NOT_MET, "somebody else has changed it in the meantime");
 }
 
+/* Moves AWSCURRENT on condition that `from` has it. The API has one error for a failed condition
+ * and for other causes, such as a replica, so the label's place decides. A repeated request is
+ * refused too if the first one has succeeded. */
+static enum errc move_current(const struct version *version, const char *from, const char *to,
+                              struct err *err) {
+    char current[LIMIT_TOKEN + 1];
+    struct err refusal;
+    enum errc code = move_label(version, CURRENT, from, to, &refusal);
+
+    if (code != ERR_INVALID_PARAMETER) {
+        return code == OK ? OK : err_set(err, code, "%s", refusal.message);
+    }
+    code = find_label(version, CURRENT, current, err);
+    if (code != OK) {
+        return code;
+    }
+    if (strcmp(current, from) == 0) {
+        return err_set(err, ERR_INVALID_PARAMETER, "%s", refusal.message);
+    }
+    return strcmp(current, to) == 0 ? OK : report_conflict(err);
+}
+
 /* Without a draft, somebody can write between the check and PutSecretValue. */
 static enum errc check_and_put(const struct version *version, const char *seen,
                                struct secret_saved *ret, struct err *err) {
@@ -173,7 +187,6 @@ static enum errc check_and_put(const struct version *version, const char *seen,
 static enum errc publish(const struct version *version, const struct secret_value *seen,
                          struct err *err) {
     const char *seen_id = member_text(seen->about, "VersionId");
-    char current[LIMIT_TOKEN + 1];
     struct err ignored;
     enum errc code;
 
@@ -182,12 +195,7 @@ static enum errc publish(const struct version *version, const struct secret_valu
     if (has_label(seen, "AWSPENDING")) {
         (void)move_label(version, "AWSPENDING", seen_id, NULL, &ignored);
     }
-    code = move_label(version, CURRENT, seen_id, version->id, err);
-    /* A repeated request is refused if the first one has succeeded. */
-    if (code == ERR_INVALID_PARAMETER) {
-        code = find_label(version, CURRENT, current, err);
-        code = code == OK && strcmp(current, version->id) != 0 ? report_conflict(err) : code;
-    }
+    code = move_current(version, seen_id, version->id, err);
     /* This fails if another save has taken the label. A leftover label does not affect readers. */
     if (code != ERR_UNAVAILABLE) {
         (void)move_label(version, DRAFT, version->id, NULL, &ignored);
@@ -202,11 +210,8 @@ enum errc secret_save_over(struct app_client *client, const struct secret_value 
     const struct version version = new_version(client, member_text(seen->about, "ARN"), value);
     const char *seen_id = member_text(seen->about, "VersionId");
     /* This move changes nothing. It tests the permission, and finds most conflicts early. */
-    enum errc code = move_label(&version, CURRENT, seen_id, seen_id, err);
+    enum errc code = move_current(&version, seen_id, seen_id, err);
 
-    if (code == ERR_INVALID_PARAMETER) {
-        return report_conflict(err);
-    }
     code = code == OK ? put(&version, DRAFT, ret, err) : code;
     if (code == ERR_ACCESS_DENIED || code == ERR_LIMIT_EXCEEDED) {
         return check_and_put(&version, seen_id, ret, err);

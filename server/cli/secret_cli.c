@@ -38,6 +38,11 @@ void secret_cli_note_fallback(const struct app_client *client) {
     if (origin.is_fallback) {
         print(stderr, "redoubt: the region did not answer, so this comes from %s and may lag.\n",
               origin.region);
+    } else if (origin.is_region_guessed) {
+        print(stderr,
+              "redoubt: no region is set and the first endpoint did not answer, so this comes from "
+              "%s.\n",
+              origin.region);
     }
 }
 

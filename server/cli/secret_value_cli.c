@@ -173,6 +173,22 @@ static bool has_doubtful_newline(const struct secret_value *value) {
            json_object_text_read(&value->bytes, &object, NULL) != OK;
 }
 
+/* Windows programs begin a text file with such a mark, and PowerShell writes UTF-16. */
+static void warn_of_mark(const struct secret *bytes) {
+    static const char *const marks[] = {"\xEF\xBB\xBF", "\xFF\xFE", "\xFE\xFF"};
+
+    for (size_t i = 0; i < ARRAY_LEN(marks); i++) {
+        if (bytes->len >= strlen(marks[i]) &&
+            memcmp(bytes->data, marks[i], strlen(marks[i])) == 0) {
+            print(stderr,
+                  "redoubt: the input begins with the byte order mark of %s, which is now part of "
+                  "the value. To store plain text, save the input as UTF-8 without the mark, and "
+                  "run the command again.\n",
+                  i == 0 ? "UTF-8" : "UTF-16");
+        }
+    }
+}
+
 enum errc secret_cli_put(struct cli *cli, struct err *err) {
     AUTO(app_client_release) struct app_client *client = NULL;
     AUTO(secret_value_fini) struct secret_value value = {.about = NULL};
@@ -198,6 +214,9 @@ enum errc secret_cli_put(struct cli *cli, struct err *err) {
         return explain_failure(reference.id, &why, err);
     }
     report_saved(cli, client, &saved);
+    if (!arg_on(cli, "binary")) {
+        warn_of_mark(&value.bytes);
+    }
     if (!arg_given(cli, "trim") && has_doubtful_newline(&value)) {
         print(stderr, "redoubt: the input ends with a newline, which is now part of the value. To "
                       "store it without, run the command again with --trim.\n");

@@ -64,7 +64,8 @@ static enum errc check_dev(struct cli *cli, struct err *err) {
                          "--port must be at most %d, because the nodes need higher ports too",
                          DEV_PORT_MAX);
     }
-    if (arg_on(cli, "stop-on-eof") && fcntl(STDIN_FILENO, F_GETFD) < 0) {
+    /* main() has replaced a closed stream by a descriptor with O_PATH. */
+    if (arg_on(cli, "stop-on-eof") && (fcntl(STDIN_FILENO, F_GETFL) & O_PATH) != 0) {
         return cli_usage(cli, err, "--stop-on-eof needs an open standard input, such as a pipe");
     }
     if (check_seed(cli, err) != OK || check_lambda_endpoint(cli, err) != OK) {

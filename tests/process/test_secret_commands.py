@@ -70,6 +70,13 @@ def test_a_final_newline_is_kept_and_mentioned(env, api):
     assert run(env, "secret", "put", "line", data=b'{"a": 1}\n').stderr == b""
 
 
+def test_a_byte_order_mark_is_kept_and_mentioned(env):
+    for encoding, name in (("utf-8-sig", b"UTF-8,"), ("utf-16", b"UTF-16,")):
+        assert name in run(env, "secret", "put", "marked", data="pw".encode(encoding)).stderr
+        assert run(env, "secret", "get", "marked").stdout == "pw".encode(encoding)
+    assert run(env, "secret", "put", "marked", "--binary", data=b"\xff\xfe").stderr == b""
+
+
 def test_keys_are_read_and_written_without_touching_the_rest(env, api):
     text = '{ "pw": "a\\"\\u00e9\\u0000\\n", "n": 1.10,\n "big": 98765432109876543210, "a.b#c": {"x": ["}", null]}, "none": null, "empty": "" }\n'
     api.create_secret(Name="keys", SecretString=text)
@@ -164,7 +171,8 @@ def edit(env, tmp_path, name, script, status=0):
 
 def test_edit_saves_only_a_change_and_leaves_no_file(env, api, tmp_path):
     first = api.create_secret(Name="edited", SecretString="one")["VersionId"]
-    for script, status in [('echo >> "$1"', 0), ('echo two > "$1"; exit 1', 1), (': > "$1"', 1),
+    for script, status in [('echo >> "$1"', 0), (r'printf "\357\273\277one\r\n" > "$1"', 0),
+                           ('echo two > "$1"; exit 1', 1), (': > "$1"', 1),
                            ('echo two > "$1"; kill -TERM $PPID; exec sleep 60', 1)]:
         assert not edit(env, tmp_path, "edited", script, status)[1].parent.exists()
         assert api.get_secret_value(SecretId="edited")["VersionId"] == first
@@ -197,6 +205,13 @@ def test_vim_is_told_to_keep_no_copies(env, api, tmp_path):
     (tmp_path / "vi").symlink_to("vim.basic")
     run({**env, "EDITOR": "vi", "PATH": f"{tmp_path}:{os.environ['PATH']}"}, "secret", "edit", "vim")
     assert (tmp_path / "arguments").read_text().startswith("vim -n -i NONE -c set noundofile")
+
+
+def test_a_closed_stream_is_an_error(env, api):
+    api.create_secret(Name="closed", SecretString="12345678")
+    for line, words in (("get closed >&-", "could not be written"), ("put closed <&-", "Bad file descriptor")):
+        done = subprocess.run(["sh", "-c", f'"$0" secret {line}', BINARY], env=env, stderr=subprocess.PIPE, text=True, timeout=60)
+        assert done.returncode == 1 and words in done.stderr, line
 
 
 def test_a_full_disk_is_an_error(env, api):

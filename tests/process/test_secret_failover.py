@@ -87,8 +87,27 @@ def test_the_region_comes_from_the_first_endpoint_and_any_endpoint_serves_it(reg
     env = without(listing(regions, regions.endpoint(WEST), regions.endpoint(EAST)), "AWS_DEFAULT_REGION")
     assert run(env, "secret", "get", "west").stdout == b"w"
     assert run(env, "secret", "get", "west", "--endpoint", f"{WEST}={nowhere}", "--endpoint", regions.endpoint(EAST)).stdout == b"w"
-    assert "use --region" in refusal(env, "secret", "put", "new", "--endpoint", f"{nowhere},{regions.endpoint(EAST)}", data=b"1")
     assert json.loads(run(env, "secret", "get", regions.arn, "--json").stdout)["ARN"] == regions.arn
+
+
+def test_a_guessed_region_is_named_and_never_written(regions, nowhere):
+    west = regions.client(WEST)
+    arn = west.create_secret(Name="namesake", SecretString='{"a": "west"}')["ARN"]
+    env = {**without(listing(regions, nowhere, regions.endpoint(WEST)), "AWS_DEFAULT_REGION"), "VISUAL": "sed -i s/west/lost/"}
+    done = run(env, "secret", "get", "namesake#a")
+    assert done.stdout == b"west" and WEST.encode() in done.stderr
+    for words in ("put new", "put namesake", "put namesake#a", "edit namesake", "delete namesake", "delete namesake --without-recovery"):
+        assert "use --region" in refusal(env, "secret", *words.split(), data=b"lost"), words
+    assert west.get_secret_value(SecretId=arn)["SecretString"] == '{"a": "west"}'
+    run(env, "secret", "put", f"{arn}#a", data=b"named")
+    assert run(env, "secret", "get", f"{arn}#a").stderr == b""
+
+
+def test_a_replica_is_not_mistaken_for_a_concurrent_change(regions):
+    regions.client(EAST).create_secret(Name="object", SecretString='{"a": "1"}', AddReplicaRegions=[{"Region": WEST}])
+    wait_in_sync(regions.client(EAST), "object", [WEST])
+    message = refusal(listing(regions, regions.endpoint(WEST)), "secret", "put", "object#a", "--region", WEST, data=b"2")
+    assert "replica" in message and "somebody else" not in message
 
 
 def test_a_role_is_assumed_at_the_endpoint_that_works(regions, nowhere, tmp_path):
