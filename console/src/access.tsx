@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { query } from "./aws";
 import { useConfirm } from "./confirm";
 import { useCall, useSession } from "./session";
-import { Badge, Card, CopyButton, Decide, Dialog, Empty, ErrorBox, Loading, Moment, pretty, useAct, useAsked } from "./ui";
+import { Badge, Card, CopyButton, Decide, Dialog, Empty, ErrorBox, Loading, Moment, pretty, sentence, useAct, useAsked } from "./ui";
 
 interface Principal {
   Arn: string;
@@ -18,6 +18,11 @@ interface AccessKey {
   Status: string;
   CreateDate?: number;
   SecretAccessKey?: string;
+}
+interface KeyUse {
+  LastUsedDate?: number;
+  ServiceName: string;
+  Region: string;
 }
 interface ManagedPolicy {
   Arn: string;
@@ -141,6 +146,19 @@ function Picker({ label, verb, options, busy, onPick }: {
   );
 }
 
+/** Nobody should delete a key as unused because the answer is missing, so a failure is shown as "unknown". */
+function LastUse({ id }: { id: string }) {
+  const iam = useIam();
+  const asked = useAsked(() => iam<{ AccessKeyLastUsed: KeyUse }>("GetAccessKeyLastUsed", { AccessKeyId: id }), [id]);
+  const use = asked.value?.AccessKeyLastUsed;
+  if (asked.error !== null) {
+    return <span class="quiet" title={sentence(asked.error)}>last use unknown</span>;
+  }
+  return use === undefined ? null : (
+    <span class="quiet">{use.LastUsedDate === undefined ? "no use recorded" : <>used <Moment at={use.LastUsedDate} /> ({use.ServiceName}, {use.Region})</>}</span>
+  );
+}
+
 function Keys({ user }: { user: string }) {
   const iam = useIam();
   const keys = useAsked(() => all<AccessKey>(iam, "ListAccessKeys", "AccessKeyMetadata", { UserName: user }), [user]);
@@ -164,7 +182,7 @@ function Keys({ user }: { user: string }) {
       <ul class="plain">
         {keys.value?.map((key) => (
           <li key={key.AccessKeyId} class="row"><code>{key.AccessKeyId}</code><Badge tone={key.Status === "Active" ? "good" : "plain"}>{key.Status}</Badge>
-            <span class="quiet"><Moment at={key.CreateDate} /></span>
+            <span class="quiet">created <Moment at={key.CreateDate} />,</span><LastUse id={key.AccessKeyId} />
             <button class="small" disabled={act.busy} onClick={() => change(key)}>{key.Status === "Active" ? "Deactivate…" : "Activate…"}</button>
             <button class="small" disabled={act.busy} onClick={() => remove(key)}>Delete…</button></li>
         ))}

@@ -211,7 +211,7 @@ export const clicking = {
     const who = { UserName: "clicked" };
     await iam("CreateUser", who);
     await iam("CreateGroup", { GroupName: "clickers" });
-    await iam("CreateAccessKey", who);
+    const { AccessKey } = await iam("CreateAccessKey", who);
     await page.evaluate(() => { location.hash = "access"; });
     await button(page, "clicked").click();
     const user = card(page, "clicked");
@@ -221,6 +221,17 @@ export const clicking = {
     assert.deepEqual(await attached(), []);
     await button(user, "Attach").click();
     await button(user, "Detach").waitFor();
+    await user.getByText("no use recorded").waitFor();
+    const other = await page.context().newPage();
+    await other.goto(page.url());
+    await other.getByLabel("Access key ID").fill(AccessKey.AccessKeyId);
+    await other.getByLabel("Secret access key").fill(AccessKey.SecretAccessKey);
+    await other.getByRole("button", { name: "Sign in", exact: true }).click();
+    await button(other, "Sign out").waitFor();
+    await other.close();
+    await button(page, "reader").click();
+    await button(page, "clicked").click();
+    await user.getByText(/used .* ago \(\w+, us-east-1\)/).waitFor();
     await picture(page, "user");
     await confirms(page, button(user, "Detach"), "Detach", attached);
     await confirms(page, button(user, "Deactivate"), "Deactivate", () => iam("ListAccessKeys", who));
