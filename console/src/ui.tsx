@@ -72,7 +72,8 @@ export function useAsked<T>(ask: (signal: AbortSignal) => Promise<T>, keys: read
     const ending = new AbortController();
     let timer = 0;
     const turn = async () => {
-      if (!document.hidden) {
+      // A single call is never repeated, so it must also be made in a background tab.
+      if (every === 0 || !document.hidden) {
         try {
           const answer = await latest.current(ending.signal);
           if (!ending.signal.aborted) {
