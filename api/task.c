@@ -203,6 +203,11 @@ enum errc task_probe_database(struct task *task, const char *account, struct dat
     return OK;
 }
 
+enum errc task_sign_in(struct task *task, struct sign_in_call *call, task_fn *then) {
+    waiter_sign_in(wait_for(task, NULL, then), call);
+    return OK;
+}
+
 /* --- Calls --- */
 
 static void write_member(struct buf *out, const char **comma, const char *name, const char *text) {

@@ -5,6 +5,7 @@
 #include "api/peer_status.h"
 #include "api/request.h"
 #include "api/response.h"
+#include "api/sign_in_calls.h"
 #include "base/log.h"
 #include "base/wipe.h"
 
@@ -276,6 +277,17 @@ void waiter_root(struct waiter *waiter, struct root_ask *ask) {
     ask->arg = waiter;
     begin(waiter, 1);
     given(waiter, root_key_manager_ask(waiter->service->manager, ask), &ask->code);
+}
+
+static void on_sign_in(struct sign_in_call *call) {
+    pass_on(call->arg);
+}
+
+void waiter_sign_in(struct waiter *waiter, struct sign_in_call *call) {
+    call->done_cb = on_sign_in;
+    call->arg = waiter;
+    begin(waiter, 1);
+    given(waiter, sign_in_calls_submit(waiter->service->sign_ins, call), &call->code);
 }
 
 static void on_majority(struct majority_wait *wait) {

@@ -82,6 +82,7 @@ static enum errc read_files(struct parts *parts, struct err *err) {
     if (code == OK) {
         code = web_identities_open(&parts->web_identities, config, err);
         service->web_providers = parts->web_identities.providers;
+        service->sign_ins = parts->web_identities.sign_ins;
     }
     if (code == OK) {
         code = rotations_open(service, config, err);

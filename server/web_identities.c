@@ -62,15 +62,21 @@ enum errc web_identities_open(struct web_identities *identities, const struct co
         web_providers_on_wanted(identities->providers, on_keys_wanted, &identities->refresh);
         ticker_start(&identities->refresh, "web-keys", 0, refresh_keys, identities);
     }
+    if (code == OK && web_providers_have_console(identities->providers)) {
+        identities->sign_ins = sign_in_calls_new(identities->providers);
+        code = identities->sign_ins != NULL ? OK : err_default(err, ERR_NO_MEMORY);
+    }
     return code == OK ? start_issuers(identities, config, err) : code;
 }
 
 void web_identities_stop(struct web_identities *identities) {
+    sign_in_calls_stop(identities->sign_ins);
     ticker_stop(&identities->refresh);
     ticker_stop(&identities->issuers_refresh);
 }
 
 void web_identities_close(struct web_identities *identities) {
+    sign_in_calls_free(identities->sign_ins);
     ticker_join(&identities->refresh);
     ticker_join(&identities->issuers_refresh);
     web_providers_free(identities->providers);

@@ -5,6 +5,7 @@
 
 #include "api/access/web_identity.h"
 #include "api/access/web_issuers.h"
+#include "api/sign_in_calls.h"
 #include "base/ticker.h"
 #include "server/config/config.h"
 
@@ -12,6 +13,7 @@
 struct web_identities {
     struct web_providers *providers; /* owned; NULL if no provider can be trusted */
     struct web_issuers *issuers;     /* owned by `providers`; NULL without provider_hosts */
+    struct sign_in_calls *sign_ins;  /* owned; NULL unless a provider has the code flow */
     struct ticker refresh, issuers_refresh;
     uint64_t refresh_ms, issuers_refresh_ms; /* time of the next full refresh */
 };

@@ -8,8 +8,6 @@
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
 #include "model/json_guard.h"
-#include "model/json_text.h"
-#include "model/secret_id.h"
 #include "net/web_fetch.h"
 
 #include <inttypes.h>
@@ -22,10 +20,6 @@
 
 enum {
     PROVIDERS_MAX = 64,
-    AUDIENCES_MAX = 100,
-    ISSUER_MAX = 255,
-    AUDIENCE_MAX = 255,
-    PLACE_MAX = 1024,
     SIGNATURE_MAX = 512, /* the signature size of a 4096-bit RSA key */
     SKEW_S = 300,        /* tolerated clock skew between this node and the provider */
 };
@@ -33,17 +27,10 @@ enum {
 #define HTTPS "https://"
 
 struct provider {
-    char issuer[ISSUER_MAX + 1];
-    char account[LIMIT_ACCOUNT + 1];
-    char (*audiences)[AUDIENCE_MAX + 1]; /* owned */
-    size_t n_audiences;
-    char place[PLACE_MAX + 1];   /* the path or URL of the key set */
-    char ca[PLACE_MAX + 1];      /* CA file for that URL; empty for the system's CAs */
-    char bearer[PLACE_MAX + 1];  /* file with a bearer token for that URL; may be empty */
-    char sign_in[PLACE_MAX + 1]; /* the sign-in URL for the console; may be empty */
-    char role[PLACE_MAX + 1];    /* the role that console users assume */
-    struct web_keys *keys;       /* owned; NULL until read. Guarded by web_providers.lock */
-    atomic_llong asked_ms;       /* when a token last triggered an early refresh */
+    struct web_provider settings;
+    struct web_endpoints endpoints; /* zeroed until discovered. Guarded by web_providers.lock */
+    struct web_keys *keys;          /* owned; NULL until read. Guarded by web_providers.lock */
+    atomic_llong asked_ms;          /* when a token last triggered an early refresh */
     atomic_bool is_wanted;
     atomic_bool is_read; /* a refresh is reading the keys now */
 };
@@ -57,82 +44,30 @@ struct web_providers {
     struct web_issuers *issuers; /* owned; NULL without [identity] provider_hosts */
 };
 
-static bool copy_text(const json_t *json, char *out, size_t max) {
-    const char *text = json_string_value(json);
-    size_t len = text != NULL ? json_string_length(json) : 0;
-
-    if (len == 0 || len > max || strlen(text) != len) {
-        return false;
-    }
-    memcpy(out, text, len + 1);
-    return true;
-}
-
-static bool is_url(const char *text) {
-    return strncmp(text, HTTPS, sizeof(HTTPS) - 1) == 0;
-}
-
-/* Copies a URL or a path. A relative path is resolved against the folder of the file `path`. */
-static bool copy_place(const json_t *json, const char *path, char out[PLACE_MAX + 1]) {
-    const char *text = json_string_value(json);
-    const char *slash = strrchr(path, '/');
-    int folder = slash != NULL && text != NULL && text[0] != '/' && !is_url(text)
-                     ? (int)(slash - path) + 1
-                     : 0;
-
-    return text != NULL && text[0] != '\0' &&
-           snprintf(out, PLACE_MAX + 1, "%.*s%s", folder, path, text) <= PLACE_MAX;
-}
-
-static bool read_audiences(const json_t *list, struct provider *provider) {
-    size_t n = json_array_size(list);
-
-    if (n == 0 || n > AUDIENCES_MAX) {
-        return false;
-    }
-    provider->audiences = calloc(n, sizeof(*provider->audiences));
-    for (size_t i = 0; provider->audiences != NULL && i < n; i++) {
-        if (!copy_text(json_array_get(list, i), provider->audiences[i], AUDIENCE_MAX)) {
-            return false;
+static struct provider *find_provider(struct web_providers *providers, const char *account,
+                                      const char *issuer) {
+    for (size_t i = 0; providers != NULL && i < providers->n; i++) {
+        struct provider *provider = &providers->items[i];
+        if (strcmp(provider->settings.issuer, issuer) == 0 &&
+            strcmp(provider->settings.account, account) == 0) {
+            return provider;
         }
     }
-    provider->n_audiences = n;
-    return provider->audiences != NULL;
+    return NULL;
 }
 
-static enum errc read_provider(const json_t *json, const char *path, struct provider *provider,
-                               struct err *err) {
-    const json_t *ca = json_object_get(json, "ca");
-    const json_t *bearer = json_object_get(json, "bearer_token_file");
-    const json_t *sign_in = json_object_get(json, "sign_in");
+/* Only the first entry for an issuer and an account is ever used. */
+static enum errc check_single_console(struct web_providers *providers, const char *path,
+                                      struct err *err) {
+    const struct web_provider *last = &providers->items[providers->n - 1].settings;
+    const struct provider *first = find_provider(providers, last->account, last->issuer);
 
-    if (!copy_text(json_object_get(json, "issuer"), provider->issuer, ISSUER_MAX) ||
-        !is_url(provider->issuer) ||
-        !copy_text(json_object_get(json, "account"), provider->account, LIMIT_ACCOUNT) ||
-        !account_is_valid(provider->account) ||
-        !read_audiences(json_object_get(json, "audiences"), provider) ||
-        !copy_place(json_object_get(json, "keys"), path, provider->place) ||
-        (ca != NULL && !copy_place(ca, path, provider->ca))) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: a provider needs \"issuer\" (https://...), \"account\" (12 digits), "
-                       "\"audiences\" (a list of strings) and \"keys\" (a file or an https URL)",
-                       path);
-    }
-    if (bearer != NULL &&
-        (!copy_place(bearer, path, provider->bearer) || !is_url(provider->place))) {
-        return err_set(
-            err, ERR_CORRUPT,
-            "%s: \"bearer_token_file\" must name a file, and needs an https URL in \"keys\"", path);
-    }
-    if (sign_in != NULL &&
-        (!copy_text(sign_in, provider->sign_in, PLACE_MAX) || !is_url(provider->sign_in) ||
-         !copy_text(json_object_get(json, "role"), provider->role, PLACE_MAX))) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s: a provider with \"sign_in\" (an https URL) also needs \"role\" (the "
-                       "ARN of the role that console users assume)",
-                       path);
-    }
-    return OK;
+    return last->console.json == NULL || first == &providers->items[providers->n - 1]
+               ? OK
+               : err_set(err, ERR_CORRUPT,
+                         "%s: %s is listed twice for the account %s. Move \"console\" into the "
+                         "first entry",
+                         path, last->issuer, last->account);
 }
 
 static enum errc read_providers(const json_t *json, const char *path,
@@ -146,7 +81,9 @@ static enum errc read_providers(const json_t *json, const char *path,
                        PROVIDERS_MAX);
     }
     for (size_t i = 0; code == OK && i < json_array_size(list); i++) {
-        code = read_provider(json_array_get(list, i), path, &providers->items[providers->n++], err);
+        code = web_provider_read(json_array_get(list, i), path, &providers->items[i].settings, err);
+        providers->n++;
+        code = code == OK ? check_single_console(providers, path, err) : code;
     }
     return code;
 }
@@ -155,27 +92,15 @@ void web_providers_write(const struct web_providers *providers, struct buf *out)
     const char *comma = "";
 
     for (size_t i = 0; providers != NULL && i < providers->n; i++) {
-        const struct provider *provider = &providers->items[i];
-        const char *const texts[][2] = {{"{\"issuer\":", provider->issuer},
-                                        {",\"url\":", provider->sign_in},
-                                        {",\"client\":", provider->audiences[0]},
-                                        {",\"role\":", provider->role}};
-        if (provider->sign_in[0] == '\0') {
-            continue;
-        }
-        buf_append_str(out, comma);
-        for (size_t k = 0; k < ARRAY_LEN(texts); k++) {
-            json_text_behind(out, texts[k][0], texts[k][1], strlen(texts[k][1]));
-        }
-        buf_append_str(out, "}");
-        comma = ",";
+        comma = web_provider_write(&providers->items[i].settings, comma, out) ? "," : comma;
     }
 }
 
 static enum errc read_keys(const struct provider *provider, struct web_keys **ret,
                            struct err *err) {
     struct secret text = {NULL, 0};
-    enum errc code = key_file_read(provider->place, KEY_FILE_PUBLIC, LIMIT_WEB_KEYS, &text, err);
+    enum errc code =
+        key_file_read(provider->settings.place, KEY_FILE_PUBLIC, LIMIT_WEB_KEYS, &text, err);
 
     if (code == OK) {
         code = web_keys_read(text.data, text.len, ret, err);
@@ -184,40 +109,17 @@ static enum errc read_keys(const struct provider *provider, struct web_keys **re
     return code;
 }
 
-/* Reads the provider's bearer token into *ret, which stays empty if no token file is configured.
- * The caller releases *ret, even after an error. Kubernetes replaces the file every hour and makes
- * it world-readable, so it is read for each fetch and its permissions are not checked. */
-static enum errc read_bearer_token(const struct provider *provider, struct secret *ret,
-                                   struct err *err) {
-    size_t len = 0;
-    enum errc code;
-
-    if (provider->bearer[0] == '\0') {
-        return OK;
-    }
-    code = key_file_read(provider->bearer, KEY_FILE_PUBLIC, LIMIT_WEB_TOKEN, ret, err);
-    if (code != OK) {
-        return code;
-    }
-    while (len < ret->len && ret->data[len] > ' ' && ret->data[len] <= '~') {
-        len++;
-    }
-    if (len == 0 || len + strspn((const char *)ret->data + len, " \t\r\n") != ret->len) {
-        return err_set(err, ERR_CORRUPT,
-                       "%s must hold one bearer token, on one line and without spaces",
-                       provider->bearer);
-    }
-    ret->data[len] = '\0';
-    return OK;
+static const char *ca_of(const struct provider *provider) {
+    return provider->settings.ca[0] != '\0' ? provider->settings.ca : NULL;
 }
 
-static enum errc fetch_keys(const struct provider *provider, const atomic_bool *is_cancelled,
-                            struct web_keys **ret, struct err *err) {
+static enum errc fetch_keys(const struct provider *provider, const char *url,
+                            const atomic_bool *is_cancelled, struct web_keys **ret,
+                            struct err *err) {
     struct secret token = {NULL, 0};
-    enum errc code = read_bearer_token(provider, &token, err);
-    const struct web_place place = {.url = provider->place,
-                                    .ca_path = provider->ca[0] != '\0' ? provider->ca : NULL,
-                                    .bearer_token = (const char *)token.data};
+    enum errc code = web_provider_bearer_token(&provider->settings, &token, err);
+    const struct web_place place = {
+        .url = url, .ca_path = ca_of(provider), .bearer_token = (const char *)token.data};
     struct buf text;
 
     buf_init(&text, LIMIT_WEB_KEYS);
@@ -230,12 +132,49 @@ static enum errc fetch_keys(const struct provider *provider, const atomic_bool *
     return code;
 }
 
+static enum errc discover(struct web_providers *providers, struct provider *provider,
+                          const atomic_bool *is_cancelled, struct err *err) {
+    const char *issuer = provider->settings.issuer;
+    char url[WEB_PLACE_MAX + 1];
+    struct web_endpoints endpoints;
+    struct buf text;
+
+    web_discovery_url(issuer + sizeof(HTTPS) - 1, url);
+    buf_init(&text, LIMIT_WEB_KEYS);
+    enum errc code = web_fetch(&(struct web_place){.url = url, .ca_path = ca_of(provider)},
+                               is_cancelled, &text, err);
+    code = code == OK ? web_discovery_read(text.data, text.len, issuer, &endpoints, err) : code;
+    buf_fini(&text);
+    if (code == OK) {
+        CHECK(pthread_rwlock_wrlock(&providers->lock) == 0);
+        provider->endpoints = endpoints;
+        CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
+    }
+    return code;
+}
+
+static struct provider *entry_of(struct web_providers *providers,
+                                 const struct web_provider *settings) {
+    struct provider *provider = find_provider(providers, settings->account, settings->issuer);
+
+    CHECK(provider != NULL);
+    return provider;
+}
+
+bool web_providers_endpoints(struct web_providers *providers, const struct web_provider *provider,
+                             struct web_endpoints *ret) {
+    CHECK(pthread_rwlock_rdlock(&providers->lock) == 0);
+    *ret = entry_of(providers, provider)->endpoints;
+    CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
+    return ret->token[0] != '\0';
+}
+
 /* A key set without usable keys is reported as an error, but it does replace the former keys. */
 static enum errc refresh(struct web_providers *providers, struct provider *provider,
-                         const atomic_bool *is_cancelled, struct err *err) {
+                         const char *place, const atomic_bool *is_cancelled, struct err *err) {
     struct web_keys *keys = NULL;
     struct web_keys *former;
-    enum errc code = is_url(provider->place) ? fetch_keys(provider, is_cancelled, &keys, err)
+    enum errc code = web_place_is_url(place) ? fetch_keys(provider, place, is_cancelled, &keys, err)
                                              : read_keys(provider, &keys, err);
 
     if (code != OK) {
@@ -250,6 +189,45 @@ static enum errc refresh(struct web_providers *providers, struct provider *provi
     CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
     web_keys_free(former);
     return code;
+}
+
+/* Refreshes the endpoints of a provider with the code flow, and then the keys. The keys are
+ * refreshed even if discovery fails, provided that their place is known. */
+static enum errc update(struct web_providers *providers, struct provider *provider,
+                        const atomic_bool *is_cancelled, struct err *err) {
+    const struct web_provider *settings = &provider->settings;
+    struct web_endpoints endpoints;
+    const enum errc discovery =
+        settings->console.json != NULL ? discover(providers, provider, is_cancelled, err) : OK;
+
+    if (!web_providers_endpoints(providers, settings, &endpoints) && settings->place[0] == '\0') {
+        return discovery;
+    }
+    const enum errc code =
+        refresh(providers, provider, settings->place[0] != '\0' ? settings->place : endpoints.keys,
+                is_cancelled, err);
+    return code != OK ? code : discovery;
+}
+
+enum errc web_providers_update(struct web_providers *providers, const struct web_provider *provider,
+                               const atomic_bool *is_cancelled, struct err *err) {
+    return update(providers, entry_of(providers, provider), is_cancelled, err);
+}
+
+const struct web_provider *web_providers_find_console(struct web_providers *providers,
+                                                      const char *account, const char *issuer) {
+    const struct provider *provider = find_provider(providers, account, issuer);
+
+    return provider != NULL && provider->settings.console.json != NULL ? &provider->settings : NULL;
+}
+
+bool web_providers_have_console(const struct web_providers *providers) {
+    for (size_t i = 0; i < providers->n; i++) {
+        if (providers->items[i].settings.console.json != NULL) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_set(const atomic_bool *flag) {
@@ -269,9 +247,9 @@ void web_providers_refresh(struct web_providers *providers, bool only_wanted,
         if (!only_wanted) {
             atomic_store(&provider->asked_ms, 0); /* a periodic refresh resets the rate limit */
         }
-        if (refresh(providers, provider, is_stopping, &err) != OK && !is_set(is_stopping)) {
-            LOG_WARN("identity.keys", F_STR("issuer", provider->issuer),
-                     F_STR("keys", provider->place), F_STR("error", err.message));
+        if (update(providers, provider, is_stopping, &err) != OK && !is_set(is_stopping)) {
+            LOG_WARN("identity.keys", F_STR("issuer", provider->settings.issuer),
+                     F_STR("keys", provider->settings.place), F_STR("error", err.message));
         }
         atomic_store(&provider->is_read, false);
     }
@@ -305,15 +283,19 @@ static enum errc read_files(struct web_providers *providers, struct provider *pr
                             struct err *err) {
     struct secret token = {NULL, 0};
     struct err why;
-    enum errc code;
+    enum errc code = web_provider_client_secret(&provider->settings, &token, err);
 
-    if (is_url(provider->place)) {
-        code = read_bearer_token(provider, &token, err);
+    secret_fini(&token);
+    if (code != OK || provider->settings.place[0] == '\0') {
+        return code;
+    }
+    if (web_place_is_url(provider->settings.place)) {
+        code = web_provider_bearer_token(&provider->settings, &token, err);
         secret_fini(&token);
         return code;
     }
-    code = refresh(providers, provider, NULL, &why);
-    return code == OK ? OK : err_set(err, code, "%s: %s", provider->place, why.message);
+    code = refresh(providers, provider, provider->settings.place, NULL, &why);
+    return code == OK ? OK : err_set(err, code, "%s: %s", provider->settings.place, why.message);
 }
 
 enum errc web_providers_load(const char *path, struct web_providers **ret, struct err *err) {
@@ -356,7 +338,7 @@ void web_providers_free(struct web_providers *providers) {
     }
     for (size_t i = 0; i < providers->n; i++) {
         web_keys_free(providers->items[i].keys);
-        free(providers->items[i].audiences);
+        web_provider_fini(&providers->items[i].settings);
     }
     web_issuers_free(providers->issuers);
     CHECK(pthread_rwlock_destroy(&providers->lock) == 0);
@@ -369,17 +351,6 @@ void web_providers_add_issuers(struct web_providers *providers, struct web_issue
 
 static enum errc invalid(struct err *err, const char *sentence) {
     return err_set(err, ERR_INVALID_IDENTITY_TOKEN, "%s", sentence);
-}
-
-static struct provider *find_provider(struct web_providers *providers, const char *account,
-                                      const char *issuer) {
-    for (size_t i = 0; providers != NULL && i < providers->n; i++) {
-        struct provider *provider = &providers->items[i];
-        if (strcmp(provider->issuer, issuer) == 0 && strcmp(provider->account, account) == 0) {
-            return provider;
-        }
-    }
-    return NULL;
 }
 
 /* The configuration of a token's issuer, from the providers file, from IAM, or from both. */
@@ -425,9 +396,15 @@ static bool is_believed(const struct believed *believed, const json_t *audience)
     const char *text = json_string_value(audience);
     const struct provider *of_file = believed->of_file;
     const Redoubt__OpenIdProvider *own = believed->own;
+    const char *console = of_file != NULL ? of_file->settings.console.client_id : NULL;
 
-    for (size_t i = 0; text != NULL && of_file != NULL && i < of_file->n_audiences; i++) {
-        if (strcmp(of_file->audiences[i], text) == 0) {
+    /* A person can obtain a token for the console's client without the console. STS must refuse
+     * it even if IAM lists the client, because the caller of STS chooses the role and the name. */
+    if (text != NULL && console != NULL && strcmp(text, console) == 0) {
+        return false;
+    }
+    for (size_t i = 0; text != NULL && of_file != NULL && i < of_file->settings.n_audiences; i++) {
+        if (strcmp(of_file->settings.audiences[i], text) == 0) {
             return true;
         }
     }
@@ -512,33 +489,40 @@ static enum errc check_times(const json_t *claims, int64_t now_s, struct err *er
     return OK;
 }
 
-static enum errc check_claims(const struct believed *believed, const json_t *claims, int64_t now_s,
-                              struct arena *arena, struct web_identity *ret, struct err *err) {
-    const char *subject = json_string_value(json_object_get(claims, "sub"));
-    const char *audience = NULL;
-    const char *issuer = arena_strdup(arena, believed->issuer + sizeof(HTTPS) - 1);
-    enum errc code = check_audience(believed, claims, &audience, err);
+static enum errc check_subject_and_times(const json_t *claims, int64_t now_s, struct err *err) {
+    return json_string_length(json_object_get(claims, "sub")) > 0
+               ? check_times(claims, now_s, err)
+               : invalid(err, "Missing a required claim: sub");
+}
 
-    if (code != OK) {
-        return code;
+enum errc web_identity_of_claims(const char *account, const char *audience, const json_t *claims,
+                                 struct arena *arena, struct web_identity *ret, struct err *err) {
+    const char *url = json_string_value(json_object_get(claims, "iss"));
+    const char *issuer = arena_strdup(arena, url + sizeof(HTTPS) - 1);
+
+    if (issuer == NULL) {
+        return err_default(err, ERR_NO_MEMORY);
     }
-    if (subject == NULL || subject[0] == '\0') {
-        return invalid(err, "Missing a required claim: sub");
-    }
-    code = check_times(claims, now_s, err);
-    if (code != OK) {
-        return code;
-    }
-    *ret = (struct web_identity){.provider = arena_printf(arena, "arn:aws:iam::%s:oidc-provider/%s",
-                                                          believed->account, issuer),
-                                 .issuer = issuer,
-                                 .subject = arena_strdup(arena, subject),
-                                 .audience = arena_strdup(arena, audience)};
+    *ret = (struct web_identity){
+        .provider = arena_printf(arena, "arn:aws:iam::%s:oidc-provider/%s", account, issuer),
+        .issuer = issuer,
+        .subject = arena_strdup(arena, json_string_value(json_object_get(claims, "sub"))),
+        .audience = arena_strdup(arena, audience)};
     if (!arena->failed) {
         web_conditions_of_token(issuer, claims, ret->audience, arena, &ret->conditions);
     }
     return arena->failed ? err_default(err, ERR_NO_MEMORY)
                          : web_claims_read(claims, arena, &ret->claims, err);
+}
+
+static enum errc check_claims(const struct believed *believed, const json_t *claims, int64_t now_s,
+                              struct arena *arena, struct web_identity *ret, struct err *err) {
+    const char *audience = NULL;
+    enum errc code = check_audience(believed, claims, &audience, err);
+
+    code = code == OK ? check_subject_and_times(claims, now_s, err) : code;
+    return code == OK ? web_identity_of_claims(believed->account, audience, claims, arena, ret, err)
+                      : code;
 }
 
 static bool has_new_key(const struct provider *provider, const json_t *head) {
@@ -614,9 +598,9 @@ static enum errc check(struct web_providers *providers, const struct view *view,
     } else if (believed.own != NULL) {
         code = check_own(providers, believed.own, proof, now_ms, err);
     } else {
-        code =
-            err_set(err, ERR_INVALID_IDENTITY_TOKEN,
-                    "No OpenIDConnect provider found in your account for %.*s", ISSUER_MAX, issuer);
+        code = err_set(err, ERR_INVALID_IDENTITY_TOKEN,
+                       "No OpenIDConnect provider found in your account for %.*s", WEB_ISSUER_MAX,
+                       issuer);
     }
     code = code == OK ? check_claims(&believed, claims, now_ms / 1000, arena, ret, err) : code;
     redoubt__directory_entry__free_unpacked(entry, NULL);
@@ -640,4 +624,61 @@ enum errc web_identity_check(struct web_providers *providers, const struct view 
     json_decref(head);
     json_decref(claims);
     return code;
+}
+
+static bool is_text(const json_t *value, const char *text) {
+    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
+}
+
+/* The checks of OpenID Connect Core 3.1.3.7, which are stricter about "aud" than AWS's. */
+static enum errc check_console_claims(const struct web_provider *provider, const json_t *claims,
+                                      const char *nonce, int64_t now_s, struct err *err) {
+    const char *client = provider->console.client_id;
+    const json_t *audiences = json_object_get(claims, "aud");
+    const json_t *party = json_object_get(claims, "azp");
+    bool is_listed = is_text(audiences, client);
+
+    for (size_t i = 0; i < json_array_size(audiences); i++) {
+        is_listed = is_listed || is_text(json_array_get(audiences, i), client);
+    }
+    if (!is_text(json_object_get(claims, "iss"), provider->issuer)) {
+        return invalid(err, "It names another issuer");
+    }
+    if (!is_listed || (json_string_length(party) > 0 && !is_text(party, client))) {
+        return invalid(err, "It was issued to another client");
+    }
+    if (!is_text(json_object_get(claims, "nonce"), nonce)) {
+        return invalid(err, "Its nonce belongs to another sign-in");
+    }
+    return check_subject_and_times(claims, now_s, err);
+}
+
+enum errc web_identity_check_console(struct web_providers *providers,
+                                     const struct web_provider *provider,
+                                     const struct secret *token, const char *nonce, int64_t now_ms,
+                                     json_t **ret, struct err *err) {
+    struct jwt_parts parts;
+
+    if (!jwt_split((const char *)token->data, token->len, &parts)) {
+        return invalid(err, "It is not a JWT");
+    }
+    json_t *head = jwt_decode_part(parts.head, parts.head_len);
+    CHECK(pthread_rwlock_rdlock(&providers->lock) == 0);
+    const bool is_signed = is_signed_by(entry_of(providers, provider)->keys,
+                                        &(struct proof){.parts = &parts, .head = head});
+    CHECK(pthread_rwlock_unlock(&providers->lock) == 0);
+    json_decref(head);
+    if (!is_signed) {
+        return err_set(err, ERR_IDP_COMMUNICATION,
+                       "It is not signed by a key of the provider, with RS256, RS384, RS512, "
+                       "ES256, ES384 or ES512");
+    }
+    json_t *claims = jwt_decode_part(parts.claims, parts.claims_len);
+    const enum errc code = check_console_claims(provider, claims, nonce, now_ms / 1000, err);
+    if (code != OK) {
+        json_decref(claims);
+        return code;
+    }
+    *ret = claims;
+    return OK;
 }

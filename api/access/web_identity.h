@@ -1,14 +1,5 @@
 /* Verifies the signed tokens of OpenID Connect providers. A file lists the providers that each
- * account trusts:
- *
- *     {"providers": [{"issuer": "https://token.actions.githubusercontent.com",
- *                     "account": "123456789012", "audiences": ["sts.amazonaws.com"],
- *                     "keys": "github.json"}]}
- *
- * "keys" is the path or https URL of the key set. For a URL, "ca" may name a CA file that replaces
- * the system's CAs, and "bearer_token_file" may name a token that is sent only to that URL.
- * "sign_in" is the provider's authorization endpoint for the console. Console users assume "role",
- * and the first audience is the console's client id.
+ * account trusts, as {"providers": [...]} (api/access/web_provider.h).
  *
  * Verification never blocks: web_providers_refresh fetches keys on another thread. A token with an
  * unknown key id triggers an early refresh (OpenID Connect Core 10.1.1). Any thread. */
@@ -18,6 +9,7 @@
 #include "api/access/web_claims.h"
 #include "api/access/web_conditions.h"
 #include "api/access/web_issuers.h"
+#include "api/access/web_provider.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/errc.h"
@@ -66,5 +58,30 @@ MUSTCHECK enum errc web_identity_check(struct web_providers *providers, const st
                                        const char *account, const struct secret *token,
                                        int64_t now_ms, struct arena *arena,
                                        struct web_identity *ret, struct err *err);
+
+/* --- The console's sign-in by the authorization code flow --- */
+
+bool web_providers_have_console(const struct web_providers *providers);
+/* Returns the provider if it has the member "console", and otherwise NULL. Accepts NULL. */
+const struct web_provider *web_providers_find_console(struct web_providers *providers,
+                                                      const char *account, const char *issuer);
+/* Returns false if the provider's discovery document has not been fetched yet. */
+MUSTCHECK bool web_providers_endpoints(struct web_providers *providers,
+                                       const struct web_provider *provider,
+                                       struct web_endpoints *ret);
+/* Fetches the provider's discovery document and keys now. This function blocks. */
+MUSTCHECK enum errc web_providers_update(struct web_providers *providers,
+                                         const struct web_provider *provider,
+                                         const atomic_bool *is_cancelled, struct err *err);
+/* Verifies an ID token for the console's client, and returns its claims, owned.
+ * ERR_IDP_COMMUNICATION means that no known key has signed the token. */
+MUSTCHECK enum errc web_identity_check_console(struct web_providers *providers,
+                                               const struct web_provider *provider,
+                                               const struct secret *token, const char *nonce,
+                                               int64_t now_ms, json_t **ret, struct err *err);
+/* `claims` must be those of a verified token. Errors: see web_claims_read. */
+MUSTCHECK enum errc web_identity_of_claims(const char *account, const char *audience,
+                                           const json_t *claims, struct arena *arena,
+                                           struct web_identity *ret, struct err *err);
 
 #endif

@@ -1,5 +1,6 @@
 #include "api/access/web_issuers.h"
 
+#include "api/access/web_discovery.h"
 #include "api/access/web_hosts.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -95,16 +96,13 @@ static enum errc fetch(const char *hosts, const struct owner *owner, const char 
 static enum errc find_keys(const char *hosts, const struct owner *owner,
                            const atomic_bool *is_stopping, char ret[PLACE_MAX + 1],
                            struct err *err) {
-    const size_t len = strlen(owner->url);
-    char url[PLACE_MAX + 1];
+    char url[WEB_PLACE_MAX + 1];
     struct buf text;
     json_t *json = NULL;
     const char *place;
     enum errc code;
 
-    /* Drop the issuer's trailing slash, so that the URL has no double slash. */
-    (void)snprintf(url, sizeof(url), "https://%.*s/.well-known/openid-configuration",
-                   (int)(len > 0 && owner->url[len - 1] == '/' ? len - 1 : len), owner->url);
+    web_discovery_url(owner->url, url);
     buf_init(&text, LIMIT_WEB_KEYS);
     code = fetch(hosts, owner, url, is_stopping, &text, err);
     if (code == OK && json_is_modest(text.data, text.len)) {

@@ -8,9 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define PREFIX               "/console"
-#define CONSOLE_SESSION_PATH PREFIX "/session"
-#define ABOUT_PATH           PREFIX "/about.json"
+#define PREFIX     "/console"
+#define ABOUT_PATH PREFIX "/about.json"
 
 /* Forbids other origins, inline code and frames. */
 #define GUARD                                                                                      \
@@ -61,9 +60,25 @@ static void send_text(struct exchange *exchange, int status, const char *headers
                                                      .body_len = strlen(text)});
 }
 
+/* Returns the operation that an unsigned POST request to the console calls, or NULL. */
+static const struct op *find_sign_in(const struct http_request *request) {
+    static const struct op *const ops[] = {&op_admin_console_login, &op_admin_start_console_sign_in,
+                                           &op_admin_finish_console_sign_in,
+                                           &op_admin_choose_console_role};
+
+    for (size_t i = 0; strcmp(request->method, "POST") == 0 && i < ARRAY_LEN(ops); i++) {
+        const char *path = op_admin_path(ops[i]);
+        if (strlen(path) == request->path_len &&
+            memcmp(path, request->target, request->path_len) == 0) {
+            return ops[i];
+        }
+    }
+    return NULL;
+}
+
 /* Requiring JSON prevents cross-site requests: a browser first sends a CORS preflight request for
  * that content type, and this server refuses the preflight. */
-static void open_session(struct exchange *exchange, const struct service *service) {
+static void sign_in(struct exchange *exchange, const struct service *service, const struct op *op) {
     static const char json[] = "application/json";
     const struct http_request *request = exchange_request(exchange);
     size_t len;
@@ -73,7 +88,7 @@ static void open_session(struct exchange *exchange, const struct service *servic
         send_text(exchange, 415, GUARD, "application/json is expected\n");
         return;
     }
-    request_start_admin(exchange, service, &op_admin_console_login, VIA_PEER, NULL);
+    request_start_admin(exchange, service, op, VIA_PEER, NULL);
 }
 
 /* The sign-in page needs the region and the identity providers. */
@@ -114,10 +129,9 @@ static bool console_handle(struct exchange *exchange, const struct service *serv
         (request->path_len > prefix && request->target[prefix] != '/')) {
         return false;
     }
-    if (strcmp(request->method, "POST") == 0 &&
-        request->path_len == sizeof(CONSOLE_SESSION_PATH) - 1 &&
-        memcmp(request->target, CONSOLE_SESSION_PATH, request->path_len) == 0) {
-        open_session(exchange, service);
+    const struct op *op = find_sign_in(request);
+    if (op != NULL) {
+        sign_in(exchange, service, op);
     } else if (!is_get) {
         send_text(exchange, 405, GUARD "Allow: GET\r\n", "GET is expected\n");
     } else if (request->path_len == sizeof(ABOUT_PATH) - 1 &&

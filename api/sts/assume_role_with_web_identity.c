@@ -4,6 +4,7 @@
 #include "api/access/condition_keys.h"
 #include "api/access/web_identity.h"
 #include "api/sts/sts_session.h"
+#include "api/sts/web_session.h"
 #include "base/shifted_world.h"
 #include "model/policy_principal.h"
 
@@ -152,6 +153,49 @@ static enum errc identify(struct op_context *context, const struct in *in,
                          "token");
 }
 
+/* Finds the role and asks its trust policy. */
+static enum errc admit(struct op_context *context, const struct in *in,
+                       const struct web_identity *identity, const Redoubt__Role **ret,
+                       Redoubt__Session *session) {
+    enum errc code = sts_find_role(context, in->role_arn, ret, session);
+
+    code = code == OK ? sts_tags_fill(context, &identity->claims.tags, session) : code;
+    return code == OK ? check_trust(context, in, *ret, identity) : code;
+}
+
+static void name_session(const struct web_identity *identity, const char *name,
+                         Redoubt__Session *session) {
+    session->name = op_lend(name);
+    session->provider = op_lend(identity->provider);
+    session->web_subject = op_lend(identity->subject);
+    session->web_audience = op_lend(identity->audience);
+    session->web_methods = (char **)(uintptr_t)identity->conditions.methods;
+    session->n_web_methods = identity->conditions.n_methods;
+    session->source_identity = op_lend(identity->claims.source_identity);
+}
+
+enum errc web_session_prepare(const struct op_context *outer, const struct web_identity *identity,
+                              const char *role_arn, const char *name, struct web_session *ret) {
+    const struct in in = {.role_arn = role_arn, .session_name = name};
+    struct op_context context = *outer;
+    const Redoubt__Role *role = NULL;
+
+    context.op = &op_sts_assume_role_with_web_identity;
+    redoubt__session__init(&ret->session);
+    if (!web_claims_admit(&identity->claims, role_arn)) {
+        return refuse(&context, context.op->iam_action);
+    }
+    const enum errc code = admit(&context, &in, identity, &role, &ret->session);
+    if (code != OK) {
+        return code;
+    }
+    name_session(identity, name, &ret->session);
+    return sts_role_seconds(&context, role,
+                            (struct opt_int){.present = role->has_max_session_seconds,
+                                             .value = role->max_session_seconds},
+                            &ret->seconds);
+}
+
 static enum errc run(struct op_context *context, const struct in *in, struct out *out) {
     Redoubt__Session session = REDOUBT__SESSION__INIT;
     const Redoubt__Role *role = NULL;
@@ -165,22 +209,14 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     }
     context->target = in->role_arn;
     code = identify(context, in, identity);
-    code = code == OK ? sts_find_role(context, in->role_arn, &role, &session) : code;
-    code = code == OK ? sts_tags_fill(context, &identity->claims.tags, &session) : code;
-    code = code == OK ? check_trust(context, in, role, identity) : code;
+    code = code == OK ? admit(context, in, identity, &role, &session) : code;
     code = code == OK ? sts_role_seconds(context, role, in->seconds, &seconds) : code;
     code = code == OK ? sts_narrow(context, role->account, in->policy, &in->policy_arns, &session)
                       : code;
     if (code != OK) {
         return code;
     }
-    session.name = op_lend(in->session_name);
-    session.provider = op_lend(identity->provider);
-    session.web_subject = op_lend(identity->subject);
-    session.web_audience = op_lend(identity->audience);
-    session.web_methods = (char **)(uintptr_t)identity->conditions.methods;
-    session.n_web_methods = identity->conditions.n_methods;
-    session.source_identity = op_lend(identity->claims.source_identity);
+    name_session(identity, in->session_name, &session);
     code = sts_issue(context, &session, seconds, &issued);
     if (code == OK) {
         *out = (struct out){.credentials = &issued->credentials,

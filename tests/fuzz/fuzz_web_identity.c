@@ -3,6 +3,7 @@
  * can have. */
 #include "api/access/web_identity.h"
 #include "api/access/web_keys.h"
+#include "api/operations/op.h"
 #include "base/check.h"
 
 #include <string.h>
@@ -45,6 +46,30 @@ static void check_claims(const uint8_t *data, size_t size, struct arena *arena) 
     json_decref(json);
 }
 
+/* The input serves as a discovery document, as a provider's settings, and as a person's claims. */
+static void check_sign_in(const uint8_t *data, size_t size) {
+    json_t *json = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
+    struct web_provider provider = {.audiences = NULL};
+    const char *roles[SIGN_IN_RULES_MAX];
+    char name[SIGN_IN_NAME_MAX + 1];
+    struct web_endpoints endpoints;
+    struct err err;
+    size_t n = 0;
+
+    if (web_discovery_read(data, size, "https://id.test", &endpoints, &err) == OK) {
+        CHECK(web_place_is_url(endpoints.authorization) && web_place_is_url(endpoints.token));
+    }
+    if (web_provider_read(json, "providers.json", &provider, &err) == OK &&
+        provider.console.json != NULL) {
+        const enum errc code = sign_in_roles(&provider.console, json, roles, &n, &err);
+        CHECK((code == OK) == (n > 0));
+    }
+    sign_in_name(&(struct sign_in_settings){.name_claim = "person.name"}, json, name);
+    CHECK(strlen(name) >= 2 && op_is_made_of(name, WORD_CHARACTERS "+=,.@-"));
+    web_provider_fini(&provider);
+    json_decref(json);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct web_identity identity;
     struct secret token;
@@ -52,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct err err = {.code = OK};
 
     check_keys(data, size);
+    check_sign_in(data, size);
     CHECK(secret_init_copy(&token, data, size));
     arena_init(&arena, 65536);
     CHECK(web_identity_check(NULL, NULL, "123456789012", &token, 0, &arena, &identity, &err) ==

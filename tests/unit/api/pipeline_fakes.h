@@ -27,6 +27,7 @@
 #include "api/peer/probe_endpoint.h"
 #include "api/request.h"
 #include "api/request_regions.h"
+#include "api/sign_in_calls.h"
 #include "base/limits.h"
 #include "replication/inbound.h"
 #include "rotation/functions.h"
@@ -316,6 +317,9 @@ void view_free(struct view *view) {
     fake.views--;
 }
 enum errc root_key_manager_ask(struct root_key_manager *manager, struct root_ask *ask) {
+    return ERR_UNAVAILABLE;
+}
+enum errc sign_in_calls_submit(struct sign_in_calls *calls, struct sign_in_call *call) {
     return ERR_UNAVAILABLE;
 }
 /* No secrets: what requests are about is not there. */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/request.h"
+#include "api/sign_in_calls.h"
 #include "api/waiter.h"
 
 /* --- the fakes --- */
@@ -91,6 +92,9 @@ enum errc functions_probe(struct functions *functions, struct function_probe *pr
     return fake.refuse;
 }
 enum errc root_key_manager_ask(struct root_key_manager *manager, struct root_ask *ask) {
+    return fake.refuse;
+}
+enum errc sign_in_calls_submit(struct sign_in_calls *calls, struct sign_in_call *call) {
     return fake.refuse;
 }
 void trail_submit(struct trail *trail, struct message *entries, bool may_block) {

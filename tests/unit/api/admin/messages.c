@@ -451,6 +451,13 @@ static const struct pinned_op {
     {"ImportSecrets", "POST /v1/secrets/import", "{account:s,document:s!,how:s,force:b}", NULL},
     {"CreateConsoleLink", "POST /v1/console/link", "{}", "{link:s,expires_ms:n}"},
     {"ConsoleLogin", "POST /console/session", "{token:s}", NULL},
+    {"StartConsoleSignIn", "POST /console/sign-in/start", "{issuer:s,account:s,redirect_uri:s}",
+     "{url:s,ticket:s}"},
+    {"FinishConsoleSignIn", "POST /console/sign-in/finish", "{ticket:s,code:s,state:s,issuer:s}",
+     "{credentials:{AccessKeyId:s,SecretAccessKey:?,SessionToken:s,Expiration:?},region:s,"
+     "ticket:s,name:s,roles:[s]}"},
+    {"ChooseConsoleRole", "POST /console/sign-in/choose", "{ticket:s,role:s}",
+     "{credentials:{AccessKeyId:s,SecretAccessKey:?,SessionToken:s,Expiration:?},region:s}"},
     {"CreateEmergencyKey", "POST /v1/emergency-key", "{account:s}", NULL},
     {"InjectFault", "POST /v1/dev/fault", "{how:s}", "{answer:s}"},
     {"SetLinkFaults", "POST /v1/faults", "{}", NULL},
