@@ -32,7 +32,7 @@ async function signature(key: Key, date: string, region: string, service: string
   return hex(await hmac(derived, toSign));
 }
 
-async function sign(key: Key, region: string, service: string, headers: Record<string, string>, body: string): Promise<Record<string, string>> {
+async function sign(key: Key, region: string, service: string, headers: Record<string, string>, body: string, path = "/"): Promise<Record<string, string>> {
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
   const date = time.slice(0, 8);
   const signed: Record<string, string> = { ...headers, "x-amz-date": time };
@@ -41,20 +41,20 @@ async function sign(key: Key, region: string, service: string, headers: Record<s
   }
   const lines: Record<string, string> = { ...signed, host: location.host };
   const names = Object.keys(lines).sort();
-  const canonical = ["POST", "/", "", ...names.map((name) => `${name}:${lines[name] ?? ""}`), "", names.join(";"), await sha256(body)].join("\n");
+  const canonical = ["POST", path, "", ...names.map((name) => `${name}:${lines[name] ?? ""}`), "", names.join(";"), await sha256(body)].join("\n");
   const scope = `${date}/${region}/${service}/aws4_request`;
   const proof = await signature(key, date, region, service, ["AWS4-HMAC-SHA256", time, scope, await sha256(canonical)].join("\n"));
   return { ...signed, authorization: `AWS4-HMAC-SHA256 Credential=${key.id}/${scope}, SignedHeaders=${names.join(";")}, Signature=${proof}` };
 }
 
-async function send(headers: Record<string, string>, body: string, signal?: AbortSignal): Promise<unknown> {
-  const response = await fetch("/", { method: "POST", headers, body, signal: signal ?? null, cache: "no-store", credentials: "omit" });
+async function send(headers: Record<string, string>, body: string, signal?: AbortSignal, path = "/"): Promise<unknown> {
+  const response = await fetch(path, { method: "POST", headers, body, signal: signal ?? null, cache: "no-store", credentials: "omit" });
   const answer = (await response.json().catch(() => ({}))) as Record<string, unknown>;
   if (response.ok) {
     return answer;
   }
   const error = (answer["Error"] ?? answer) as Record<string, string | undefined>;
-  const code = (error["__type"] ?? error["Code"] ?? "ServiceUnavailable").replace(/^.*#/, "");
+  const code = (error["__type"] ?? error["Code"] ?? response.headers.get("x-amzn-errortype") ?? "ServiceUnavailable").replace(/^.*#/, "");
   throw new Refusal(code, error["Message"] ?? error["message"] ?? `The server answered with the HTTP status ${String(response.status)}.`, response.status);
 }
 
@@ -64,6 +64,12 @@ export async function call<T>(key: Key, region: string, target: string, input: o
   const service = target.startsWith("TrentService.") ? "kms" : target.slice(0, target.indexOf("."));
   const headers = await sign(key, region, service, { "content-type": "application/x-amz-json-1.1", "x-amz-target": target }, body);
   return (await send(headers, body, signal)) as T;
+}
+
+/** Calls an operation of the service signin, which uses REST-JSON. */
+export async function signin<T>(key: Key, region: string, path: string, input: object): Promise<T> {
+  const body = JSON.stringify(input);
+  return (await send(await sign(key, region, "signin", { "content-type": "application/json" }, body, path), body, undefined, path)) as T;
 }
 
 interface Credentials {

@@ -1,13 +1,16 @@
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Access } from "./access";
+import { Approval, forgetLogin, pendingLogin } from "./approval";
 import { Audit } from "./audit";
 import { call } from "./aws";
 import { Backups } from "./backups";
+import type { Choice } from "./providers";
 import { RegionsProvider } from "./regions";
 import { SecretPage } from "./secret";
 import { Secrets } from "./secrets";
-import { openingOfAddress, type Opened, SessionProvider, SignIn } from "./session";
+import { openingOfAddress, type Opened, RoleChoice, SessionProvider, SignIn } from "./session";
+import { SignOut, takeSignOutNotice } from "./sign_out";
 import { Loading, useAsked } from "./ui";
 import { World } from "./world";
 
@@ -27,7 +30,7 @@ function usePath(): string[] {
   return path;
 }
 
-function Frame({ opened, signOut }: { opened: Opened; signOut: () => void }) {
+function Frame({ opened }: { opened: Opened }) {
   const [region, inRegion] = useState(opened.region);
   const path = usePath();
   const [name, , Page] = PAGES.find(([page]) => page === path[0]) ?? PAGES[0];
@@ -44,7 +47,7 @@ function Frame({ opened, signOut }: { opened: Opened; signOut: () => void }) {
         </nav>
         <span class="who" title={opened.arn}>{opened.arn.replace(/^.*:/, "")}</span>
         <select aria-label="Region" value={region} onChange={(e) => inRegion(e.currentTarget.value)}>{regions.map((one) => <option key={one} selected={one === region}>{one}</option>)}</select>
-        <button onClick={signOut}>Sign out</button>
+        <SignOut opened={opened} />
       </header>
       <RegionsProvider value={regions}><main id="main" tabIndex={-1}><Page path={path.slice(1)} /></main></RegionsProvider>
     </SessionProvider>
@@ -52,17 +55,35 @@ function Frame({ opened, signOut }: { opened: Opened; signOut: () => void }) {
 }
 
 function App() {
-  const [opened, setOpened] = useState<Opened | null>(null);
+  const [opened, setOpened] = useState<Opened | Choice | null>(null);
+  const [login, setLogin] = useState(pendingLogin);
+  const [notice] = useState(takeSignOutNotice);
   const [opening] = useState(openingOfAddress);
   const [error, setError] = useState<unknown>(null);
 
   useEffect(() => {
     opening?.().then(setOpened, setError);
   }, []);
-  if (opened !== null) {
-    return <Frame opened={opened} signOut={() => location.replace(location.pathname)} />;
+  if (opened !== null && "roles" in opened) {
+    return <RoleChoice choice={opened} onOpen={setOpened} />;
   }
-  return opening !== null && error === null ? <Loading what="Signing in" /> : <SignIn key={String(error)} onOpen={setOpened} error={error} />;
+  if (opened !== null) {
+    return login !== null ? <Approval opened={opened} query={login} /> : <Frame opened={opened} />;
+  }
+  if (opening !== null && error === null) {
+    return <Loading what="Signing in" />;
+  }
+  return (
+    <SignIn key={String(error)} onOpen={setOpened} error={error}>
+      {notice !== null && <p class="notice" role="status">{notice}</p>}
+      {login !== null && (
+        <p class="notice">
+          A command line asks for credentials. Sign in to see its request. If you use a link, open it in this tab.{" "}
+          <button class="link" onClick={() => { forgetLogin(); setLogin(null); }}>Ignore the request</button>
+        </p>
+      )}
+    </SignIn>
+  );
 }
 
 render(<App />, document.getElementById("app")!);

@@ -1,8 +1,9 @@
 // Sign-in and the session. The keys are held only in the page's memory, so closing or reloading the page signs out.
-import { createContext } from "preact";
-import { useContext, useState } from "preact/hooks";
-import { assumeRole, call, query, Refusal, type Key } from "./aws";
-import { ErrorBox, useAsked } from "./ui";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useEffect, useState } from "preact/hooks";
+import { call, query, type Key } from "./aws";
+import { about, type Choice, chooseRole, comeBackWithCode, comeBackWithToken, followLink, type Grant, leaveFor } from "./providers";
+import { ErrorBox, useAct, useAsked } from "./ui";
 
 export interface Session {
   readonly key: Key;
@@ -29,13 +30,6 @@ export function useCall(): <T>(target: string, input?: object, options?: { regio
   return (target, input = {}, options = {}) => call(session.key, options.region ?? session.region, target, input, options.signal);
 }
 
-interface Grant {
-  AccessKeyId: string;
-  SecretAccessKey: string;
-  SessionToken: string;
-  Region: string;
-}
-
 export interface Opened {
   key: Key;
   region: string;
@@ -43,72 +37,46 @@ export interface Opened {
   account: string;
 }
 
-async function open(key: Key, region: string): Promise<Opened> {
+async function open({ key, region }: Grant): Promise<Opened> {
   const identity = await query<{ Arn: string; Account: string }>(key, region, "sts", "GetCallerIdentity");
   return { key, region, arn: identity.Arn, account: identity.Account };
 }
 
-/** Signs in with a link from `redoubt console` or an identity provider's token, if the URL has either. Both are in the URL fragment, which browsers do
- * not send to servers, and both work only once. */
-export function openingOfAddress(): (() => Promise<Opened>) | null {
-  const given = new URLSearchParams(location.hash.slice(1));
+/** Signs in with a link from `redoubt console` or an identity provider's response, if the URL has either. Both work only once, and are removed from
+ * the browser's history. */
+export function openingOfAddress(): (() => Promise<Opened | Choice>) | null {
+  const given = new URLSearchParams(location.hash.slice(1)), response = new URLSearchParams(location.search);
   const link = given.get("link"), token = given.get("id_token"), error = given.get("error_description") ?? given.get("error");
-  if (link === null && token === null && error === null) {
+  const isResponse = response.has("code") || response.has("error");
+  if (link === null && token === null && error === null && !isResponse) {
     return null;
   }
   history.replaceState(null, "", location.pathname);
   if (link !== null) {
-    return () => follow(link);
+    return () => followLink(link).then(open);
   }
-  return token !== null ? () => comeBack(token) : () => Promise.reject(new Error(error ?? ""));
-}
-
-interface Provider {
-  issuer: string;
-  url: string;
-  client: string;
-  role: string;
-}
-interface About {
-  region: string;
-  providers: Provider[];
-}
-const about = async (): Promise<About> => (await (await fetch("about.json", { cache: "no-store", credentials: "omit" })).json()) as About;
-
-const WAITING = "redoubt.sign-in"; // sessionStorage key for the nonce and role during the redirect to the provider
-
-function leaveFor(provider: Provider): void {
-  const nonce = crypto.randomUUID();
-  sessionStorage.setItem(WAITING, JSON.stringify({ nonce, role: provider.role }));
-  const asked = { response_type: "id_token", response_mode: "fragment", scope: "openid", client_id: provider.client, redirect_uri: location.origin + location.pathname, nonce, state: nonce };
-  location.assign(`${provider.url}${provider.url.includes("?") ? "&" : "?"}${new URLSearchParams(asked).toString()}`);
-}
-
-/** Completes a sign-in at a provider. The token's nonce must match the nonce that this page sent. */
-async function comeBack(token: string): Promise<Opened> {
-  const waiting = JSON.parse(sessionStorage.getItem(WAITING) ?? "{}") as { nonce?: string; role?: string };
-  sessionStorage.removeItem(WAITING);
-  const claims = JSON.parse(atob((token.split(".")[1] ?? "").replace(/-/g, "+").replace(/_/g, "/"))) as { nonce?: string };
-  if (waiting.role === undefined || claims.nonce !== waiting.nonce) {
-    throw new Error("This page did not request that token. Sign in again from this page.");
+  if (isResponse) {
+    return () => comeBackWithCode(response).then<Opened | Choice>((answer) => ("roles" in answer ? answer : open(answer)));
   }
-  const granted = await assumeRole(waiting.role, token);
-  return open({ id: granted.AccessKeyId, secret: granted.SecretAccessKey, token: granted.SessionToken }, (await about()).region);
+  return token !== null ? () => comeBackWithToken(token).then(open) : () => Promise.reject(new Error(error ?? ""));
 }
 
-async function follow(link: string): Promise<Opened> {
-  const response = await fetch("session", {
-    method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ token: link }), credentials: "omit", cache: "no-store",
-  });
-  const answer = (await response.json()) as Grant & { reason?: string };
-  if (!response.ok) {
-    throw new Refusal("AccessDenied", answer.reason ?? "The sign-in link was refused. Get a new link with redoubt console.", response.status);
-  }
-  const key = { id: answer.AccessKeyId, secret: answer.SecretAccessKey, token: answer.SessionToken };
-  return open(key, answer.Region);
+export function RoleChoice({ choice, onOpen }: { choice: Choice; onOpen: (opened: Opened) => void }) {
+  const act = useAct();
+  return (
+    <main class="sign-in">
+      <h1>Choose a role</h1>
+      <p>You are signing in as <code>{choice.name}</code>.</p>
+      {choice.roles.map((role) => (
+        <p key={role}><button class="wide" title={role} disabled={act.busy} onClick={() => void act.run(() => chooseRole(choice, role).then(open).then(onOpen))}>{role.replace(/^.*\//, "")}</button></p>
+      ))}
+      <ErrorBox error={act.error} />
+      <p><a href={location.pathname}>Start again</a></p>
+    </main>
+  );
 }
 
-export function SignIn({ onOpen, error: first }: { onOpen: (opened: Opened) => void; error: unknown }) {
+export function SignIn({ onOpen, error: first, children }: { onOpen: (opened: Opened) => void; error: unknown; children: ComponentChildren }) {
   const [id, setId] = useState("");
   const [secret, setSecret] = useState("");
   const [token, setToken] = useState("");
@@ -117,12 +85,23 @@ export function SignIn({ onOpen, error: first }: { onOpen: (opened: Opened) => v
   const [error, setError] = useState<unknown>(first);
   const [busy, setBusy] = useState(false);
 
+  // A link that is pasted into this tab changes only the fragment, so the browser does not load the page again.
+  useEffect(() => {
+    const onChange = () => {
+      if (new URLSearchParams(location.hash.slice(1)).has("link")) {
+        location.reload();
+      }
+    };
+    addEventListener("hashchange", onChange);
+    return () => removeEventListener("hashchange", onChange);
+  }, []);
+
   const submit = async () => {
     setBusy(true);
     setError(null);
     try {
       const key = { id: id.trim(), secret: secret.trim(), ...(token.trim() === "" ? {} : { token: token.trim() }) };
-      onOpen(await open(key, region.trim()));
+      onOpen(await open({ key, region: region.trim() }));
     } catch (refused) {
       setError(refused);
       setBusy(false);
@@ -132,18 +111,21 @@ export function SignIn({ onOpen, error: first }: { onOpen: (opened: Opened) => v
     <main class="sign-in">
       <h1>Redoubt</h1>
       {!window.isSecureContext && <ErrorBox error={new Error("The console works only over HTTPS or on localhost.")} />}
+      {children}
+      <ErrorBox error={error} />
+      {here.value?.providers.map((provider) => (
+        <p key={JSON.stringify(provider)}>
+          <button class="primary wide" onClick={() => void leaveFor(provider).catch(setError)}>Sign in with {provider.label ?? new URL(provider.issuer).host}</button>
+        </p>
+      ))}
       <p>
         <code>redoubt console</code> prints a link that signs you in. You can also use an access key.
       </p>
-      {here.value?.providers.map((provider) => (
-        <p key={provider.issuer}><button class="primary" onClick={() => leaveFor(provider)}>Sign in with {new URL(provider.issuer).host}</button></p>
-      ))}
       <form onSubmit={(event) => { event.preventDefault(); void submit(); }}>
         <label>Access key ID<input required autocomplete="username" spellcheck={false} value={id} onInput={(e) => setId(e.currentTarget.value)} /></label>
         <label>Secret access key<input required type="password" autocomplete="current-password" value={secret} onInput={(e) => setSecret(e.currentTarget.value)} /></label>
         <label>Session token (temporary credentials only)<input type="password" autocomplete="off" value={token} onInput={(e) => setToken(e.currentTarget.value)} /></label>
         <label>Region<input required spellcheck={false} value={region} onInput={(e) => setRegion(e.currentTarget.value)} /></label>
-        <ErrorBox error={error} />
         <button class="primary" disabled={busy}>{busy ? "Signing in…" : "Sign in"}</button>
       </form>
       <p class="quiet">The page keeps the key in memory until you close or reload it.</p>

@@ -68,6 +68,7 @@ function(needs packages)
 endfunction()
 needs(python3-cryptography login login_command)
 needs(chromium console kit_front login)
+needs("chromium;python3-cryptography" sign_in)
 needs("postgresql;mariadb-server-core;mariadb-client-core" canary databases group_drill rotation_databases rotation_page sandbox)
 needs(postgresql group_rotation)
 needs("postgresql;libc-ares2" database_postgres) # the second is for PgBouncer, which the test unpacks
