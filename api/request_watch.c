@@ -179,11 +179,13 @@ static enum errc park(struct request *request, enum watch_outcome awaits) {
     return OK;
 }
 
+/* Only the first pass can be refused, because a later refusal would reveal a hidden change. A
+ * request whose time is up only finishes its scan. */
 static enum errc park_if_room(struct request *request) {
     const struct watch_pass *pass = &request->watch->pass;
 
-    if (pass->is_first && pass->outcome == WATCH_IDLE &&
-        watch_hub_is_full(request->service->watch_hub, request->waiter.worker)) {
+    if (pass->is_first && !pass->is_due &&
+        !watch_hub_has_room(request->service->watch_hub, request->waiter.exchange, pass->n_keys)) {
         metric_add(METRIC_FEED_REFUSED, 1);
         return err_set(&request->err, ERR_THROTTLING,
                        "This node has too many waiting watchers. Try again later, or call another "

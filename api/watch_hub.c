@@ -14,9 +14,16 @@ enum {
     /* An election takes less time, so it releases no watchers. */
     LEADERLESS_MS = 2000,
     RESERVED_SHARE = 8,
+    /* The number of connections bounds the memory of small watchers. Larger ones share a budget in
+     * each worker, so that they can crowd out neither small watchers nor other requests. */
+    SMALL_BYTES = 2048,
+    LARGE_BUDGET = LIMIT_HTTP_BODIES / 4,
     /* A poll costs up to 200 microseconds, so this rate takes less than 1 % of a core. */
     POLLS_PER_S = 30,
 };
+
+_Static_assert(LARGE_BUDGET + LIMIT_HTTP_CLIENTS * SMALL_BYTES <= LIMIT_HTTP_BODIES / 2,
+               "watchers leave room for the bodies of other requests");
 
 TAILQ_HEAD(watcher_queue, watcher);
 LIST_HEAD(watch_bucket, watch_link);
@@ -40,6 +47,7 @@ struct watch_lane {
     struct worker_task task;
     struct worker_timer *tick;
 
+    size_t large_bytes;
     uint64_t dispatched; /* the changes up to this log entry have woken their watchers */
     /* Each watcher is in one of these queues. */
     struct watcher_queue idle, unconfirmed, ready;
@@ -136,6 +144,7 @@ static void wake(struct watcher *watcher) {
         }
     }
     free(watcher->links);
+    lane->large_bytes -= watcher->charge;
     worker_timer_cancel(watcher->timer);
     exchange_on_ending(watcher->exchange, NULL, NULL);
     atomic_fetch_sub(&lane->n_watchers, 1);
@@ -308,10 +317,18 @@ static struct watch_lane *lane_of(struct watch_hub *hub, struct worker *worker) 
     return lane;
 }
 
-bool watch_hub_is_full(struct watch_hub *hub, const struct worker *worker) {
-    const struct watch_lane *lane = find_lane(hub, worker);
+static size_t charge_of(const struct exchange *exchange, size_t n_keys) {
+    const size_t bytes = exchange_request(exchange)->body.len + n_keys * sizeof(struct watch_link);
 
-    return lane != NULL && lane->n_watchers >= hub->watchers_max;
+    return bytes > SMALL_BYTES ? bytes : 0;
+}
+
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys) {
+    const struct watch_lane *lane = find_lane(hub, exchange_worker(exchange));
+    const size_t charge = charge_of(exchange, n_keys);
+
+    return lane == NULL || (lane->n_watchers < hub->watchers_max &&
+                            (charge == 0 || lane->large_bytes + charge <= LARGE_BUDGET));
 }
 
 /* The steps are coarse, so that the result says little about other clients. */
@@ -398,6 +415,8 @@ enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
     watcher->lane = lane;
     watcher->queue = NULL;
     watcher->is_released = false;
+    watcher->charge = charge_of(watcher->exchange, n_keys);
+    lane->large_bytes += watcher->charge;
     link_keys(watcher, keys, n_keys);
     atomic_fetch_add(&lane->n_watchers, 1);
     metric_add(METRIC_FEED_WATCHERS, 1);

@@ -34,6 +34,7 @@ struct watcher {
     struct watch_lane *lane;
     struct watch_link *links;
     size_t n_links;
+    size_t charge; /* its part of the worker's budget for large watchers, in bytes */
     struct worker_timer *timer;
     struct watcher_queue *queue;
     TAILQ_ENTRY(watcher) in_queue;
@@ -53,9 +54,9 @@ void watch_hub_notify_groups(struct watch_hub *hub);
 /* Returns the number of calls of watch_hub_notify_groups so far. */
 uint64_t watch_hub_group_changes(const struct watch_hub *hub);
 
-/* Returns true if the worker has as many watchers as it may have. An eighth of its connections is
- * kept for other requests. */
-bool watch_hub_is_full(struct watch_hub *hub, const struct worker *worker);
+/* Returns true if the exchange's worker can keep another watcher with `n_keys` keys. Other requests
+ * keep an eighth of the worker's connections, and half of its memory for request bodies. */
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys);
 /* Returns a wait that keeps the node's rate of repeated polls low. */
 unsigned watch_hub_suggested_wait_s(const struct watch_hub *hub);
 

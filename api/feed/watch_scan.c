@@ -159,7 +159,7 @@ static struct watch_found *find(const struct watch_scan *scan, const char *id) {
 }
 
 /* The array doubles whenever its length is a power of two. Returns NULL without memory. */
-static struct watch_found *append(struct watch_scan *scan, const char *id) {
+static struct watch_found *append(struct watch_scan *scan, const char *id, uint64_t index) {
     struct arena *arena = scan->context->arena;
     const size_t n = scan->n_found;
 
@@ -175,7 +175,8 @@ static struct watch_found *append(struct watch_scan *scan, const char *id) {
         }
         scan->found = found;
     }
-    scan->found[n] = (struct watch_found){.id = arena_strdup(arena, id), .kind = RECENT_METADATA};
+    scan->found[n] = (struct watch_found){
+        .id = arena_strdup(arena, id), .kind = RECENT_METADATA, .index = index};
     return scan->found[n].id != NULL ? &scan->found[scan->n_found++] : NULL;
 }
 
@@ -187,7 +188,7 @@ static enum errc report(struct watch_scan *scan, const char *id,
         return code;
     }
     struct watch_found *found = find(scan, id);
-    found = found != NULL ? found : append(scan, id);
+    found = found != NULL ? found : append(scan, id, change->index);
     if (found == NULL) {
         return ERR_NO_MEMORY;
     }
@@ -262,5 +263,10 @@ enum errc watch_scan_run(struct watch_scan *scan) {
     scan->walk.effort = SCAN_EFFORT;
     const enum errc code = view_each_recent(scan->context->view, &scan->walk, visit_change, &visit);
     scan->walk.is_lost = scan->walk.is_lost || scan->n_found > WATCH_FOUND_MAX;
+    /* The cursor stays before a log entry that has an unconfirmed change. The entry's other changes
+     * wait too, or every request would report them again at once. */
+    while (scan->n_found > 0 && scan->found[scan->n_found - 1].index > scan->walk.position) {
+        scan->n_found--;
+    }
     return code != OK ? code : visit.code;
 }

@@ -25,6 +25,7 @@ struct watched_secret {
 struct watch_found {
     const char *id;
     enum recent_kind kind; /* the latest change, but RECENT_METADATA only if there is no other */
+    uint64_t index;        /* the log entry of the first change */
 };
 
 struct watch_scan {

@@ -43,7 +43,7 @@ static const char *secret_at(const void *in, size_t index, char room[LIMIT_SECRE
 
 const struct op op_secretsmanager_watch_secrets = {
     READS(secretsmanager, "WatchSecrets", in, out),
-    .summary = "Waits until secrets change, and names them (not an operation of AWS)",
+    .summary = "Wait until secrets change, and name them (not an operation of AWS)",
     .resource = RESOURCE_ANY,
     .is_free = true,
     .is_watch = true,

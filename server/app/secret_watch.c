@@ -16,6 +16,9 @@ enum {
     ROUND_MIN_MS = 200,
     /* A server that does not understand the request is asked again only after this time. */
     UNSUPPORTED_MS = 5 * 60 * 1000,
+    /* A wait that broke off may have met the idle timeout of a proxy. Waits are then shorter for
+     * this long. */
+    SHORT_WAITS_MS = 60 * 60 * 1000,
 };
 
 struct secret_watch {
@@ -25,12 +28,14 @@ struct secret_watch {
     unsigned poll_ms;
     json_t *request; /* owned; the selection, and the cursor if there is one */
     unsigned wait_s;
+    unsigned short_wait_s;
 
     bool is_polling;
     json_t *states; /* owned; the result of the last poll, or NULL */
     /* These times are monotonic. */
     uint64_t next_round_ms;
     uint64_t next_feed_ms;
+    uint64_t short_waits_end_ms;
     unsigned n_failures; /* in a row */
     unsigned n_resets;   /* in a row */
 
@@ -156,6 +161,22 @@ static enum errc take_changes(struct secret_watch *watch, json_t *list,
     return OK;
 }
 
+/* Follows the server's suggestion as far as the path to the server allows. */
+static void choose_wait(struct secret_watch *watch, const json_t *response, uint64_t took_ms) {
+    const json_int_t suggested =
+        json_integer_value(json_object_get(response, "SuggestedWaitSeconds"));
+    const uint64_t took_s = took_ms / 1000;
+
+    if (response == NULL && took_s > WAIT_S && took_s < watch->wait_s) {
+        watch->short_wait_s = took_s * 3 / 4 > WAIT_S ? (unsigned)(took_s * 3 / 4) : WAIT_S;
+        watch->short_waits_end_ms = now_ms() + SHORT_WAITS_MS;
+    }
+    watch->wait_s = suggested > WAIT_S && suggested <= WAIT_MAX_S ? (unsigned)suggested : WAIT_S;
+    if (now_ms() < watch->short_waits_end_ms && watch->wait_s > watch->short_wait_s) {
+        watch->wait_s = watch->short_wait_s;
+    }
+}
+
 static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event *ret,
                            struct err *err) {
     AUTO(json_text_release) json_t *response = NULL;
@@ -171,9 +192,8 @@ static enum errc call_feed(struct secret_watch *watch, struct secret_watch_event
             : err_default(err, ERR_NO_MEMORY);
     json_t *cursor = json_object_get(response, "Cursor");
     json_t *changes = json_object_get(response, "Changes");
-    const json_int_t wait_s = json_integer_value(json_object_get(response, "SuggestedWaitSeconds"));
 
-    watch->wait_s = wait_s > WAIT_S && wait_s <= WAIT_MAX_S ? (unsigned)wait_s : WAIT_S;
+    choose_wait(watch, response, now_ms() - began_ms);
     if (code == OK && (!json_is_string(cursor) || !json_is_array(changes))) {
         code = err_set(err, ERR_UNKNOWN_OPERATION, "The server has no change feed.");
     }
