@@ -163,7 +163,7 @@ static const char *consistency(const struct op *op) {
     if (op->class == OP_WRITE) {
         return "a write through the log";
     }
-    if (op->gives_credentials) {
+    if (op->gives_credentials || op->is_watch) {
         return "a linearizable read, even if the request allows a stale read";
     }
     return op->stateless
@@ -216,7 +216,12 @@ bool op_markdown_end(FILE *out, struct buf *page) {
 
 static void write_operation(struct buf *out, const struct op *op) {
     buf_printf(out, "\n## %s\n\n%s.\n\n", op->name, op->summary);
-    buf_printf(out, "* Action: `%s`, on %s\n", op->iam_action, resource(op));
+    if (op->is_watch) {
+        buf_append_str(
+            out, "* Action: none of its own; see [the change feed](change-feed.md#permissions)\n");
+    } else {
+        buf_printf(out, "* Action: `%s`, on %s\n", op->iam_action, resource(op));
+    }
     buf_printf(out, "* Consistency: %s\n", consistency(op));
     buf_printf(out, "* Idempotency: %s\n", idempotency(op));
     buf_append_str(out, op->errors[0] == OK ? "* Errors: none of its own" : "* Errors: ");

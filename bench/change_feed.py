@@ -5,8 +5,11 @@ Each client has a connection of its own, and signs as a session of a role that m
 and their waits end evenly spread over time. The reference calls GetSecretValue every 10 seconds. Then one write changes a secret that all clients
 share. Memory is the growth of the node's resident memory, and CPU is the node's own time.
 
+The part `regions` rotates secrets in three regions whose links have a delay, and measures the time from the call that moves AWSCURRENT to the event.
+
 Run `scripts/build redoubt` first. REDOUBT_BINARY names another program to measure. All data lie in a temporary folder."""
 import argparse
+import concurrent.futures
 import heapq
 import json
 import pathlib
@@ -16,6 +19,8 @@ import resource
 import selectors
 import socket
 import ssl
+import statistics
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -24,12 +29,17 @@ from typing import Any
 import botocore.credentials
 import botocore.session
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests" / "process"))
-from cluster import ACCOUNT, Cluster  # noqa: E402
-from feed import credentials_of, signed  # noqa: E402
+TOP = pathlib.Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(TOP / "tests" / "process"), str(TOP / "python")]
+from cluster import ACCOUNT, BINARY, Cluster, eventually  # noqa: E402
+from feed import Rotation, Watcher, credentials_of, signed  # noqa: E402
+from pytest_redoubt import Redoubt  # noqa: E402
 
 REGION, SECRET = "us-east-1", "app/db"
+OTHERS = ["eu-west-1", "ap-south-1"]
 POLL_SECONDS = 10
+ROTATIONS = 10
+PARTS = ["regions", "none", "feed", "tls", "polling"]
 
 
 class Node:
@@ -38,6 +48,10 @@ class Node:
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{cluster.port}"
         self.context = ssl.create_default_context(cafile=next(cluster.data.rglob("ca.crt"))) if tls else None
         self.root = botocore.credentials.Credentials(cluster.access_key, cluster.secret_key)
+
+    def listens(self) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.cluster.port)) == 0
 
     def connect(self) -> socket.socket:
         plain = socket.create_connection(("127.0.0.1", self.cluster.port), timeout=60)
@@ -152,9 +166,8 @@ class Clients:
 def measure(n: int, seconds: float, polls: bool, tls: bool) -> None:
     with Cluster([REGION], options=["--tls"] if tls else []) as cluster:
         node = Node(cluster.start(wait=False), tls)
-        while b"server.started" not in cluster.log_path(REGION).read_bytes():
-            time.sleep(0.1)
-        time.sleep(1)  # a new region creates its session key
+        eventually(node.listens, what="the node's start")
+        time.sleep(2)  # a new region elects its leader and creates its session key
         node.call(node.root, "CreateSecret", Name=SECRET, SecretString="first", ClientRequestToken="1" * 32)
         clients = Clients(node, n, polls)
         clients.spread_polls()
@@ -173,16 +186,54 @@ def measure(n: int, seconds: float, polls: bool, tls: bool) -> None:
     print(f"{name:16}{grown_mb:10.1f}{percent:12.2f}" + "".join(f"{delay:12.3f}" for delay in delays[n // 2:n // 2 + 1] + delays[-1:]), flush=True)
 
 
+def time_rotations(redoubt: Redoubt, name: str, regions: list[str]) -> list[list[float]]:
+    """Returns the delays of the events in each region."""
+    env, client = redoubt.environment(), redoubt.client(REGION)
+    root = botocore.credentials.Credentials(env["AWS_ACCESS_KEY_ID"], env["AWS_SECRET_ACCESS_KEY"])
+    rotation = Rotation(client)
+    function = redoubt.rotation_function(rotation)
+    rounds = []
+    with concurrent.futures.ThreadPoolExecutor(len(regions)) as pool:
+        for _ in range(ROTATIONS):
+            redoubt.wait()
+            events = [pool.submit(Watcher(redoubt.endpoint, region, root, SecretIdList=[name]).begin().await_value) for region in regions]
+            client.rotate_secret(SecretId=name, RotationLambdaARN=function)
+            rounds.append([event.result() - rotation.finishing_at for event in events])
+            redoubt.wait("rotated", secret=name)
+    return [list(delays) for delays in zip(*rounds)]
+
+
+def measure_regions(delay_ms: int) -> None:
+    print(f"{f'{delay_ms} ms each way':28}{'median s':>12}{'worst s':>12}")
+    with Redoubt.launch(regions=[REGION, *OTHERS], program=BINARY) as redoubt:
+        for kind, acks in (("group", "1"), ("majority", "majority")):
+            subprocess.run([BINARY, "failover-group", "create", kind, "--prefix", f"{kind}/", "--regions", ",".join([REGION, *OTHERS]), "--acks", acks,
+                            "--endpoint", redoubt.endpoint], env=redoubt.environment(), check=True, capture_output=True)
+            redoubt.wait()
+            redoubt.client(REGION).create_secret(Name=f"{kind}/db", SecretString="first")
+        redoubt.client(REGION).create_secret(Name="replicated/db", SecretString="first", AddReplicaRegions=[{"Region": OTHERS[0]}])
+        for other in OTHERS:
+            redoubt.delay(REGION, other, f"{delay_ms}ms")
+        for kind in ("replicated", "group", "majority"):
+            for place, delays in zip(("primary", "other region"), time_rotations(redoubt, f"{kind}/db", [REGION, OTHERS[0]])):
+                print(f"{f'{kind}, {place}':28}{statistics.median(delays):12.3f}{max(delays):12.3f}", flush=True)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--clients", type=int, default=10000)
     parser.add_argument("--seconds", type=float, default=20, help="of each measurement of CPU time")
+    parser.add_argument("--delay-ms", type=int, default=100, help="of the links between regions, in each direction")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     options = parser.parse_args()
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+    if "regions" in options.parts:
+        measure_regions(options.delay_ms)
     print(f"{options.clients:<16}{'MB':>10}{'% of a core':>12}{'median s':>12}{'last s':>12}")
-    for n, polls, tls in ((0, False, False), (options.clients, False, False), (options.clients, False, True), (options.clients, True, False)):
-        measure(n, options.seconds, polls, tls)
+    for part in options.parts:
+        if part != "regions":
+            measure(0 if part == "none" else options.clients, options.seconds, polls=part == "polling", tls=part == "tls")
 
 
 if __name__ == "__main__":

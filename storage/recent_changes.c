@@ -94,7 +94,8 @@ void recent_note_put(struct txn *txn, const char *account, const Redoubt__Secret
     Redoubt__Secret *former = NULL;
 
     CHECK(view_secret_labelled(&txn->view, account, secret->name, &former) == OK);
-    const bool is_replaced = former != NULL && strcmp(suffix_of(former), suffix_of(secret)) != 0;
+    const char *suffix = suffix_of(secret);
+    const bool is_replaced = former != NULL && strcmp(suffix_of(former), suffix) != 0;
 
     if (is_replaced) {
         recent_note_removal(txn, account, former);

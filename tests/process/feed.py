@@ -2,6 +2,7 @@
 import http.client
 import json
 import select
+import time
 import urllib.parse
 
 import botocore.auth
@@ -26,6 +27,22 @@ def signed(endpoint, region, credentials, members, operation="WatchSecrets"):
         "Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": f"secretsmanager.{operation}"})
     botocore.auth.SigV4Auth(credentials, "secretsmanager", region).add_auth(request)
     return dict(request.headers), request.data
+
+
+class Rotation:
+    """A rotation function for an instance of pytest_redoubt. `finishing_at` is the time just before it has moved AWSCURRENT."""
+
+    def __init__(self, client):
+        self.client, self.finishing_at = client, None
+
+    def __call__(self, event, context):
+        secret, version = event["SecretId"], event["ClientRequestToken"]
+        if event["Step"] == "createSecret":
+            self.client.put_secret_value(SecretId=secret, ClientRequestToken=version, SecretString=version, VersionStages=["AWSPENDING"])
+        elif event["Step"] == "finishSecret":
+            current = self.client.get_secret_value(SecretId=secret)["VersionId"]
+            self.finishing_at = time.monotonic()
+            self.client.update_secret_version_stage(SecretId=secret, VersionStage="AWSCURRENT", MoveToVersionId=version, RemoveFromVersionId=current)
 
 
 class Watcher:
@@ -59,6 +76,12 @@ class Watcher:
 
     def poll(self, wait=0):
         return self.send(wait).receive()
+
+    def await_value(self):
+        """Returns the time of the next response that reports a new value."""
+        while "Value" not in dict(self.poll(20)).values():
+            assert self.response["Changes"], "no value has changed"
+        return time.monotonic()
 
     def begin(self):
         assert self.poll() == "reset"

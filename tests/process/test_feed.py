@@ -1,9 +1,12 @@
 """The change feed, WatchSecrets, and `redoubt secret watch` (docs/change-feed.md)."""
+import concurrent.futures
 import contextlib
+import datetime
 import json
 import pathlib
 import queue
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -14,11 +17,14 @@ import botocore.credentials
 import pytest
 from pytest_redoubt import Redoubt
 
+from backups import backup, burn, configure, wait_safe
 from cluster import ACCOUNT, BINARY, Cluster, eventually
-from feed import Refused, Watcher, credentials_of
-from timing import within
+from feed import Refused, Rotation, Watcher, credentials_of
+from logins import post
+from timing import assert_duration, within
 
 US, EU, AP = "us-east-1", "eu-west-1", "ap-south-1"
+THEIRS, THEIR_KEY = "999999999999", {"AccessKeyId": "AKIATHEIRS", "SecretAccessKey": "the-secret-of-another-root"}
 GET, DESCRIBE, LIST = (f"secretsmanager:{name}" for name in ("GetSecretValue", "DescribeSecret", "ListSecrets"))
 
 
@@ -85,6 +91,8 @@ class Site:
 @pytest.fixture(scope="module")
 def site():
     with Cluster([US]) as cluster:
+        with open(cluster.data / "credentials", "a", encoding="ascii") as file:
+            file.write(f"{THEIR_KEY['AccessKeyId']} {THEIR_KEY['SecretAccessKey']} {THEIRS}\n")
         yield Site(cluster.start())
 
 
@@ -140,6 +148,7 @@ def test_a_write_wakes_only_its_watchers_and_a_disconnect_releases_the_rest(site
     site.waiting(0)
 
 
+@pytest.mark.tier_all
 def test_a_long_backlog_comes_in_pages(site):
     watcher, names = site.watcher(Prefix="many/").begin(), [f"many/{i}" for i in range(210)]
     site.create(*names)
@@ -203,7 +212,27 @@ def test_a_prefix_obeys_tags_and_resource_policies(site):
     assert watcher.poll() == "reset", "changes that were withheld have become visible"
 
 
-def test_a_watcher_without_its_right_or_key_learns_nothing_more(site):
+def test_another_account_needs_the_resource_policy_and_the_key(site):
+    grant = {"Effect": "Allow", "Principal": {"AWS": THEIRS}, "Resource": "*"}
+    key = site.cluster.client(US, service="kms").create_key(Policy=policy(
+        {**grant, "Action": "kms:Decrypt"}, {**grant, "Action": "kms:*", "Principal": {"AWS": ACCOUNT}}))["KeyMetadata"]["Arn"]
+    (shared, private), (default_key,) = site.create("x/shared", "x/private", KmsKeyId=key), site.create("x/default-key")
+    for name in (shared, default_key):
+        site.secrets.put_resource_policy(SecretId=name, ResourcePolicy=policy({**grant, "Action": GET}))
+    they, missing = credentials_of(THEIR_KEY), private.replace("private", "missing")
+    errors = {arn: refusal(site.watcher(they, SecretIdList=[arn]).poll) for arn in (private, missing, default_key)}
+    assert {error.code for error in errors.values()} == {"AccessDeniedException"}
+    assert errors[private].message.replace(private, missing) == errors[missing].message, "the refusal shows whether the secret exists"
+    watcher, namesakes = site.watcher(they, SecretIdList=[shared]).begin(), site.watcher(they, SecretIdList=["x/shared"]).begin()
+    everything = site.watcher(they).begin()
+    site.put("x/shared")
+    assert watcher.poll() == {shared: "Value"} and namesakes.poll() == everything.poll() == {}
+    site.secrets.delete_resource_policy(SecretId=shared)
+    site.remove(shared)
+    assert refusal(watcher.poll).code == "AccessDeniedException"
+
+
+def test_a_watcher_without_its_right_key_or_session_learns_nothing_more(site):
     site.create("gone", "gone-tagged", Tags=[{"Key": "team", "Value": "blue"}])
     site.iam.create_role(RoleName="gone", AssumeRolePolicyDocument=policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}))
     site.iam.put_role_policy(RoleName="gone", PolicyName="p", PolicyDocument=policy(allow(GET)))
@@ -213,7 +242,9 @@ def test_a_watcher_without_its_right_or_key_learns_nothing_more(site):
                                              Policy=policy(allow(GET, arn_pattern("gone"))))["Credentials"])
     assert "session policy" in refusal(site.watcher(session, SecretIdList=["gone-tagged"]).poll).message
     tagged = site.user("tagged", allow(GET, Condition={"StringEquals": {"aws:ResourceTag/team": "blue"}}))
-    watchers = [site.watcher(who, SecretIdList=["gone"]) for who in (right, key, session)]
+    person = site.user("person", allow(GET))
+    login = site.cluster.client(US, service="sts", access_key=person.access_key, secret_key=person.secret_key).get_session_token()["Credentials"]
+    watchers = [site.watcher(who, SecretIdList=["gone"]) for who in (right, key, session, credentials_of(login))]
     watchers += [site.watcher(lister, Prefix="gone"), site.watcher(tagged, SecretIdList=["gone-tagged"])]
     began = time.monotonic()
     for watcher in watchers:
@@ -222,6 +253,7 @@ def test_a_watcher_without_its_right_or_key_learns_nothing_more(site):
     site.iam.update_access_key(UserName="key", AccessKeyId=key.access_key, Status="Inactive")
     site.iam.delete_role_policy(RoleName="gone", PolicyName="p")
     site.iam.delete_role(RoleName="gone")
+    assert post(site.cluster.endpoint(US), "/v1/sign-out", {}, login) == (200, {})
     site.grant("lister", allow(GET))
     site.tag("gone-tagged", "red")
     site.put("gone")
@@ -232,11 +264,62 @@ def test_a_watcher_without_its_right_or_key_learns_nothing_more(site):
     for watcher in watchers:
         with contextlib.suppress(Refused):  # on a slow machine, the wait can end before the right is withdrawn
             assert watcher.receive() in ({}, {"gone-tagged": "Metadata"})
-    assert [refusal(watcher.poll).code[:12] for watcher in watchers] == ["AccessDenied", "Unrecognized", "Unrecognized", "AccessDenied", "AccessDenied"]
+    assert [refusal(watcher.poll).code[:12] for watcher in watchers] == [
+        "AccessDenied", "Unrecognized", "Unrecognized", "ExpiredToken", "AccessDenied", "AccessDenied"]
     site.grant("right", allow(GET))
     assert watchers[0].poll() == {"gone": "Value"}
 
 
+@pytest.mark.tier_all
+def test_large_watchers_crowd_out_nobody(site):
+    """The server ignores an unknown member, but keeps it in memory while the request waits."""
+    cursor, refused, watchers = site.watcher(SecretIdList=["large"]).begin().cursor, site.metric("refused_watchers_total"), []
+    site.waiting(0)
+    for padding in ["x" * 2_000_000] * 80 + [""] * 4:
+        watchers.append(site.watcher(SecretIdList=["large"], Padding=padding))
+        watchers[-1].cursor = cursor
+        watchers[-1].send(300)
+        eventually(lambda: site.metric("watchers") + site.metric("refused_watchers_total") - refused == len(watchers), every=0.001)
+    assert 33 + 4 <= site.metric("watchers") <= 2 * 33 + 4, "each of the two workers keeps 64 MiB"
+    site.create("large")
+    assert [watcher.receive() for watcher in watchers[-4:]] == [{"large": "Value"}] * 4
+    assert refusal(watchers[79].receive).code == "ThrottlingException"
+    for watcher in watchers:
+        watcher.connection.close()
+
+
+@pytest.mark.tier_all
+@pytest.mark.parametrize("source", ["backup", "disk"])
+def test_a_cursor_from_a_lost_time_gives_a_reset(source):
+    with Cluster([US]) as cluster:
+        configure(cluster, US, target=cluster.folder / "backups", log_interval_ms=50)
+        site, copy = Site(cluster.start()), cluster.folder / "copy"
+        kept = cluster.node_data(US) if source == "disk" else cluster.folder / "backups"
+        site.create("db", "other")
+        early = site.watcher(SecretIdList=["db"]).begin()
+        site.put("db")
+        wait_safe(cluster, US)
+        cluster.stop(US)
+        shutil.copytree(kept, copy, ignore=shutil.ignore_patterns("*.sock"))
+        cluster.start()
+        late = site.watcher(SecretIdList=["db"]).begin()
+        site.put("db")
+        assert late.poll() == {"db": "Value"}
+        burn(cluster, US)
+        shutil.rmtree(kept, ignore_errors=True)
+        copy.rename(kept)
+        if source == "backup":
+            backup(cluster, US, "restore")
+        cluster.start()
+        for i in range(30):  # the new log grows beyond the cursor
+            site.tag("other", str(i))
+        assert late.poll() == "reset"
+        assert early.poll() == ({"db": "Value"} if source == "disk" else "reset")
+        site.put("db")
+        assert late.poll() == early.poll() == {"db": "Value"}
+
+
+@pytest.mark.tier_all
 def test_watchers_leave_room_and_a_shutdown_releases_them():
     with Cluster([US]) as cluster:
         site = Site(cluster.start(files=1024))
@@ -300,6 +383,18 @@ def test_a_change_reaches_replicas_and_members(regions):
     assert watcher.poll() == "reset", "the cursor is from another region"
 
 
+def test_a_rotation_reaches_a_replica_behind_a_slow_link(regions):
+    client = regions.client(US)
+    client.create_secret(Name="rotated", SecretString="1", AddReplicaRegions=[{"Region": EU}])
+    regions.wait()
+    regions.delay(US, EU, "100ms")
+    rotation, watcher = Rotation(client), watcher_in(regions, EU, SecretIdList=["rotated"])
+    version = client.rotate_secret(SecretId="rotated", RotationLambdaARN=regions.rotation_function(rotation))["VersionId"]
+    assert_duration(watcher.await_value() - rotation.finishing_at, 1.1, "the event", at_least=0.1)
+    assert regions.client(EU).get_secret_value(SecretId="rotated")["VersionId"] == version
+    regions.heal()
+
+
 def test_a_cursor_survives_a_crash(regions):
     client = regions.client(EU)
     client.create_secret(Name="crash/before", SecretString="1")
@@ -328,6 +423,63 @@ def test_the_primary_withholds_a_change_until_a_majority_has_it(regions):
         regions.resume(region)
     writer.join()
     assert watcher.receive() == {"app/held": "Value"} or time.monotonic() > began + 2
+
+
+@pytest.mark.tier_all
+def test_a_withheld_change_repeats_no_other_change(regions):
+    """Writes that wait for a paused node tend to share a log entry."""
+    client, names = regions.client(US), ["plain/1", "plain/2", "plain/3", "plain/4", "app/shared-entry", "plain/5"]
+    for name in names:
+        client.create_secret(Name=name, SecretString="1")
+    regions.wait()
+    watcher, seen = watcher_in(regions, US, SecretIdList=names), []
+    for region in (EU, AP, US):
+        regions.pause(region)
+    with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+        for name in names:
+            pool.submit(client.put_secret_value, SecretId=name, SecretString="2")
+        time.sleep(0.3)
+        regions.resume(US)
+        while len(seen) <= len(names) and (changes := watcher.poll(20)) != "reset":
+            seen += changes
+        for region in (EU, AP):
+            regions.resume(region)
+    assert len(seen) == len(set(seen)) and "app/shared-entry" not in seen
+    regions.wait()
+
+
+@pytest.mark.tier_all
+def test_a_failover_loses_no_change_and_reports_a_discarded_one():
+    with Redoubt.launch(regions=[US, EU], program=BINARY) as redoubt:
+        command(redoubt, "failover-group", "create", "apps", "--prefix", "app/", "--regions", f"{US},{EU}")
+        redoubt.wait()
+        for name in ("app/lost", "app/new"):
+            redoubt.client(US).create_secret(Name=name, SecretString="1")
+        redoubt.wait()
+        former, member = (watcher_in(redoubt, region, Prefix="app/") for region in (US, EU))
+        redoubt.partition(US, EU)
+        redoubt.client(US).put_secret_value(SecretId="app/lost", SecretString="discarded")
+        assert former.poll() == {"app/lost": "Value"}
+        redoubt.kill(US)
+        subprocess.run([BINARY, "failover", "--to", EU, "--accept-data-loss", "--endpoint", redoubt.endpoint], env=redoubt.environment(EU), check=True)
+        redoubt.client(EU).put_secret_value(SecretId="app/new", SecretString="2")
+        assert member.poll()["app/new"] == "Value"
+        redoubt.heal()
+        redoubt.start(US)
+        eventually(lambda: [redoubt.client(US).get_secret_value(SecretId=name)["SecretString"] for name in ("app/lost", "app/new")] == ["1", "2"])
+        assert former.poll() == {"app/lost": "Value", "app/new": "Value"}
+
+
+@pytest.mark.tier_all
+def test_a_wait_ends_with_its_session():
+    with Redoubt.launch(regions=[US], program=BINARY) as redoubt:
+        session = redoubt.client(US, "sts", retries=5).get_session_token(DurationSeconds=900)["Credentials"]
+        watcher = watcher_in(redoubt, US, credentials_of(session), SecretIdList=["db"])
+        redoubt.advance_to(session["Expiration"] - datetime.timedelta(seconds=2))
+        with within(4, "the wait"):
+            assert refusal(watcher.poll, 300).code == "ExpiredTokenException"
+        watcher.credentials = root_of(redoubt)
+        assert watcher.poll() == {}
 
 
 class Command:

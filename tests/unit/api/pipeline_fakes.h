@@ -28,6 +28,7 @@
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/sign_in_calls.h"
+#include "api/watch_hub.h"
 #include "base/limits.h"
 #include "replication/inbound.h"
 #include "rotation/functions.h"
@@ -174,6 +175,24 @@ void worker_timer_cancel(struct worker_timer *timer) {
         assert_true(timer->runs);
         timer->runs = false;
     }
+}
+
+/* No fake operation is a watch. */
+unsigned watch_wait_ms(const void *in) {
+    return 0;
+}
+uint64_t watch_hub_group_changes(const struct watch_hub *hub) {
+    return 0;
+}
+unsigned watch_hub_suggested_wait_s(const struct watch_hub *hub) {
+    return 0;
+}
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys) {
+    return false;
+}
+enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
+                         const struct watch_key *keys, size_t n_keys, unsigned ms) {
+    return ERR_NO_MEMORY;
 }
 
 enum errc node_read_barrier(const struct node *node) {

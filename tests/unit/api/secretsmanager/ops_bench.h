@@ -15,6 +15,7 @@
 
 #include "api/access/authorize.h"
 #include "api/access/policy_cache.h"
+#include "api/feed/watch_pass.h"
 #include "api/operations/op.h"
 #include "base/limits.h"
 #include "base/wipe.h"
@@ -174,8 +175,10 @@ static enum errc bench_read(struct bench *bench, const struct op *op, struct are
                             const void *in, void *out) {
     struct view *view = view_new(bench->engine);
     struct op_context context = bench_context(bench, op, arena, view);
+    struct watch_pass watch = {.is_first = true, .is_due = true};
     enum errc code = authorize_operation(&context, op, in);
 
+    context.watch = op->is_watch ? &watch : NULL;
     if (code == OK) {
         code = op->read(&context, in, out);
     }
