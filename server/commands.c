@@ -31,6 +31,7 @@ static const struct command_family families[] = {
     {"join", START, NULL},
     {"invitation", START, "List and revoke invitations"},
     {"secret", USE, "Read, write and list secrets"},
+    {"run", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
     {"status", OPERATE, NULL},
@@ -239,8 +240,8 @@ static bool is_help_option(const char *word) {
     return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
 }
 
-static bool has_help_option(char **words) {
-    for (; *words != NULL && strcmp(*words, "--") != 0; words++) {
+static bool has_help_option(char **words, char **end) {
+    for (; words < end && strcmp(*words, "--") != 0; words++) {
         if (is_help_option(*words)) {
             return true;
         }
@@ -270,7 +271,6 @@ int commands_dispatch(int argc, char **argv) {
     char **words = argv + (argc > 0 ? 1 : 0), **end = argv + argc;
     const bool is_help =
         words[0] != NULL && (strcmp(words[0], "help") == 0 || is_help_option(words[0]));
-    const bool wants_help = is_help || has_help_option(words);
     const struct command *command;
 
     words += is_help ? 1 : 0;
@@ -280,11 +280,13 @@ int commands_dispatch(int argc, char **argv) {
     }
     command = find_command(words);
     if (command == NULL) {
-        return explain(words, wants_help);
-    }
-    if (wants_help && command->summary != NULL) {
-        return print_command(command);
+        return explain(words, is_help || has_help_option(words, end));
     }
     words += command_verb(command) != NULL ? 2 : 1;
+    if (command->summary != NULL &&
+        (is_help ||
+         has_help_option(words, words + args_own_count(command, (int)(end - words), words)))) {
+        return print_command(command);
+    }
     return command_execute(command, (int)(end - words), words);
 }

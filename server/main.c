@@ -6,6 +6,7 @@
 #include "crypto/tls/tls.h"
 #include "net/aws/credential_fetch.h"
 #include "net/proxy.h"
+#include "server/app/run_program.h"
 #include "server/dev/dev.h"
 #include "server/full_disk_exit.h"
 
@@ -24,11 +25,17 @@
 
 /* This process holds secrets. It writes no core files, refuses debuggers of the same user, and
  * creates files that only its owner can read. */
-static void harden(void) {
-    const struct rlimit none = {0, 0};
+static void harden(bool runs_program) {
+    struct rlimit core = {0, 0};
 
+    /* A hard limit cannot be raised again, and the program of `redoubt run` would inherit it. */
+    if (runs_program) {
+        run_program_note_inheritance();
+        (void)getrlimit(RLIMIT_CORE, &core);
+        core.rlim_cur = 0;
+    }
     (void)umask(077);
-    (void)setrlimit(RLIMIT_CORE, &none);
+    (void)setrlimit(RLIMIT_CORE, &core);
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     /* libcurl would write the keys of our connections into the file that it names. */
     (void)unsetenv("SSLKEYLOGFILE");
@@ -95,7 +102,7 @@ int main(int argc, char **argv) {
         bind_libraries_now(argv);
     }
     reserve_closed_streams();
-    harden();
+    harden(argc > 1 && strcmp(argv[1], "run") == 0);
     full_disk_exit_init(argv);
     folder_note_start();
     tls_global_init();

@@ -85,6 +85,10 @@ void app_client_release(struct app_client **client) {
     *client = NULL;
 }
 
+void app_client_set_timeout(struct app_client *client, uint64_t timeout_ms) {
+    client->policy.total_ms = timeout_ms;
+}
+
 struct app_origin app_client_origin(const struct app_client *client) {
     const struct endpoints *endpoints = &client->settings.endpoints;
 

@@ -43,6 +43,8 @@ MUSTCHECK enum errc app_client_new(const struct app_options *options, struct app
 void app_client_free(struct app_client *client);
 /* Frees *client, for AUTO(). */
 void app_client_release(struct app_client **client);
+/* Replaces the `timeout_ms` of the options for later calls. */
+void app_client_set_timeout(struct app_client *client, uint64_t timeout_ms);
 
 enum app_kind {
     APP_READ,  /* is retried, and may fall back to another region */

@@ -319,7 +319,8 @@ static enum errc take_operand(struct cli *cli, char *word, bool is_literal, size
         return cli_usage(cli, err, "unexpected argument '%s'", word);
     }
     if (arg->is_repeated) {
-        if (value->words == NULL && (value->words = calloc(words_max, sizeof(char *))) == NULL) {
+        if (value->words == NULL &&
+            (value->words = calloc(words_max + 1, sizeof(char *))) == NULL) {
             return err_default(err, ERR_NO_MEMORY);
         }
         value->words[value->n_words++] = word;
@@ -424,9 +425,36 @@ static void fill_member(json_t *request, const struct arg *arg, const struct arg
     }
 }
 
+int args_own_count(const struct command *command, int argc, char **argv) {
+    const struct arg *arg = args_of(command);
+
+    while (arg->name != NULL && !arg->ends_options) {
+        arg++;
+    }
+    for (int i = 0; arg->name != NULL && i < argc; i++) {
+        const struct arg *option = NULL;
+
+        if (argv[i][0] != '-') {
+            return i;
+        }
+        if (strcmp(argv[i], "--") == 0) {
+            return i + 1;
+        }
+        if (argv[i][1] == '-' && strchr(argv[i], '=') == NULL) {
+            option = find_option(command, argv[i] + 2, strlen(argv[i] + 2));
+        }
+        if (option != NULL && i + 1 < argc &&
+            (option->kind != ARG_SWITCH || is_yes_or_no(argv[i + 1]))) {
+            i++;
+        }
+    }
+    return argc;
+}
+
 enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err) {
     const struct arg *args = args_of(cli->command);
     struct input input = {argv, argv + argc};
+    char **const foreign = argv + args_own_count(cli->command, argc, argv);
     bool is_literal = false;
     enum errc code = OK;
 
@@ -436,6 +464,7 @@ enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err) {
     cli->request = members_copy(NULL);
     while (code == OK && input.at < input.end) {
         char *word = *input.at++;
+        is_literal = is_literal || input.at > foreign;
         if (is_literal || strncmp(word, "--", 2) != 0) {
             code = take_operand(cli, word, is_literal, (size_t)argc, err);
         } else if (word[2] == '\0') {

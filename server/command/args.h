@@ -58,6 +58,9 @@ struct arg {
     bool exits_1; /* a bad value exits with 1 instead of 2, as it did in earlier releases */
     /* An ambiguous abbreviation means this option, because it did before the others were added. */
     bool keeps_abbreviations;
+    /* The operand is another program's command line, so its first word ends our options. The
+     * array that arg_words returns for it ends with NULL. */
+    bool ends_options;
 };
 
 /* The help text comes last in these macros. Designators of struct arg and IS_* may follow it:
@@ -133,6 +136,8 @@ enum errc args_refuse_no_config(struct cli *cli, const char *options, struct err
 
 /* Fills cli->values and cli->request. `argv` starts after the command's name. */
 MUSTCHECK enum errc args_parse(struct cli *cli, int argc, char **argv, struct err *err);
+/* Returns the index in `argv` at which another program's command line begins, or else `argc`. */
+int args_own_count(const struct command *command, int argc, char **argv);
 void args_fini(struct cli *cli);
 /* Returns the command's arguments, ending with an entry whose `name` is NULL. Never NULL. */
 const struct arg *args_of(const struct command *command);

@@ -95,7 +95,7 @@ int command_execute(const struct command *command, int argc, char **argv) {
     if (code == OK) {
         code = open_server(&cli, &err);
     }
-    if (code == OK && arg_on(&cli, "watch")) {
+    if (code == OK && arg_on(&cli, "watch") && !command->has_own_watch) {
         cli.status = watch_page(run_once, &cli);
     } else if (code == OK) {
         code = run_once(&cli, stdout, &err);

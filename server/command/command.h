@@ -51,6 +51,7 @@ struct command {
     /* With OPT_WATCH and --watch, `run` is called every second, and must print to cli->out. */
     command_fn *run;
     int failure_status; /* the exit status after an error; 0 selects the default, which is 1 */
+    bool has_own_watch; /* the command's --watch is not OPT_WATCH, and `run` is called once */
     const void *data;   /* a parameter for a `run` function that several commands share */
 
     /* A command without `run` calls the server's `operation` with cli->request. With --json it

@@ -48,6 +48,7 @@ const char *help_synopsis(const struct command *command, char out[HELP_TEXT]) {
             continue;
         }
         append(out, out[0] != '\0' ? " " : "");
+        append(out, arg->ends_options ? "-- " : "");
         append(out, (char[]){brackets[0], '\0'});
         append(out, help_arg_form(arg, form));
         while (arg->group != 0 && arg[1].group == arg->group) {

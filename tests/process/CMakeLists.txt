@@ -78,6 +78,7 @@ needs("softhsm2;opensc" root_key)
 needs(python3-cryptography backup_restore create_session signing_helper trust_anchors)
 needs("softhsm2;iproute2;golang-go;ca-certificates;jq" signing_helper)
 needs(valgrind budget)
+needs("mount;procps" run)
 needs(libinih-dev group_copies groups upgrade) # to build release 0.1.0
 needs("zsh;fish;mandoc;man-db" help)
 needs("curl;jq" backup_page helm manual_nodes manual_pages manual_regions manual_tools monitoring moving_page rotation_page tls_clients)

@@ -1,0 +1,29 @@
+/* Stays beside the program of `redoubt run --file` or `--watch`: forwards signals, applies changes
+ * of secrets, collects orphans as the first process of a container, and ends as the program ends.
+ *
+ * On a terminal the program shares our process group, so that Ctrl-C, job control and pipelines
+ * work as they do without us. Elsewhere it has its own group, so that a signal for our group
+ * reaches it only once. */
+#ifndef SERVER_APP_RUN_SUPERVISOR_H
+#define SERVER_APP_RUN_SUPERVISOR_H
+
+#include "server/app/run_plan.h"
+#include "server/app/run_program.h"
+
+enum { RUN_RESTART = -1 };
+
+struct run_watch_options {
+    bool is_on;
+    /* The signal that follows a change of files alone. It may also be 0 for none, or RUN_RESTART.
+     */
+    int signal;
+    uint64_t stop_ms; /* the time from SIGTERM to SIGKILL in a restart */
+};
+
+/* Ends this process with the program's exit status or signal. A failure is printed, and ends the
+ * process with one of the RUN_EXIT statuses. */
+_Noreturn void run_supervise(const struct run_plan *plan, const struct run_program *program,
+                             const struct app_options *client,
+                             const struct run_watch_options *watch);
+
+#endif
