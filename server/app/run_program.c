@@ -161,7 +161,8 @@ static bool has_same_name(const char *entry, const char *other) {
     return len == strcspn(other, "=") && strncmp(entry, other, len) == 0;
 }
 
-/* An inherited session token would also spoil an access key that comes from a secret. */
+/* Another user must not get our access key. The key is also dropped if a secret supplies one,
+ * because our session token would spoil that key. */
 static bool is_inherited(const struct run_program *program, const struct run_values *values,
                          const char *entry) {
     static const char *const access_key[] = {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
@@ -170,7 +171,7 @@ static bool is_inherited(const struct run_program *program, const struct run_val
 
     for (size_t i = 0; i < ARRAY_LEN(access_key); i++) {
         if (has_same_name(entry, access_key[i]) &&
-            (program->hides_access_key || run_values_has(values, access_key[0]))) {
+            (program->user.is_set || run_values_has(values, access_key[0]))) {
             return false;
         }
     }

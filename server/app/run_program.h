@@ -37,7 +37,6 @@ void run_user_fini(struct run_user *user);
 struct run_program {
     char *const *arguments; /* borrowed; ends with NULL */
     struct run_user user;
-    bool hides_access_key; /* the program does not inherit AWS_ACCESS_KEY_ID and its companions */
 };
 
 /* Returns how many bytes the system leaves for further variables. */

@@ -20,6 +20,7 @@ struct followed {
     bool may_go_back;
     /* A new value that has not been adopted yet. Its `about` is NULL if there is none. */
     struct secret_value candidate;
+    bool is_candidate_reported;
     enum errc problem; /* the failure that was reported last, or OK */
 };
 
@@ -135,6 +136,10 @@ static enum errc read_candidate(struct run_source *source, size_t index) {
                        created(&value) < created(&source->values[index]))) {
         secret_value_fini(&value);
     } else {
+        followed->is_candidate_reported =
+            followed->is_candidate_reported &&
+            json_equal(json_object_get(value.about, "VersionId"),
+                       json_object_get(followed->candidate.about, "VersionId"));
         secret_value_fini(&followed->candidate);
         followed->candidate = value;
     }
@@ -190,13 +195,17 @@ static bool adopt_candidates(struct run_source *source, struct run_values *ret) 
         return true;
     }
     for (size_t i = 0; i < source->plan->n_ids; i++) {
-        if (source->followed[i].candidate.about == NULL) {
+        struct followed *followed = &source->followed[i];
+
+        if (followed->candidate.about == NULL) {
             continue;
         }
         if (adopt(source, i, i + 1, ret, &why) == OK) {
             has_adopted = true;
-        } else if (!source->followed[i].must_read) {
-            report(&source->followed[i].problem, &why, "The program keeps the value that it has.");
+        } else if (!followed->must_read && !followed->is_candidate_reported) {
+            followed->is_candidate_reported = true;
+            followed->problem = OK;
+            report(&followed->problem, &why, "The program keeps the value that it has.");
         }
     }
     return has_adopted;

@@ -110,10 +110,7 @@ static enum errc run_run(struct cli *cli, struct err *err) {
     AUTO(run_plan_fini) struct run_plan plan = {.n_bindings = 0};
     const struct app_options options = app_options_of(cli);
     size_t n_words;
-    /* With --profile, a key in the environment is not ours, and is meant for the program. */
-    struct run_program program = {.arguments = arg_words(cli, "command", &n_words),
-                                  .hides_access_key =
-                                      arg_given(cli, "user") && !arg_given(cli, "profile")};
+    struct run_program program = {.arguments = arg_words(cli, "command", &n_words)};
     struct run_watch_options watch;
     enum errc code = read_plan(cli, &plan, err);
 

@@ -372,6 +372,16 @@ def test_only_a_real_change_has_an_effect(env, api, tmp_path):
         assert program.line().endswith(" started 3") and state(pid) == "Z"
 
 
+def test_files_can_change_without_a_signal(env, api, tmp_path):
+    name, path = create(api, "0"), tmp_path / "file"
+    with Running(env, "--file", f"{path}={name}", "--watch", "--signal", "none", script=f"echo started; read line; cat {path}") as program:
+        assert program.line() == "started"
+        for value in "12":
+            put(api, name, value)
+            eventually(lambda: path.read_text() == value)
+        assert (program.communicate(b"\n", WAIT_SECONDS)[0], program.returncode) == (b"2", 0)
+
+
 def test_a_restart_ends_the_children_and_kills_after_the_timeout(env, api, tmp_path):
     name = create(api, "polite")
     script = f"[ $(cat {tmp_path}/file) = stubborn ] && trap '' TERM; setsid sleep 60 & echo $!; wait"
@@ -413,6 +423,8 @@ def test_an_unusable_secret_stops_neither_the_program_nor_other_changes(env, api
         assert program.line() == "1 1"
         put(api, config, {"A": "2", "LD_PRELOAD": "x.so"})
         assert "keeps the value" in program.reports("may not set LD_PRELOAD")
+        put(api, config, {"A": "2", "b-c": "x"})
+        program.reports("'b-c'")
         put(api, other, "2")
         assert program.line() == "1 2"
         api.delete_secret(SecretId=other)
