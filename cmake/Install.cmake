@@ -15,12 +15,15 @@ install(FILES cluster/REGION.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/cluster)
 install(FILES replication/PROTOCOL.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/replication)
 install(FILES storage/FORMAT.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/storage)
 install(FILES tests/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/tests)
-# The unit names the program where this installation puts it, which is known only now: --prefix may say another place.
-install(CODE "
-  file(READ \"${CMAKE_SOURCE_DIR}/packaging/redoubt.service\" unit)
-  string(REPLACE \"/usr/bin/redoubt\" \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/redoubt\" unit \"\${unit}\")
-  file(WRITE \"${CMAKE_BINARY_DIR}/generated/redoubt.service\" \"\${unit}\")
-  file(INSTALL \"${CMAKE_BINARY_DIR}/generated/redoubt.service\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
+install(FILES packaging/redoubt-agent.socket DESTINATION lib/systemd/system)
+# A unit names the program where this installation puts it, which is known only now: --prefix may say another place.
+foreach(name redoubt.service redoubt-agent.service)
+  install(CODE "
+    file(READ \"${CMAKE_SOURCE_DIR}/packaging/${name}\" unit)
+    string(REPLACE \"/usr/bin/redoubt\" \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/redoubt\" unit \"\${unit}\")
+    file(WRITE \"${CMAKE_BINARY_DIR}/generated/${name}\" \"\${unit}\")
+    file(INSTALL \"${CMAKE_BINARY_DIR}/generated/${name}\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")")
+endforeach()
 
 # The program writes its man pages and completions itself, so a build for another processor has none. Builds with sanitizers are not installed.
 if(NOT CMAKE_CROSSCOMPILING AND NOT REDOUBT_SANITIZE)

@@ -32,6 +32,7 @@ static const struct command_family families[] = {
     {"invitation", START, "List and revoke invitations"},
     {"secret", USE, "Read, write and list secrets"},
     {"run", USE, NULL},
+    {"agent", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
     {"status", OPERATE, NULL},

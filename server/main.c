@@ -81,7 +81,8 @@ static bool serves_secrets(int argc, char **argv) {
             return true;
         }
     }
-    return strcmp(argv[1], "server") == 0 || strcmp(argv[1], DEV_TEST_NODE) == 0;
+    return strcmp(argv[1], "server") == 0 || strcmp(argv[1], "agent") == 0 ||
+           strcmp(argv[1], DEV_TEST_NODE) == 0;
 }
 
 /* A closed standard stream would become the next socket or file that the program opens, which would

@@ -46,7 +46,7 @@ LAYERS = {
     "api": ["api/http", "api/protocol", "api/operations", "api/access", "api/iam", "api/iam/apply", "api/restore", "api/sts", "api/signin", "api/rolesanywhere", "api/kms", "api/secretsmanager", "api/ssm",
             "api/feed", "api", "api/copies", "api/peer", "api/status", "api/admin", "api/listeners"],
     "transfer": ["transfer", "transfer/files", "transfer/vault", "transfer/aws", "transfer/region"],
-    "server": ["server/config", "server/node", "server/command", "server/app", "server/cli", "server/dev", "server/setup", "server"],
+    "server": ["server/config", "server/node", "server/command", "server/app", "server/agent", "server/cli", "server/dev", "server/setup", "server"],
 }
 SAME_LAYER = {"server/dev/test": "server/dev"}  # a subfolder that only groups files
 VENDORS = {  # pattern of the header: folders

@@ -44,10 +44,11 @@ list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nod
     root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
 list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
 list(APPEND ALL signing_helper)
+list(APPEND ALL agent_systemd)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum

@@ -7,16 +7,18 @@ installation. They reach each other and nothing else, so what apt installs there
 import os
 import pathlib
 import platform
+import re
 import shutil
 import subprocess
 import tempfile
 
 import programs
-from cluster import eventually
+from cluster import BINARY, eventually
 from machine import lacks
 from netns import Network
 from page import MARK, Shell
 
+PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
 USER = "operator1"
 SECONDS = 400
 MEMORY, ROOM = "/dev/shm", 8 * 2**30
@@ -96,17 +98,39 @@ class Terminal(Shell):
 class Machine:
     def __init__(self, name, address, folder, group):
         self.name, self.address, self.folder, self.group = name, address, folder, group
-        self.process, self.pid = None, None
+        self.process, self.pid, self.boot_command = None, None, None
 
     def boot(self, lower, namespace, hosts):
         for part in ("upper/etc", "work", "root"):
             (self.folder / part).mkdir(parents=True)
         (self.folder / "upper/etc/hosts").write_text(hosts)
         (self.folder / "upper/etc/hostname").write_text(f"{self.name}\n")
+        self.boot_command = ["sh", "-c", BOOT, "sh", self.group, lower, self.name, namespace]
+        self.switch_on()
+
+    def switch_on(self):
         self.group.mkdir()
         with open(self.folder / "console", "w", encoding="utf-8") as console:
-            self.process = subprocess.Popen(["sh", "-c", BOOT, "sh", self.group, lower, self.name, namespace], cwd=self.folder,
-                                            stdin=subprocess.DEVNULL, stdout=console, stderr=console)
+            self.process = subprocess.Popen(self.boot_command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=console, stderr=console)
+
+    def reboot(self):
+        """Cuts the power and boots again. It does not wait for the services to start."""
+        self.switch_off()
+        shutil.rmtree(self.folder / "work/work")  # a volatile overlay refuses its former work folder
+        self.switch_on()
+        self.pid = eventually(self.first_process, SECONDS, what=f"{self.name}'s systemd")
+
+    def install_build(self):
+        """Installs the tested program, the libraries that it needs and the units, which is much quicker than building the package."""
+        for library in re.findall(r"=> (/\S+)", run("ldd", BINARY)):
+            if not self.path(library[1:]).exists():
+                shutil.copy(library, self.path(library[1:]))
+        shutil.copy(BINARY, self.path("usr/bin/redoubt"))
+        self.path("usr/bin/redoubt").chmod(0o755)
+        for unit in (*PACKAGING.glob("*.service"), *PACKAGING.glob("*.socket")):
+            shutil.copy(unit, self.path("lib/systemd/system"))
+        shutil.copy(PACKAGING / "redoubt.sysusers", self.path("usr/lib/sysusers.d/redoubt.conf"))
+        self.run("sudo systemd-sysusers; sudo systemctl daemon-reload")
 
     def first_process(self):
         assert self.process.poll() is None, f"{self.name} does not boot: {(self.folder / 'console').read_text()}"
@@ -151,7 +175,8 @@ class Machine:
 
 
 class Machines(dict):
-    """By their names, which they all can resolve. `package` lies in the user's home. apt can install it, and the packages `others`."""
+    """By their names, which they all can resolve. `package` lies in the user's home. apt can install it, and the packages `others`.
+    `package` may be None; see Machine.install_build."""
 
     def __init__(self, names, package, *others):
         if os.geteuid() != 0:
@@ -172,8 +197,11 @@ class Machines(dict):
             folder.mkdir(parents=True)
         owner = (base / "home" / USER).stat()
         os.chown(home, owner.st_uid, owner.st_gid)
-        shutil.copy(package, home)
-        run("unshare", "--mount", "sh", "-c", FETCH, "sh", base, f"/home/{USER}/{package.name}", *others, cwd=self.folder)
+        if package:
+            shutil.copy(package, home)
+            others = (f"/home/{USER}/{package.name}", *others)
+        if others:
+            run("unshare", "--mount", "sh", "-c", FETCH, "sh", base, *others, cwd=self.folder)
         return f"{self.folder}/fetched:{base}"
 
     def start(self, names, lower):
