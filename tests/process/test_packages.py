@@ -108,6 +108,27 @@ def test_what_the_package_holds(built, package):
     assert "LGPL-3 with linking exception" in notices and "The MIT License" in notices
 
 
+def test_the_agent_through_upgrade_and_removal(package, tmp_path):
+    def states(name):
+        return machine.run(f"sudo systemctl show --property={name} --value redoubt-agent.socket redoubt-agent redoubt").split()
+    with Machines(["web"], package) as machines:
+        machine = machines["web"]
+        machine.run("sudo apt-get install --no-install-recommends ./redoubt_*.deb")
+        assert (states("ActiveState"), states("UnitFileState")) == (["inactive"] * 3, ["disabled"] * 3)
+        machine.run("sudo systemctl enable --now redoubt-agent")
+        before = states("InvocationID")
+        give_next_release(package, tmp_path, [machine])
+        machine.run("sudo apt-get install --no-install-recommends ./redoubt_*.deb")
+        assert [old == new for old, new in zip(before, states("InvocationID"))] == [True, False]
+        machine.run("sudo apt-get remove redoubt")
+        assert states("ActiveState") == ["inactive"] * 3
+        machine.run("sudo apt-get install --no-install-recommends ./redoubt_*.deb")
+        assert (states("ActiveState"), states("UnitFileState")) == (["active", "active", "inactive"], ["enabled", "enabled", "disabled"])
+        machine.run("sudo touch /var/lib/redoubt-machine/key")
+        assert "/var/lib/redoubt-machine is kept" in machine.run("sudo apt-get purge redoubt")
+        assert machine.run("find /etc/systemd -name 'redoubt*'") == ""
+
+
 def test_cmake_installs_the_same_build(built, tmp_path):
     run("cmake", "--install", built / "build-package/redoubt/build", "--prefix", tmp_path)
     program = tmp_path / "bin/redoubt"
