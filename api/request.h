@@ -120,8 +120,7 @@ struct service {
     const char *_Atomic administrators;        /* the administering accounts, as "A, B" */
     const char *_Atomic peer_ca;               /* the path of the deployment's CA certificate */
     const char *peer_ca_key; /* the path of the CA's key; NULL: this node signs no certificates */
-    const char *_Atomic api_url;  /* at which machines reach this node; may be NULL */
-    const char *_Atomic api_cert; /* the path of the API's certificate chain; "" without TLS */
+    const char *api_url;     /* at which clients reach this node; may be NULL */
     /* This member may be NULL only if no group needs a majority. */
     struct group_monitor *group_monitor;
     struct watch_hub *watch_hub; /* keeps the waiting requests of the change feed */

@@ -182,6 +182,21 @@ static enum errc check_region(struct request *request, const struct sigv4_claim 
     return code != OK && request->origin.is_for_primary ? ERR_NOT_PRIMARY : code;
 }
 
+/* The operation authenticates its caller itself. */
+static enum step_result admit_unsigned(struct request *request) {
+    enum errc code = changes_identities(request) ? request_find_home(request) : OK;
+
+    if (code == OK && changes_identities(request) && request->region[0] != '\0') {
+        return request_next(request, AT_FORWARD);
+    }
+    code = code == OK ? check_unsealed(request) : code;
+    if (code != OK) {
+        return request_fail(request, code);
+    }
+    request->caller = &nobody;
+    return request_next(request, AT_THROTTLE);
+}
+
 enum step_result step_authenticate(struct request *request) {
     struct sigv4_request view;
     struct sigv4_claim claim;
@@ -194,12 +209,7 @@ enum step_result step_authenticate(struct request *request) {
         return code == OK ? request_next(request, AT_DECODE) : request_fail(request, code);
     }
     if (request->op->is_unsigned) {
-        code = check_unsealed(request);
-        if (code != OK) {
-            return request_fail(request, code);
-        }
-        request->caller = &nobody;
-        return request_next(request, AT_THROTTLE);
+        return admit_unsigned(request);
     }
     wire_signed(request->http, &view);
     code = sigv4_parse(&view, &claim, &request->err);

@@ -74,6 +74,7 @@ struct loan {
     union {
         Redoubt__AccessKey access_key;
         Redoubt__SessionKey session_key;
+        Redoubt__Machine machine;
         Redoubt__User user;
         Redoubt__Role role;
     } of;
@@ -92,6 +93,9 @@ static void lend(const Redoubt__DirectoryEntry *entry, unsigned level, struct lo
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_SESSION_KEY) {
         ret->of.session_key = *entry->session_key;
         ret->entry.session_key = &ret->of.session_key;
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
+        ret->of.machine = *entry->machine;
+        ret->entry.machine = &ret->of.machine;
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER &&
                level < directory_kind_level(DIRECTORY_GROUP)) {
         ret->of.user = *entry->user;
@@ -117,6 +121,7 @@ static enum errc write_entry(const struct directory_eyes *eyes,
 
     lend(entry, level, &open);
     if (directory_secret(put, &own) && own.sealed->len > 0) {
+        CHECK((const void *)put->access_key == &open.of); /* the stored entry must not change */
         code = directory_secret_open(eyes->keyring, put, &secret);
         *own.sealed = (ProtobufCBinaryData){.data = secret.data, .len = secret.len};
     }

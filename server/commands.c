@@ -35,6 +35,7 @@ static const struct command_family families[] = {
     {"agent", USE, NULL},
     {"login", USE, NULL},
     {"logout", USE, NULL},
+    {"machine", USE, "Enrol machines, so that they need no permanent key"},
     {"status", OPERATE, NULL},
     {"console", OPERATE, NULL},
     {"health", OPERATE, NULL},

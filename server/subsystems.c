@@ -640,6 +640,8 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .quotas = &config->quotas,
                     .peer_ca_key = given(config->peer_ca_key)},
     };
+    server_place_access(config, &parts->access);
+    parts->service.api_url = parts->access.url;
     if (test != NULL) {
         parts->test_world = world_shifted(&test->clock_offset_ms);
         parts->service.world = &parts->test_world;

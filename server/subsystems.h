@@ -8,6 +8,7 @@
 #include "cluster/root_key/root_key_manager.h"
 #include "crypto/root_key/root_source.h"
 #include "server/certificates.h"
+#include "server/cli/server_place.h"
 #include "server/config/audit_paths.h"
 #include "server/config/config.h"
 #include "server/disk_reserve.h"
@@ -24,6 +25,7 @@ struct parts {
     struct web_identities web_identities;
     struct root_source root_source;
     struct certificates certificates;
+    struct server_access access; /* holds the service's `api_url` */
     struct confirmation confirmation;
     struct other_regions others;
     struct http_server *http;

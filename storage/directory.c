@@ -104,6 +104,8 @@ static void newer_parts_of(const Redoubt__DirectoryEntry *entry, struct parts *r
     } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_OPEN_ID_PROVIDER) {
         *ret = (struct parts){DIRECTORY_OPEN_ID_PROVIDER, entry->open_id_provider->account,
                               entry->open_id_provider->id};
+    } else if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
+        *ret = (struct parts){DIRECTORY_MACHINE, entry->machine->account, entry->machine->name};
     }
 }
 
@@ -200,6 +202,11 @@ static bool open_id_provider_is_whole(const Redoubt__OpenIdProvider *provider) {
     return provider->url != NULL && tags_are_whole(provider->tags, provider->n_tags);
 }
 
+static bool machine_is_whole(const Redoubt__Machine *machine) {
+    return machine->id != NULL && machine->role != NULL && machine->role_id != NULL &&
+           machine->region != NULL;
+}
+
 /* Returns true for an entry of any other kind. */
 static bool anywhere_is_whole(const Redoubt__DirectoryEntry *entry) {
     enum directory_kind kind;
@@ -240,6 +247,7 @@ bool directory_entry_is_whole(const Redoubt__DirectoryEntry *entry) {
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_POLICY || policy_is_whole(entry->policy)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_GROUP || group_is_whole(entry->group)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_GROUP_ID || group_id_is_whole(entry->group_id)) &&
+           (who != REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE || machine_is_whole(entry->machine)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_INSTANCE_PROFILE ||
             profile_is_whole(entry->instance_profile)) &&
            (who != REDOUBT__DIRECTORY_ENTRY__WHO_OPEN_ID_PROVIDER ||
@@ -273,6 +281,12 @@ bool directory_secret(const Redoubt__DirectoryEntry *entry, struct directory_sec
         ret->what = "session key";
         ret->id = ret->digits;
         ret->sealed = &entry->session_key->secret;
+        return true;
+    }
+    if (entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE) {
+        ret->what = "machine authority";
+        ret->id = entry->machine->id;
+        ret->sealed = &entry->machine->authority;
         return true;
     }
     return false;

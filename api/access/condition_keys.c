@@ -311,7 +311,8 @@ static const char *passed_to(const struct subject *subject) {
     if (!is_action(subject, "iam:PassRole")) {
         return NULL;
     }
-    if (op != NULL && op->service == AWS_ROLESANYWHERE) {
+    if (op != NULL &&
+        (op->service == AWS_ROLESANYWHERE || strcmp(op->name, "InviteMachine") == 0)) {
         return "rolesanywhere.amazonaws.com";
     }
     return op != NULL && op->service == AWS_IAM ? "ec2.amazonaws.com"

@@ -58,6 +58,8 @@ static void inherit(Redoubt__Lineage *lineage, const struct caller *caller) {
     lineage->identity = op_lend(lineage_identity(caller->session));
     lineage->person = parent.person;
     lineage->began_ms = parent.began_ms;
+    lineage->machine = former != NULL ? former->machine : NULL;
+    lineage->machine_id = former != NULL ? former->machine_id : NULL;
     for (size_t i = 0; former != NULL && i < former->n_ancestors && i < LINEAGE_ANCESTORS_MAX;
          i++) {
         lineage->ancestors[lineage->n_ancestors++] = former->ancestors[i];
@@ -87,6 +89,26 @@ enum errc lineage_derive(struct op_context *context, Redoubt__Session *session) 
     }
     session->lineage = lineage;
     return OK;
+}
+
+enum errc lineage_bind_machine(struct op_context *context, const Redoubt__DirectoryEntry *machine,
+                               Redoubt__Session *session) {
+    Redoubt__Lineage *lineage = arena_alloc(context->arena, sizeof(*lineage));
+    struct directory_name name;
+
+    if (lineage == NULL) {
+        return op_no_memory(context);
+    }
+    CHECK(directory_name_of(&name, machine));
+    redoubt__lineage__init(lineage);
+    lineage->has_person = lineage->has_began_ms = true;
+    lineage->identity = session->entry_id;
+    lineage->person = lineage_person(first_person(session));
+    lineage->began_ms = context->now_ms;
+    lineage->machine = arena_strdup(context->arena, name.text);
+    lineage->machine_id = machine->machine->id;
+    session->lineage = lineage;
+    return op_done(context);
 }
 
 enum errc lineage_check(const struct view *view, const Redoubt__Session *session,

@@ -24,6 +24,11 @@ struct sign_out lineage_record(const Redoubt__Session *session, const char *acce
 
 /* Notes in `session`, whose name must be set, that the caller's credentials obtain it. */
 MUSTCHECK enum errc lineage_derive(struct op_context *context, Redoubt__Session *session);
+/* Notes in `session`, whose role and source identity must be set, that an enrolled machine obtains
+ * it. The session and those derived from it then work only while the machine's entry exists. */
+MUSTCHECK enum errc lineage_bind_machine(struct op_context *context,
+                                         const Redoubt__DirectoryEntry *machine,
+                                         Redoubt__Session *session);
 /* Returns ERR_EXPIRED_TOKEN if the session, or one that it was derived from, has been ended. */
 MUSTCHECK enum errc lineage_check(const struct view *view, const Redoubt__Session *session,
                                   const char *access_key_id);

@@ -286,11 +286,26 @@ static enum errc check_parent_key(const struct search *search, const Redoubt__Se
     return code == OK && !entry->access_key->active ? ERR_UNRECOGNIZED_CLIENT : code;
 }
 
+/* Revoking a machine deletes its entry, which ends all sessions that began with the machine. */
+static enum errc check_machine(const struct search *search, const Redoubt__Lineage *lineage) {
+    const Redoubt__DirectoryEntry *entry = NULL;
+    const enum errc code = read_entry(search, lineage->machine, &entry);
+
+    return code == OK && (entry->who_case != REDOUBT__DIRECTORY_ENTRY__WHO_MACHINE ||
+                          lineage->machine_id == NULL ||
+                          strcmp(entry->machine->id, lineage->machine_id) != 0)
+               ? ERR_UNRECOGNIZED_CLIENT
+               : code;
+}
+
 /* Checks that nothing has ended the session of a caller whom fill_session() has found. */
 static enum errc check_session(const struct search *search, const Redoubt__Session *session) {
     struct caller *caller = search->caller;
-    const enum errc code = session->parent_key != NULL ? check_parent_key(search, session) : OK;
+    enum errc code = session->parent_key != NULL ? check_parent_key(search, session) : OK;
 
+    if (code == OK && session->lineage != NULL && session->lineage->machine != NULL) {
+        code = check_machine(search, session->lineage);
+    }
     /* A person's session may do what its key may. */
     caller->is_restricted = caller->kind != CALLER_ROLE && !session->person;
     return code == OK && caller->sign_outs != 0

@@ -1,12 +1,11 @@
 #include "api/rolesanywhere/certificate_session.h"
 
 #include "api/access/condition_keys.h"
+#include "api/access/lineage.h"
 #include "model/tags.h"
 
 #include <string.h>
 #include <strings.h>
-
-#define SERVICE_PRINCIPAL "rolesanywhere.amazonaws.com"
 
 enum { SOURCE_IDENTITY_MAX = 64 };
 
@@ -101,7 +100,7 @@ static void put(struct condition_keys *keys, const char *name, const char *const
 /* The caller must check the arena for failure. */
 static struct condition_keys keys_of(struct arena *arena, const struct certificate_terms *terms,
                                      const Redoubt__Session *session) {
-    static const char *const service = SERVICE_PRINCIPAL;
+    static const char *const service = CERTIFICATE_SERVICE_PRINCIPAL;
     static const char *const yes = "true";
     enum { OTHERS = 7 };
     const char **names = arena_alloc(arena, (session->n_tags + 1) * sizeof(*names));
@@ -149,7 +148,7 @@ static bool is_trusted(struct op_context *context, const struct certificate_term
 
         condition_keys_tell(context, &question, NULL, &keys);
         const struct sts_asker asker = {
-            .principal = {.kind = PRINCIPAL_SERVICE, .text = SERVICE_PRINCIPAL},
+            .principal = {.kind = PRINCIPAL_SERVICE, .text = CERTIFICATE_SERVICE_PRINCIPAL},
             .keys = keys.items,
             .n_keys = keys.n,
             .must_be_named = true};
@@ -168,7 +167,8 @@ enum errc certificate_session_assume(struct op_context *context,
 
     session->source_identity = source_identity(context->arena, certificate);
     if (session->name == NULL) {
-        session->name = op_lend(certificate->serial_hex);
+        session->name = terms->machine != NULL ? terms->machine->machine->name
+                                               : op_lend(certificate->serial_hex);
     }
     enum errc code = op_done(context);
 
@@ -179,14 +179,14 @@ enum errc certificate_session_assume(struct op_context *context,
     if (role != NULL && strcmp(role->account, terms->account) == 0 &&
         is_trusted(context, terms, role_arn, role, session)) {
         *ret = role;
-        return OK;
+        return terms->machine != NULL ? lineage_bind_machine(context, terms->machine, session) : OK;
     }
-    return err_set(context->err, ERR_ACCESS_DENIED,
-                   "Unable to assume role for %s. The role must be in the trust anchor's account, "
-                   "and its trust policy must allow sts:AssumeRole, sts:TagSession and "
-                   "sts:SetSourceIdentity to " SERVICE_PRINCIPAL " for this certificate.%s%s",
-                   role_arn,
-                   dropped[0] != '\0' ? " Some attributes failed to be mapped into session tags:"
-                                      : "",
-                   dropped);
+    return err_set(
+        context->err, ERR_ACCESS_DENIED,
+        "Unable to assume role for %s. The role must be in the trust anchor's account, "
+        "and its trust policy must allow sts:AssumeRole, sts:TagSession and "
+        "sts:SetSourceIdentity to " CERTIFICATE_SERVICE_PRINCIPAL " for this certificate.%s%s",
+        role_arn,
+        dropped[0] != '\0' ? " Some attributes failed to be mapped into session tags:" : "",
+        dropped);
 }

@@ -6,6 +6,8 @@
 #include "api/sts/sts_session.h"
 #include "crypto/pki/pki_certificate.h"
 
+#define CERTIFICATE_SERVICE_PRINCIPAL "rolesanywhere.amazonaws.com"
+
 /* The terms on which a trusted certificate may ask for a role. All pointers are borrowed. */
 struct certificate_terms {
     const char *account;    /* owns the trust anchor, and must own the role */
@@ -13,7 +15,8 @@ struct certificate_terms {
     /* The profile limits the session. If it is NULL, all attributes become tags, no policy narrows
      * the session, and the caller cannot choose the session's name. */
     const Redoubt__AnywhereProfile *profile;
-    int64_t seconds; /* the longest session */
+    const Redoubt__DirectoryEntry *machine; /* NULL unless the caller is an enrolled machine */
+    int64_t seconds;                        /* the longest session */
 };
 
 /* Sets the session's tags and source identity, and its name unless it has one. Then finds the role

@@ -6,6 +6,7 @@
 #include "api/access/certificate_caller.h"
 #include "api/rolesanywhere/anywhere_resource.h"
 #include "api/rolesanywhere/certificate_session.h"
+#include "api/rolesanywhere/machine_trust.h"
 #include "base/bytes.h"
 #include "base/iso_time.h"
 #include "model/partition.h"
@@ -173,6 +174,15 @@ static enum errc admit(struct op_context *context, const struct in *in,
                        const struct pki_chain *chain, struct certificate_terms *ret) {
     const Redoubt__DirectoryEntry *anchor = NULL;
     const Redoubt__DirectoryEntry *profile = NULL;
+    struct machine_name machine;
+
+    if (machine_arn_read(in->anchor_arn, &machine)) {
+        return strcmp(in->profile_arn, in->anchor_arn) == 0
+                   ? machine_admit(context, in->anchor_arn, in->role_arn, chain->leaf, ret)
+                   : err_set(context->err, ERR_VALIDATION,
+                             "A machine has no profile. Its ARN must be the value of both "
+                             "trustAnchorArn and profileArn.");
+    }
     enum errc code =
         find(context, DIRECTORY_TRUST_ANCHOR, "trustAnchorArn", in->anchor_arn, &anchor);
 

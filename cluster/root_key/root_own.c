@@ -14,7 +14,8 @@ enum {
         60 * 60 * 1000, /* between passes; a later one finishes what an earlier one could not */
 };
 
-static const enum directory_kind with_secrets[] = {DIRECTORY_ACCESS_KEY, DIRECTORY_SESSION_KEY};
+/* The names of the entries that have secrets begin with these prefixes. */
+static const char *const with_secrets[] = {"access-key/", "session-key/", "machine/"};
 
 /* A command in the making: what its message points to lies in it. */
 struct own_batch {
@@ -57,17 +58,15 @@ static bool add_entry(void *arg, const char *name, const Redoubt__DirectoryEntry
 }
 
 /* As wrap_batch of root_duties.c. */
-static size_t seal_batch(struct root_duties *duties, enum directory_kind kind,
-                         struct own_batch *batch) {
+static size_t seal_batch(struct root_duties *duties, const char *prefix, struct own_batch *batch) {
     struct view *view = view_new(duties->options->engine);
-    struct directory_name prefix, after = batch->after; /* add_entry moves on */
+    const struct directory_name after = batch->after; /* add_entry moves on */
     size_t n = 0;
 
     redoubt__own_seal__init(&batch->command);
     batch->command.items = batch->items;
-    CHECK(directory_prefix(&prefix, kind, ""));
     if (view != NULL && view_level(view, &batch->level) == OK &&
-        view_each_directory_entry(view, prefix.text, after.text, add_entry, batch) == OK &&
+        view_each_directory_entry(view, prefix, after.text, add_entry, batch) == OK &&
         batch->command.n_items > 0 &&
         root_propose(duties, COMMAND_OWN_SEAL, &batch->command.base)) {
         n = batch->command.n_items;
@@ -142,11 +141,9 @@ static bool count_entry(void *arg, const char *name, const Redoubt__DirectoryEnt
 void root_own_count(const struct root_key_manager_options *options, const struct view *view,
                     struct root_key_status *ret) {
     struct own_count count = {.keyring = options->keyring, .status = ret};
-    struct directory_name prefix;
 
     for (size_t i = 0; i < ARRAY_LEN(with_secrets); i++) {
-        CHECK(directory_prefix(&prefix, with_secrets[i], ""));
-        if (view_each_directory_entry(view, prefix.text, "", count_entry, &count) != OK) {
+        if (view_each_directory_entry(view, with_secrets[i], "", count_entry, &count) != OK) {
             LOG_ERROR("root.count", F_STR("error", "the identity directory cannot be read"));
         }
     }

@@ -1,5 +1,7 @@
 #include "net/aws/credential_chain.h"
 
+#include "net/aws/machine_folder.h"
+
 #include <string.h>
 #include <strings.h>
 
@@ -234,7 +236,7 @@ static enum errc follow_roles(struct credential_chain *chain, struct aws_section
                          name);
 }
 
-enum errc credential_chain_find(const struct aws_profile_choice *choice,
+enum errc credential_chain_find(const struct aws_profile_choice *choice, bool may_use_machine,
                                 struct credential_chain *ret, struct err *err) {
     const bool uses_environment = choice->name == NULL && choice->credentials == NULL;
     struct aws_sections sections;
@@ -256,13 +258,20 @@ enum errc credential_chain_find(const struct aws_profile_choice *choice,
     if (code != OK || is_found(ret)) {
         return code;
     }
-    return uses_environment ? err_set(err, ERR_MISSING_AUTHENTICATION,
-                                      "there is no access key: set AWS_ACCESS_KEY_ID and "
-                                      "AWS_SECRET_ACCESS_KEY, or name a profile in AWS_PROFILE")
-                            : err_set(err, ERR_MISSING_AUTHENTICATION,
-                                      "there is no access key in the profile %s%s%s",
-                                      ret->files.name, choice->credentials != NULL ? " of " : "",
-                                      either(choice->credentials, ""));
+    if (may_use_machine && uses_environment && strcmp(ret->files.name, "default") == 0 &&
+        machine_is_enrolled(machine_folder(NULL))) {
+        ret->machine_folder = machine_folder(NULL);
+        return OK;
+    }
+    return uses_environment
+               ? err_set(err, ERR_MISSING_AUTHENTICATION,
+                         "there is no access key: set AWS_ACCESS_KEY_ID and "
+                         "AWS_SECRET_ACCESS_KEY, or name a profile in AWS_PROFILE%s",
+                         may_use_machine ? ", or run `redoubt login`, or enrol this machine" : "")
+               : err_set(err, ERR_MISSING_AUTHENTICATION,
+                         "there is no access key in the profile %s%s%s", ret->files.name,
+                         choice->credentials != NULL ? " of " : "",
+                         either(choice->credentials, ""));
 }
 
 void credential_chain_fini(struct credential_chain *chain) {

@@ -6,9 +6,10 @@
  *   4. keys in the credentials file;
  *   5. credential_process;
  *   6. keys in the config file;
- *   7. login_session, which `redoubt login` and `aws login` write.
+ *   7. login_session, which `redoubt login` and `aws login` write;
+ *   8. the identity of an enrolled machine, unless a profile or a file was chosen.
  *
- * It only reads the environment and the two files. No metadata service is ever asked. Any thread
+ * It only reads the environment and local files. No metadata service is ever asked. Any thread
  * may call these functions.
  */
 #ifndef NET_AWS_CREDENTIAL_CHAIN_H
@@ -19,8 +20,8 @@
 
 enum { CREDENTIAL_CHAIN_ROLES_MAX = 16 };
 
-/* Exactly one of `key`, `command`, `token_file` and `login_session` is set. Strings are borrowed
- * from the files or the environment. */
+/* Exactly one of `key`, `command`, `token_file`, `login_session` and `machine_folder` is set.
+ * Strings are borrowed from the files or the environment. */
 struct credential_chain {
     struct aws_files files;
     bool has_files; /* false if the key came from the environment and no file was read */
@@ -28,6 +29,7 @@ struct credential_chain {
     const char *command;
     const char *token_file;
     const char *login_session;
+    const char *machine_folder;
     struct aws_role web_role; /* the role to assume with the token in `token_file` */
     /* The roles to assume in turn, starting with the last element of the array. */
     struct aws_role roles[CREDENTIAL_CHAIN_ROLES_MAX];
@@ -37,7 +39,8 @@ struct credential_chain {
 /* Returns ERR_MISSING_AUTHENTICATION if no credentials are configured, and ERR_INVALID_PARAMETER if
  * a profile is invalid. Call credential_chain_fini afterwards, even after an error. */
 MUSTCHECK enum errc credential_chain_find(const struct aws_profile_choice *choice,
-                                          struct credential_chain *ret, struct err *err);
+                                          bool may_use_machine, struct credential_chain *ret,
+                                          struct err *err);
 void credential_chain_fini(struct credential_chain *chain);
 
 #endif

@@ -5,6 +5,7 @@
 #include "net/aws/credential_chain.h"
 #include "net/aws/credential_process.h"
 #include "net/aws/login_session.h"
+#include "net/aws/machine_renewal.h"
 #include "net/http_call.h"
 
 #include <fcntl.h>
@@ -141,7 +142,10 @@ static bool uses_sts(const struct fetching *fetching) {
 
 /* The caller must call credential_chain_fini on `fetching->chain`, even after an error. */
 static enum errc plan(struct fetching *fetching, struct err *err) {
-    enum errc code = credential_chain_find(&fetching->options->choice, &fetching->chain, err);
+    const struct credential_options *options = fetching->options;
+    enum errc code = credential_chain_find(&options->choice,
+                                           options->is_for_redoubt && !is_aws(options->endpoint),
+                                           &fetching->chain, err);
 
     if (code != OK || !uses_sts(fetching)) {
         return code;
@@ -179,6 +183,10 @@ static enum errc fetch_source(struct fetching *fetching, struct aws_key *ret, st
     }
     if (chain->login_session != NULL) {
         return fetch_login(fetching, ret, err);
+    }
+    if (chain->machine_folder != NULL) {
+        return machine_credentials_get(chain->machine_folder, fetching->options,
+                                       fetching->sts.is_cancelled, ret, err);
     }
     return aws_key_copy(&chain->key, ret, err);
 }
@@ -221,7 +229,8 @@ enum errc credential_fetch(const struct credential_options *options,
     enum errc code = plan(&fetching, err);
 
     *ret = (struct aws_key){.id = ""};
-    *ret_is_stored = fetching.chain.command == NULL && !uses_sts(&fetching);
+    *ret_is_stored = fetching.chain.command == NULL && fetching.chain.machine_folder == NULL &&
+                     !uses_sts(&fetching);
     code = code == OK ? fetch_source(&fetching, ret, err) : code;
     for (size_t i = fetching.chain.n_roles; code == OK && i > 0; i--) {
         code = assume(&fetching,

@@ -21,6 +21,7 @@ struct credential_options {
      * also replaces an endpoint that AWS's settings name for all services. */
     bool is_failover;
     bool was_refused;    /* a server has refused the last key, so a cached login is refreshed */
+    bool is_for_redoubt; /* an enrolled machine's identity may be used */
     unsigned timeout_ms; /* for each request; 0 selects the default */
 };
 

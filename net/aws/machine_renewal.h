@@ -5,11 +5,8 @@
 #ifndef NET_AWS_MACHINE_RENEWAL_H
 #define NET_AWS_MACHINE_RENEWAL_H
 
-#include "base/errc.h"
-
-#include <stdatomic.h>
-#include <stdbool.h>
-#include <stdint.h>
+#include "net/aws/credential_fetch.h"
+#include "net/aws/machine_call.h"
 
 /* Renews the certificate if a third of its lifetime has passed. `folder` is NULL for the default
  * folder, and `is_cancelled` may be NULL.
@@ -19,5 +16,19 @@
  * not enrolled gives OK. The function logs each renewal and each failure. */
 MUSTCHECK enum errc machine_renew_if_due(const char *folder, const atomic_bool *is_cancelled,
                                          unsigned *ret_wait_ms, struct err *err);
+
+/* Renews the certificate now, and leaves the new identity in `enrolment`. It waits for the lock. */
+MUSTCHECK enum errc machine_renew(struct enrolment *enrolment, struct err *err);
+
+/* Gets temporary credentials of the machine's role. It then also renews a certificate that is due,
+ * if this process may. The caller owns *ret after OK.
+ *
+ * Requests go only to the machine's own endpoints, because any server that receives such a request
+ * could pass it on and get the credentials. If `options->endpoint` is one of them, it is tried
+ * first. With `options->is_failover`, no other endpoint is tried then. */
+MUSTCHECK enum errc machine_credentials_get(const char *folder,
+                                            const struct credential_options *options,
+                                            const atomic_bool *is_cancelled, struct aws_key *ret,
+                                            struct err *err);
 
 #endif

@@ -54,8 +54,10 @@ enum errc app_client_new(const struct app_options *options, struct app_client **
     json_guard_setup();
     code = app_settings_find(options, &client->settings, err);
     if (code == OK) {
-        const struct credential_options wanted = {
-            .choice = {.name = options->profile}, .ca = client->settings.ca, .is_failover = true};
+        const struct credential_options wanted = {.choice = {.name = options->profile},
+                                                  .ca = client->settings.ca,
+                                                  .is_failover = true,
+                                                  .is_for_redoubt = true};
         client->policy = (struct endpoints_policy){.total_ms = options->timeout_ms,
                                                    .is_cancelled = options->is_cancelled};
         client->connections = http_connections_new();

@@ -1,6 +1,7 @@
 #include "server/app/app_settings.h"
 
 #include "model/secret_id.h"
+#include "net/aws/machine_folder.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -32,9 +33,39 @@ static enum errc choose_endpoints(const struct app_options *options,
     if (profile->endpoint[0] != '\0') {
         return add_from(settings, "AWS's settings", profile->endpoint, err);
     }
-    return err_set(err, ERR_INVALID_PARAMETER,
-                   "no server is set. Use --endpoint URL, or set " ENDPOINTS_VARIABLE
-                   " or AWS_ENDPOINT_URL");
+    return OK;
+}
+
+/* Uses the enrolled machine's endpoints if no others are set. The machine's authority applies to
+ * the machine's own endpoints, however they were chosen. */
+static enum errc add_machine(const struct app_options *options, struct app_settings *settings,
+                             struct err *err) {
+    const char *folder = machine_folder(NULL);
+    const bool has_endpoints = settings->endpoints.n > 0;
+    AUTO(enrolment_fini) struct enrolment enrolment;
+    struct err why;
+
+    if (enrolment_read(folder, &enrolment, &why) != OK) {
+        if (has_endpoints) {
+            return OK;
+        }
+        return machine_is_enrolled(folder)
+                   ? err_set(err, ERR_INVALID_PARAMETER, "%s", why.message)
+                   : err_set(err, ERR_INVALID_PARAMETER,
+                             "no server is set. Use --endpoint URL, or set " ENDPOINTS_VARIABLE
+                             " or AWS_ENDPOINT_URL, or enrol this machine");
+    }
+    if (!has_endpoints) {
+        settings->endpoints = *enrolment.endpoints;
+        memcpy(settings->region, enrolment.name.region, sizeof(settings->region));
+    }
+    if (options->ca == NULL && enrolment.ca != NULL &&
+        (!has_endpoints || settings->ca[0] == '\0') &&
+        enrolment_find_endpoint(&enrolment, settings->endpoints.all[0].url, NULL) !=
+            ENDPOINTS_MAX) {
+        (void)snprintf(settings->ca, sizeof(settings->ca), "%s", enrolment.ca);
+    }
+    return OK;
 }
 
 enum errc app_settings_find(const struct app_options *options, struct app_settings *ret,
@@ -53,16 +84,18 @@ enum errc app_settings_find(const struct app_options *options, struct app_settin
         return err_set(err, ERR_INVALID_PARAMETER, "the path of the CA file is too long");
     }
     code = choose_endpoints(options, &profile, ret, err);
+    code = code == OK ? add_machine(options, ret, err) : code;
     if (code != OK) {
         return code;
     }
-    region = options->region != NULL     ? options->region
-             : profile.region[0] != '\0' ? profile.region
-                                         : ret->endpoints.all[0].region;
+    region = options->region != NULL ? options->region : profile.region;
+    if (region[0] == '\0') {
+        region = ret->endpoints.all[0].is_labelled ? ret->endpoints.all[0].region : ret->region;
+    }
     if (region[0] != '\0' && !region_name_is_valid(region)) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "the region '%.200s' is not a name such as us-east-1", region);
     }
-    memcpy(ret->region, region, strlen(region) + 1);
+    memmove(ret->region, region, strlen(region) + 1);
     return OK;
 }

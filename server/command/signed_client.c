@@ -106,7 +106,7 @@ enum errc signed_client_choose(const char *place, const char **ret, bool *ret_ha
 }
 
 static enum errc get_key(const char *endpoint, struct aws_key *ret, struct err *err) {
-    const struct credential_options options = {.endpoint = endpoint};
+    const struct credential_options options = {.endpoint = endpoint, .is_for_redoubt = true};
     enum errc code;
 
     if (credentials == NULL) {

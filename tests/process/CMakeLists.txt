@@ -43,7 +43,7 @@ set(ALL backup_drill cut_off helm history_groups history_regions import_vault in
 list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
     root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
 list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
-list(APPEND ALL signing_helper)
+list(APPEND ALL machines_deployed signing_helper)
 list(APPEND ALL agent_systemd)
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what

@@ -68,7 +68,7 @@ class Certificate:
 
 
 def signed_request(host, certificate, members, *, region, chain=(), in_query=False, signer=None, unsigned=(), age=datetime.timedelta(),
-                   service="rolesanywhere", serial=None, algorithm=None, payload_hash=None):
+                   service="rolesanywhere", serial=None, algorithm=None, payload_hash=None, path="/sessions"):
     """Returns the target, headers and body of a CreateSession call. The options from `signer` on produce a faulty signature."""
     arns = {key: value for key, value in members.items() if in_query and key.endswith("Arn")}
     query = urllib.parse.urlencode(sorted(arns.items()), quote_via=urllib.parse.quote)
@@ -80,14 +80,14 @@ def signed_request(host, certificate, members, *, region, chain=(), in_query=Fal
     if payload_hash:
         headers["x-amz-content-sha256"] = payload_hash
     names = sorted(set(headers) - set(unsigned))
-    canonical = "\n".join(["POST", "/sessions", query, *(f"{name}:{headers[name]}" for name in names), "", ";".join(names),
+    canonical = "\n".join(["POST", path, query, *(f"{name}:{headers[name]}" for name in names), "", ";".join(names),
                            payload_hash or hashlib.sha256(body).hexdigest()])
     algorithm = algorithm or f"AWS4-X509-{'RSA' if isinstance(certificate.key, rsa.RSAPrivateKey) else 'ECDSA'}-SHA256"
     scope = f"{time[:8]}/{region}/{service}/aws4_request"
     signature = (signer or certificate).sign("\n".join([algorithm, time, scope, hashlib.sha256(canonical.encode()).hexdigest()]).encode())
     credential = f"{serial or certificate.serial}/{scope}"
     headers["authorization"] = f"{algorithm} Credential={credential}, SignedHeaders={';'.join(names)}, Signature={signature.hex()}"
-    return "/sessions" + ("?" + query if query else ""), headers, body
+    return path + ("?" + query if query else ""), headers, body
 
 
 def send(host, target, headers, body):

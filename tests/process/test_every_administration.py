@@ -119,10 +119,13 @@ class Deployment:
         by_name = {"id": self.node_id, "region": self.other, "secret": "rotating", "account": ACCOUNT,
                    "secrets": f"{ACCOUNT}:{self.secret.rpartition(':')[2]}", "addresses": self.address, "backup": "00000000000000ab",
                    "document": "{}", "principal": f"arn:aws:iam::{ACCOUNT}:root", "action": "secretsmanager:ListSecrets",
-                   "group": "sample", "regions": f"{self.region},{self.other}"}
+                   "group": "sample", "regions": f"{self.region},{self.other}", "name": "sample", "role": "machines", "first_region": self.region,
+                   "ticket_sha256": "ab" * 32, "lifetime": 3600, "expires_in": 3600}
         special = {"ApplyIdentities": {"document": json.dumps({"accounts": {ACCOUNT: {"users": {"applied": {}}}}})},
                    "MoveIdentityHome": {"region": EAST},
                    "SignOutPerson": {"account": ACCOUNT, "user": "signed-out"},
+                   "InviteMachine": {"account": ACCOUNT},
+                   "RevokeMachine": {"account": ACCOUNT},
                    "ChangeIdentities": {"how": "CreateAccessKey", "account": ACCOUNT},
                    "CompareReplicas": {"how": "heal orphans"},
                    "CreateFailoverGroup": {"prefix": "grouped/"},
@@ -153,6 +156,8 @@ class Deployment:
             self.prepared[operation.name] = {"region": THIRD}
         elif operation.name == "SignOutPerson":
             self.user("signed-out", EVERYTHING)
+        elif operation.name == "InviteMachine":
+            assert self.command("machine", "invite", "sample", "--role", "machines", "--secret", "sample").returncode == 0
         elif operation.name == "RemoveNode":
             node = next(node for node in self.cluster.followers(self.region) if node != self.node)
             self.cluster.stop(node)

@@ -299,7 +299,7 @@ def test_an_isolated_region_gets_no_way_to_the_root(new_machine, east, west):
     assert client(far.admin()).get_secret_value(SecretId="shared")["SecretString"] == "s"
 
     def refusals(machine):
-        paths = "directory", "identities/apply", "identities/call", "identities/end-sessions", "regions/introduce"
+        paths = "directory", "identities/apply", "identities/call", "identities/end-sessions", "regions/introduce", "machines/invite", "endpoints"
         return {post(machine, 7500, f"/v1/{path}", "{}", caller=far) for path in paths}
 
     refused = {(403, "not for this certificate")}

@@ -157,7 +157,7 @@ static bool delete_unlisted(void *arg, const char *name, const Redoubt__Director
 static enum errc delete_account(struct identity_steps *steps) {
     static const enum directory_kind unlisted[] = {
         DIRECTORY_OPEN_ID_PROVIDER, DIRECTORY_TRUST_ANCHOR, DIRECTORY_ANYWHERE_PROFILE,
-        DIRECTORY_REVOCATION_LIST};
+        DIRECTORY_REVOCATION_LIST, DIRECTORY_MACHINE};
     struct pruning pruning = {.steps = steps};
     struct directory_name name;
     enum errc code = OK;

@@ -563,6 +563,17 @@ static const struct pinned_op {
     {"EndSessions", "POST /v1/identities/end-sessions", "{}", NULL},
     {"FindAccountSecrets", "POST /v1/identities/secrets", "{document:s!}", "{account:s}"},
     {"SignOutPerson", "POST /v1/identities/sign-out", "{account:s,user:s,role:s,subject:s}", NULL},
+    {"InviteMachine", "POST /v1/machines/invite",
+     "{account:s,name:s!,role:s!,first_region:s!,ticket_sha256:s!,lifetime:n!,expires_in:n!}",
+     "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
+     "expires_ms:n}"},
+    {"ListMachines", "POST /v1/machines/list", "{account:s,after:s}",
+     "{machines:[{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,"
+     "renewed_ms:n,expires_ms:n}],next:s}"},
+    {"RevokeMachine", "POST /v1/machines/revoke", "{account:s,name:s!}",
+     "{account:s,name:s,arn:s,role:s,state:s,address:s,invited_ms:n,enrolled_ms:n,renewed_ms:n,"
+     "expires_ms:n}"},
+    {"ListEndpoints", "POST /v1/endpoints", "{}", "{endpoints:s,missing:s}"},
     {"MoveIdentityHome", "POST /v1/identities/move", "{region:s!,how:s}",
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
      "missing:s,unreachable:s,left_behind:s}"},

@@ -156,6 +156,10 @@ static const struct expected {
     {"POST", "/v1/identities/call", true, false, false},
     {"POST", "/v1/identities/end-sessions", true, false, false},
     {"POST", "/v1/identities/follow", true, false, false},
+    {"POST", "/v1/machines/invite", true, false, false},
+    {"POST", "/v1/machines/revoke", true, false, false},
+    /* A region that shares the identities learns the URLs at which clients reach the nodes. */
+    {"POST", "/v1/endpoints", true, false, false},
     /* A new Redoubt region under a new name, which still needs a certificate of the authority. Only
        where the settings share the identities, as above. */
     {"POST", "/v1/regions/introduce", true, false, false},

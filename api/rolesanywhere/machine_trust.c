@@ -1,0 +1,110 @@
+#include "api/rolesanywhere/machine_trust.h"
+
+#include "crypto/pki/pki_issue.h"
+#include "crypto/pki/pki_trust.h"
+#include "model/partition.h"
+#include "storage/directory_seal.h"
+
+#include <string.h>
+
+/* Every role allows sessions of an hour. */
+enum { SESSION_SECONDS = 3600 };
+
+enum errc machine_entry_read(struct op_context *context, struct iam_change *change, const char *arn,
+                             Redoubt__DirectoryEntry **ret) {
+    struct machine_name *name = arena_alloc(context->arena, sizeof(*name));
+
+    *ret = NULL;
+    if (name == NULL) {
+        return op_no_memory(context);
+    }
+    if (!machine_arn_read(arn, name)) {
+        return err_set(context->err, ERR_VALIDATION,
+                       "The value of machineArn is not the ARN of a machine.");
+    }
+    context->account = name->account;
+    return iam_read(context, change, DIRECTORY_MACHINE, name->name, ret);
+}
+
+enum errc machine_trust(struct op_context *context, struct iam_change *change, const char *arn,
+                        const struct pki_certificate *certificate, Redoubt__DirectoryEntry **ret) {
+    AUTO(secret_fini) struct secret authority = {NULL, 0};
+    enum errc code = machine_entry_read(context, change, arn, ret);
+
+    if (code != OK) {
+        return code;
+    }
+    code = *ret != NULL ? directory_secret_open(context->keyring, *ret, &authority) : OK;
+    if (code != OK) {
+        return err_default(context->err, code);
+    }
+    if (*ret == NULL || !pki_is_issued_by(certificate, &authority)) {
+        (void)err_set(context->err, ERR_ACCESS_DENIED,
+                      PKI_UNTRUSTED ". The machine was revoked, or the certificate is not its own. "
+                                    "To enrol it again, run `redoubt machine invite`.");
+        return ERR_ACCESS_DENIED;
+    }
+    context->certificate_account = (*ret)->machine->account;
+    return OK;
+}
+
+const char *machine_arn_of(struct op_context *context, const Redoubt__Machine *machine) {
+    char arn[MACHINE_ARN_MAX + 1];
+
+    machine_arn_write(machine->region, machine->account, machine->name, arn);
+    return arena_strdup(context->arena, arn);
+}
+
+enum errc machine_role_read(struct op_context *context, const Redoubt__Machine *machine,
+                            const Redoubt__Role **ret) {
+    Redoubt__DirectoryEntry *entry = NULL;
+
+    context->account = machine->account;
+    const enum errc code = iam_read(context, NULL, DIRECTORY_ROLE, machine->role, &entry);
+
+    *ret = entry != NULL && strcmp(entry->role->id, machine->role_id) == 0 ? entry->role : NULL;
+    return code;
+}
+
+enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
+                           const char **ret) {
+    const Redoubt__Role *role = NULL;
+    const enum errc code = machine_role_read(context, machine, &role);
+
+    if (code != OK) {
+        return code;
+    }
+    if (role == NULL) {
+        (void)err_set(context->err, ERR_ACCESS_DENIED,
+                      "The role %s, for which the machine %s was invited, has been deleted. Revoke "
+                      "the machine, and invite it again.",
+                      machine->role, machine->name);
+        return ERR_ACCESS_DENIED;
+    }
+    *ret =
+        arena_printf(context->arena, "arn:%s:iam::%s:role%s%s",
+                     partition_of_region(machine->region), role->account, role->path, role->name);
+    return op_done(context);
+}
+
+enum errc machine_admit(struct op_context *context, const char *arn, const char *role_arn,
+                        const struct pki_certificate *certificate, struct certificate_terms *ret) {
+    Redoubt__DirectoryEntry *entry = NULL;
+    const char *own_role = NULL;
+    enum errc code = machine_trust(context, NULL, arn, certificate, &entry);
+
+    code = code == OK ? machine_role_arn(context, entry->machine, &own_role) : code;
+    if (code != OK) {
+        return code;
+    }
+    if (!arn_is_same(role_arn, own_role)) {
+        return err_set(context->err, ERR_ACCESS_DENIED,
+                       "Unable to assume role for %s. The machine %s can assume only %s.", role_arn,
+                       entry->machine->name, own_role);
+    }
+    *ret = (struct certificate_terms){.account = entry->machine->account,
+                                      .source_arn = machine_arn_of(context, entry->machine),
+                                      .machine = entry,
+                                      .seconds = SESSION_SECONDS};
+    return op_done(context);
+}

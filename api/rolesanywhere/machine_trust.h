@@ -1,0 +1,39 @@
+/* Decides whether a certificate belongs to an enrolled machine (docs/machines.md).
+ *
+ * Each machine has its own authority key in its directory entry. Deleting the entry therefore
+ * revokes all of the machine's certificates, and one machine's certificate never passes for another
+ * machine's. Results are in the request's arena. Worker threads. */
+#ifndef API_ROLESANYWHERE_MACHINE_TRUST_H
+#define API_ROLESANYWHERE_MACHINE_TRUST_H
+
+#include "api/iam/iam_directory.h"
+#include "api/rolesanywhere/certificate_session.h"
+#include "model/machine_name.h"
+
+/* Reads the entry that the ARN names, and sets context->account. *ret is NULL if there is no such
+ * entry. `change` may be NULL. Fails with ERR_VALIDATION if the text is not a machine's ARN. */
+MUSTCHECK enum errc machine_entry_read(struct op_context *context, struct iam_change *change,
+                                       const char *arn, Redoubt__DirectoryEntry **ret);
+/* Works like machine_entry_read, and verifies that the machine's authority has issued the
+ * certificate, which certificate_caller_authenticate has returned. A missing machine and a foreign
+ * certificate give the same ERR_ACCESS_DENIED. */
+MUSTCHECK enum errc machine_trust(struct op_context *context, struct iam_change *change,
+                                  const char *arn, const struct pki_certificate *certificate,
+                                  Redoubt__DirectoryEntry **ret);
+
+/* Returns the ARN with the stored region and spelling, or NULL if memory runs out. */
+const char *machine_arn_of(struct op_context *context, const Redoubt__Machine *machine);
+/* *ret is NULL if the machine's role was deleted, even if another role has its name now. */
+MUSTCHECK enum errc machine_role_read(struct op_context *context, const Redoubt__Machine *machine,
+                                      const Redoubt__Role **ret);
+/* Finds the ARN of the machine's role. Fails with ERR_ACCESS_DENIED if the role was deleted. */
+MUSTCHECK enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
+                                     const char **ret);
+
+/* Decides the terms of CreateSession for a machine, whose ARN stands for both the trust anchor and
+ * the profile. The machine can ask only for its own role. */
+MUSTCHECK enum errc machine_admit(struct op_context *context, const char *arn, const char *role_arn,
+                                  const struct pki_certificate *certificate,
+                                  struct certificate_terms *ret);
+
+#endif
