@@ -10,7 +10,8 @@
 enum {
     TOKEN_VERSION = 1,
     /* Former releases must not open a login's token. They would ignore its parent key and its
-     * sign-out, and still let it use IAM. */
+     * sign-out, and still let it use IAM. The sessions of an enrolled machine have this version
+     * too, because former releases would ignore the machine's revocation. */
     TOKEN_OF_LOGIN = 2,
     TOKEN_HEAD = 5,
     TOKEN_BYTES = SIGV4_TOKEN_MAX / 4 * 3,
@@ -168,7 +169,8 @@ enum errc session_check_size(struct op_context *context, const Redoubt__Session 
 enum errc session_seal(struct op_context *context, Redoubt__Session *session,
                        struct session_credentials *ret) {
     const char *access_key_id = op_new_id(context, "ASIA", ID_RANDOM);
-    const uint8_t version = session->has_login ? TOKEN_OF_LOGIN : TOKEN_VERSION;
+    const bool is_of_machine = session->lineage != NULL && session->lineage->machine != NULL;
+    const uint8_t version = session->has_login || is_of_machine ? TOKEN_OF_LOGIN : TOKEN_VERSION;
     struct gcm_binding binding = binding_of(access_key_id, version);
     struct buf sealed;
     enum errc code = choose_key(context, &binding.number);

@@ -206,7 +206,7 @@ static enum errc run_invite(struct cli *cli, struct err *err) {
     code = code == OK ? prepare_line(cli, account, &line, err) : code;
     code = code == OK && n > 0 ? machine_role_create(cli, account, role, err) : code;
     if (code == OK) {
-        code = server_retry(&cli->server, "InviteMachine", cli->request, &machine, err);
+        code = server_call(&cli->server, "InviteMachine", cli->request, &machine, err);
     }
     code = code == OK && n > 0 ? machine_role_allow(cli, account, role, secrets, n, err) : code;
     if (code == OK) {

@@ -2,6 +2,7 @@
  * machine's ARN, and as the public key that a machine sends. Whatever is accepted must read the
  * same after it has been written again. */
 #include "crypto/pki/pki_issue.h"
+#include "crypto/tls/tls.h"
 #include "server/setup/machine_invitation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -81,6 +82,7 @@ static void try_public_key(const struct secret *key) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     AUTO(secret_fini) struct secret text = {NULL, 0};
 
+    tls_global_init();
     if (size == 0 || !secret_init(&text, size + 1)) {
         return 0;
     }

@@ -222,6 +222,7 @@ def test_revoking_ends_certificates_and_sessions_in_every_region(site, tmp_path)
     session, kept = host.credentials(), other.credentials()
     derived = site.instance.client(service="sts", credentials=session).assume_role(RoleArn=next_role, RoleSessionName="derived")["Credentials"]
     assert site.instance.client(service="sts", credentials=derived).get_caller_identity()
+    assert [base64.b64decode(keys["SessionToken"])[0] for keys in (session, derived)] == [2, 2], "former releases must not open these tokens"
     former = host.identity()
     assert b"Revoked" in run(site.env, "machine", "revoke", host.name).stdout and site.row(host.name) is None
     for verb in ("credentials", "renew"):

@@ -1,4 +1,5 @@
 """Machines in deployments with TLS and several nodes, and with AWS's own tools (docs/machines.md)."""
+import datetime
 import json
 import os
 import subprocess
@@ -7,11 +8,13 @@ import pytest
 
 from administrator import records
 from app_commands import refusal, run, without
+from backups import backup, burn, configure, wait_safe
 from certificates import Certificate
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 from enrolment import Host, invite, parts_of, public_key
 from machine import lacks
 from pytest_redoubt import Redoubt
+from releases import PREVIOUS, release_binary
 from signing_helper import find_signing_helper
 
 EAST, WEST = "us-east-1", "eu-west-1"  # EAST is the home of the identities
@@ -85,12 +88,47 @@ def test_a_new_root_key_keeps_the_machines(tmp_path):
         eventually(lambda: json.loads(run(admin, "key", "status", "--json").stdout).get("in_force"))
         former = root_key.read_text().split()[-1]
         run(admin, "key", "next", "--file", root_key)
-        run(admin, "key", "rotate")
-        eventually(lambda: not json.loads(run(admin, "key", "status", "--json").stdout).get("behind"))
+        run(admin, "key", "rotate-root")
+        eventually(lambda: b"behind    0:" in run(admin, "key", "status").stdout)
         cluster.stop(EAST)
         root_key.write_text("".join(line for line in root_key.read_text().splitlines(True) if former not in line))
         cluster.start()
         assert host.credentials()["SessionToken"]
+
+
+def test_a_restore_brings_machines_back_and_names_the_revoked(tmp_path):
+    with Cluster([EAST]) as cluster:
+        cluster.target = cluster.folder / "backups"
+        configure(cluster, EAST, target=cluster.target, log_interval_ms=50)
+        admin = at_socket(cluster.start(), EAST)
+        kept, _, _ = (Host(tmp_path / name).enrol(invite(admin, name, "--secret", "app/db")) for name in ("kept", "revoked", "replaced"))
+        wait_safe(cluster, EAST)
+        moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
+        for name in ("revoked", "replaced"):
+            run(admin, "machine", "revoke", name)
+        invite(admin, "replaced")
+        wait_safe(cluster, EAST)
+        burn(cluster, EAST)
+        since = json.loads(backup(cluster, EAST, "restore", "--at", moment, "--json"))["since"]
+        assert {item["name"]: item["kind"] for item in since} == {f"machine/{ACCOUNT}/revoked": "deleted", f"machine/{ACCOUNT}/replaced": "changed"}
+        cluster.start()
+        assert kept.credentials()["SessionToken"]
+
+
+def test_no_machine_is_invited_beside_a_former_release():
+    with Cluster([EAST, WEST]) as cluster:
+        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        admin = at_socket(cluster.start(), EAST)
+        key = cluster.client(EAST, service="iam", retries=3).create_access_key()["AccessKey"]
+        western = cluster.client(WEST, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
+
+        def has_copy():
+            try:
+                return western.get_caller_identity()
+            except western.exceptions.ClientError:
+                return None
+        eventually(has_copy)
+        assert f"Region {WEST} is at level" in refusal(admin, "machine", "invite", "web1", "--role", "web", "--secret", "app/db")
 
 
 @pytest.fixture(scope="module")
