@@ -2,6 +2,8 @@
 
 #include "base/local_socket.h"
 #include "base/pause.h"
+#include "base/ticker.h"
+#include "net/aws/machine_renewal.h"
 #include "server/agent/credential_connection.h"
 
 #include <errno.h>
@@ -245,6 +247,17 @@ static void serve(struct agent *agent, const struct agent_options *options,
 
 /* --- the process --- */
 
+/* An idle machine makes no request that would renew its certificate. `arg` is the ticker. */
+static uint64_t renew_certificate(void *arg) {
+    const struct ticker *ticker = arg;
+    unsigned wait_ms;
+    struct err why;
+
+    /* The function logs its failures, and sets the time of the next attempt. */
+    (void)!machine_renew_if_due(NULL, &ticker->is_stopping, &wait_ms, &why);
+    return wait_ms;
+}
+
 static enum errc open_events(struct agent *agent, struct err *err) {
     sigset_t signals;
 
@@ -264,11 +277,16 @@ enum errc agent_run(const struct agent_options *options, struct err *err) {
     struct follower *follower = NULL;
     enum errc code = open_listeners(&agent, options->socket, err);
 
+    log_setup(LOG_LEVEL_INFO, "agent");
     code = code == OK ? open_events(&agent, err) : code;
     code = code == OK ? deliveries_open(options, &deliveries, err) : code;
     code = code == OK ? follower_start(options, deliveries, &follower, err) : code;
     if (code == OK) {
+        struct ticker renewal = {.is_there = false};
+
+        ticker_start(&renewal, "renewal", 0, renew_certificate, &renewal);
         serve(&agent, options, deliveries, follower);
+        ticker_join(&renewal);
     }
     follower_stop(follower);
     deliveries_close(deliveries);

@@ -282,6 +282,18 @@ def test_more_units_than_workers_start_at_once(agent, api):
 
 
 @pytest.mark.tier_all
+def test_more_secrets_than_the_feed_takes_are_polled(agent, api):
+    names = [f"many{i}" for i in range(257)]
+    for name in names:
+        api.create_secret(Name=name, SecretString="1")
+    assert agent.load("web.service", *names) == [b"1"] * len(names)
+    agent.kill()
+    agent.start().settle(api)
+    api.put_secret_value(SecretId=names[-1], SecretString="2")
+    eventually(lambda: agent.restarts("web.service"), 60)
+
+
+@pytest.mark.tier_all
 def test_a_lagging_replica_restarts_nothing_and_a_promoted_one_is_followed():
     with Cluster([EAST, WEST]) as cluster:
         east, west = cluster.start().client(EAST), cluster.client(WEST)

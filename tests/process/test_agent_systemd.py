@@ -8,6 +8,7 @@ import pytest
 
 from cluster import Cluster, eventually
 from debian import Machines
+from enrolment import invite
 
 REGION = "us-east-1"
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/systemd.md").read_text()
@@ -178,6 +179,16 @@ def test_a_waiting_service_fails_if_the_agent_ends(machine, region, verb, reason
     assert show(machine, "redoubt-agent", "NFileDescriptorStore") == "0"
 
 
+def test_the_agent_stops_trying_when_the_waiting_service_is_stopped(machine, region):
+    define(machine, "impatient", "LoadCredential=any:/run/redoubt/secrets")
+    configure(machine, region, "--timeout 1h")
+    with unreachable(region):
+        machine.run("sudo systemctl start --no-block impatient")
+        eventually(lambda: show(machine, "redoubt-agent", "NFileDescriptorStore") == "1", every=0.2)
+        machine.run("sudo systemctl stop impatient")
+        eventually(lambda: "no server had answered" in journal(machine, "impatient"), every=0.2)
+
+
 def test_the_longest_name_is_served(machine, api):
     name = "n" * (int(re.search(r"at most (\d+) characters", PAGE)[1]) - len("long.service"))
     api.create_secret(Name=name, SecretString="fits")
@@ -198,3 +209,24 @@ def test_a_service_waits_for_the_server_at_boot(machine, region, api):
         eventually(lambda: machine.attempt("sudo systemctl show -p NFileDescriptorStore --value redoubt-agent").stdout == "1\n", 60, 0.2)
         assert show(machine, "early", "ActiveState") == "activating"
     expect(machine, "early", "1")
+
+
+def test_an_enrolled_machine_needs_no_settings_and_renews_while_idle(machine, region, api):
+    def identity():
+        return machine.run("sudo sha256sum /var/lib/redoubt-machine/identity.pem")
+    api.create_secret(Name="own/db", SecretString="1")
+    machine.run("sudo systemctl stop early web often long || true; sudo rm /etc/default/redoubt-agent; sudo systemctl disable --now redoubt-agent")
+    invitation = invite(region.environment(), "web1", "--secret", "own/*", "--lifetime", "30s")
+    machine.run(f"echo {invitation} | sudo redoubt machine enrol")
+    seen = set()
+    eventually(lambda: seen.add(identity()) or len(seen) > 4, 90, 0.5, "four renewals, which outlast the first certificate")
+    define(machine, "own", "LoadCredential=own~db:/run/redoubt/secrets")
+    define(machine, "foreign", "LoadCredential=other:/run/redoubt/secrets")
+    with unreachable(region):
+        machine.run("sudo systemctl start --no-block own")
+        eventually(lambda: show(machine, "redoubt-agent", "NFileDescriptorStore") == "1", every=0.2)
+    expect(machine, "own", "1")
+    assert machine.attempt("sudo systemctl start foreign").returncode != 0
+    expect_failure(machine, "foreign", "not authorized")
+    api.put_secret_value(SecretId="own/db", SecretString="2")
+    expect(machine, "own", "1", "2")

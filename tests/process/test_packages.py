@@ -124,7 +124,7 @@ def test_the_agent_through_upgrade_and_removal(package, tmp_path):
         assert states("ActiveState") == ["inactive"] * 3
         machine.run("sudo apt-get install --no-install-recommends ./redoubt_*.deb")
         assert (states("ActiveState"), states("UnitFileState")) == (["active", "active", "inactive"], ["enabled", "enabled", "disabled"])
-        machine.run("sudo touch /var/lib/redoubt-machine/key")
+        machine.run("sudo install -D /dev/null /var/lib/redoubt-machine/identity.pem")
         assert "/var/lib/redoubt-machine is kept" in machine.run("sudo apt-get purge redoubt")
         assert machine.run("find /etc/systemd -name 'redoubt*'") == ""
 
