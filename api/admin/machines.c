@@ -3,6 +3,7 @@
 #include "api/access/authorize.h"
 #include "api/admin/admin.h"
 #include "api/iam/apply/identity_steps.h"
+#include "api/identity_home.h"
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -129,7 +130,7 @@ static enum errc no_role(struct op_context *context, const struct in *in) {
 
 /* IAM passes no role across accounts. Only an administrator who can act as any account's root user
  * may therefore invite a machine into another account. */
-static enum errc may_pass_role(struct op_context *context, const struct in *in) {
+static enum errc may_pass_role(struct op_context *context, const struct in *in, bool is_home) {
     struct access_question question = {.action = op_admin_change_identities.iam_action,
                                        .op = &op_admin_change_identities};
     Redoubt__DirectoryEntry *entry = NULL;
@@ -147,7 +148,8 @@ static enum errc may_pass_role(struct op_context *context, const struct in *in) 
     }
     context->account = in->account;
     code = iam_read(context, NULL, DIRECTORY_ROLE, in->role, &entry);
-    if (code != OK) {
+    /* A new role may not have reached this region yet. The home checks the request again. */
+    if (code != OK || (entry == NULL && !is_home)) {
         return code;
     }
     const Redoubt__Role *role = entry != NULL ? entry->role : NULL;
@@ -182,9 +184,11 @@ static enum errc check_invite(struct task *task) {
     }
     struct view *view = view_new(task->service->engine);
     struct op_context context = *task->context;
+    struct identity_home home;
 
     context.view = view;
-    code = view != NULL ? may_pass_role(&context, in) : ERR_NO_MEMORY;
+    code = view != NULL ? identity_home_find(task->service, &home) : ERR_NO_MEMORY;
+    code = code == OK ? may_pass_role(&context, in, home.region[0] == '\0') : code;
     view_free(view);
     return code;
 }

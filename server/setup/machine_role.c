@@ -1,17 +1,11 @@
 #include "server/setup/machine_role.h"
 
 #include "base/bytes.h"
+#include "crypto/digest.h"
 #include "model/secret_id.h"
 #include "server/cli/identity_client.h"
 
-#include <stdlib.h>
-
-#define POLICY_NAME "redoubt-machine-secrets"
-#define READ_SID    "ReadSecrets"
-#define DECRYPT_SID "DecryptSecrets"
-#define SECRET_KEY  "kms:EncryptionContext:SecretARN"
-
-enum { POLICY_MAX = 64 * 1024 };
+enum { POLICY_MAX = 64 * 1024, POLICY_NAME_MAX = 128, NAME_DIGEST = 6 };
 
 bool machine_role_secret_is_valid(const char *secret) {
     char name[LIMIT_SECRET_ID + 1];
@@ -25,18 +19,7 @@ bool machine_role_secret_is_valid(const char *secret) {
     return secret_name_is_valid(name);
 }
 
-/* Takes ownership of `request`. `ret` may be NULL. */
-static enum errc call_iam(struct cli *cli, const char *account, const char *operation,
-                          json_t *request, json_t **ret, struct err *err) {
-    const enum errc code =
-        identities_send(cli, "ChangeIdentities", operation, account, request, ret, err);
-
-    json_decref(request);
-    return code;
-}
-
-/* Sends a request with a policy as the text of its member `member`. Takes ownership of `request`.
- */
+/* Calls an operation of IAM, with a policy as the text of the request's member `member`. */
 static enum errc send_policy(struct cli *cli, const char *account, const char *operation,
                              json_t *request, const char *member, const json_t *policy,
                              struct err *err) {
@@ -44,19 +27,18 @@ static enum errc send_policy(struct cli *cli, const char *account, const char *o
 
     buf_init(&text, POLICY_MAX);
     if (policy == NULL || !json_text_write(&text, policy, JSON_COMPACT)) {
-        json_decref(request);
-        return err_set(
-            err, ERR_LIMIT_EXCEEDED,
-            "the role's policy would be too large. Name the secrets with a pattern, such "
-            "as 'app/*'");
+        return err_set(err, ERR_LIMIT_EXCEEDED, "the policy is too large");
     }
     member_set(request, member, json_stringn((const char *)text.data, text.len));
-    return call_iam(cli, account, operation, request, NULL, err);
+    return identities_send(cli, "ChangeIdentities", operation, account, request, NULL, err);
 }
 
+/* Another command may create the same role at the same time. */
 enum errc machine_role_create(struct cli *cli, const char *account, const char *role,
                               struct err *err) {
-    const enum errc code = call_iam(cli, account, "GetRole", MEMBERS("RoleName", role), NULL, err);
+    AUTO(json_text_release) json_t *request = MEMBERS("RoleName", role);
+    enum errc code =
+        identities_send(cli, "ChangeIdentities", "GetRole", account, request, NULL, err);
 
     if (code != ERR_RESOURCE_NOT_FOUND) {
         return code;
@@ -68,96 +50,64 @@ enum errc machine_role_create(struct cli *cli, const char *account, const char *
         "sts:TagSession", "sts:SetSourceIdentity", "Condition", "ArnLike", "aws:SourceArn",
         json_sprintf("arn:*:rolesanywhere:*:%s:machine/*", account));
 
-    return send_policy(cli, account, "CreateRole",
-                       MEMBERS("RoleName", role, "Description", "For enrolled machines"),
-                       "AssumeRolePolicyDocument", trust, err);
+    member_set_text(request, "Description", "For enrolled machines");
+    code = send_policy(cli, account, "CreateRole", request, "AssumeRolePolicyDocument", trust, err);
+    return code != OK && strcmp(cli->server.refusal, "exists") == 0 ? OK : code;
 }
 
-/* IAM returns policies percent-encoded. The result is NULL if the text is not a JSON object. */
-static json_t *decode_policy(const char *text) {
-    AUTO(buf_fini) struct buf plain;
-    json_t *policy = NULL;
+/* The name depends only on the list of secrets, so repeating a command replaces its own policy. */
+static void write_policy_name(char *const *secrets, size_t n, char out[POLICY_NAME_MAX]) {
+    struct digest_stream *stream = digest_stream_new();
+    uint8_t digest[DIGEST_SIZE];
+    char hex[2 * NAME_DIGEST + 1];
 
-    buf_init(&plain, POLICY_MAX);
-    while (*text != '\0') {
-        uint8_t byte = (uint8_t)*text;
-        const bool is_escape =
-            byte == '%' && strnlen(text, 3) == 3 && hex_decode(text + 1, 2, &byte, 1);
-
-        buf_append_u8(&plain, byte);
-        text += is_escape ? 3 : 1;
+    for (size_t i = 0; i < n; i++) {
+        digest_stream_add(stream, secrets[i], strlen(secrets[i]) + 1);
     }
-    return !plain.failed && json_text_parse(plain.data, plain.len, &policy, NULL) == OK ? policy
-                                                                                        : NULL;
+    digest_stream_end(stream, digest);
+    digest_stream_free(stream);
+    hex_encode(digest, NAME_DIGEST, hex);
+    (void)snprintf(out, POLICY_NAME_MAX, "redoubt-read-%.64s-%s", secrets[0], hex);
+    for (char *at = strpbrk(out, "/*"); at != NULL; at = strpbrk(at, "/*")) {
+        *at = '.';
+    }
 }
 
 /* The second statement lets Secrets Manager use a customer's key for these secrets, and nothing
  * else. The key's own policy must still allow that. */
-static json_t *empty_policy(void) {
-    return json_pack("{ss s[{ss ss s[ss] s[]} {ss ss ss ss s{s{ss s[]}}}]}", "Version",
-                     "2012-10-17", "Statement", "Sid", READ_SID, "Effect", "Allow", "Action",
-                     "secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret", "Resource",
-                     "Sid", DECRYPT_SID, "Effect", "Allow", "Action", "kms:Decrypt", "Resource",
-                     "*", "Condition", "StringLike", "kms:ViaService", "secretsmanager.*",
-                     SECRET_KEY);
-}
-
-static json_t *find_statement(const json_t *policy, const char *sid) {
-    json_t *statement;
-    size_t i;
-
-    json_array_foreach(member_get(policy, "Statement"), i, statement) {
-        if (member_is(statement, "Sid", sid)) {
-            return statement;
-        }
-    }
-    return NULL;
-}
-
-static void add_once(json_t *list, json_t *arn) {
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        if (json_equal(json_array_get(list, i), arn) == 1) {
-            return;
-        }
-    }
-    CHECK(json_array_append(list, arn) == 0);
-}
-
 enum errc machine_role_allow(struct cli *cli, const char *account, const char *role,
                              char *const *secrets, size_t n, struct err *err) {
-    AUTO(json_text_release) json_t *response = NULL;
-    const enum errc code =
-        call_iam(cli, account, "GetRolePolicy",
-                 MEMBERS("RoleName", role, "PolicyName", POLICY_NAME), &response, err);
+    AUTO(json_text_release) json_t *arns = json_array();
+    char name[POLICY_NAME_MAX];
 
-    if (code != OK && code != ERR_RESOURCE_NOT_FOUND) {
-        return code;
+    for (size_t i = 0; i < n; i++) {
+        CHECK(json_array_append_new(arns, json_sprintf("arn:*:secretsmanager:*:%s:secret:%s-??????",
+                                                       account, secrets[i])) == 0);
     }
     AUTO(json_text_release)
-    json_t *policy =
-        code == OK ? decode_policy(member_text(response, "PolicyDocument")) : empty_policy();
-    json_t *readable = member_get(find_statement(policy, READ_SID), "Resource");
-    json_t *decryptable = json_object_get(
-        member_get(find_statement(policy, DECRYPT_SID), "Condition.StringLike"), SECRET_KEY);
+    json_t *read =
+        json_pack("{ss s[ss] sO}", "Effect", "Allow", "Action", "secretsmanager:GetSecretValue",
+                  "secretsmanager:DescribeSecret", "Resource", arns);
+    AUTO(json_text_release)
+    json_t *decrypt =
+        json_pack("{ss ss ss s{s{ss sO}}}", "Effect", "Allow", "Action", "kms:Decrypt", "Resource",
+                  "*", "Condition", "StringLike", "kms:ViaService", "secretsmanager.*",
+                  "kms:EncryptionContext:SecretARN", arns);
+    AUTO(json_text_release)
+    json_t *policy = json_pack("{ss s[OO]}", "Version", "2012-10-17", "Statement", read, decrypt);
 
-    if (!json_is_array(readable)) {
-        return err_set(err, ERR_INVALID_REQUEST,
-                       "the policy " POLICY_NAME " of the role %s was changed, and has no list of "
-                       "resources in a statement " READ_SID ". Add the secrets to it yourself, and "
-                       "invite the machine without --secret",
-                       role);
-    }
-    for (size_t i = 0; i < n; i++) {
-        AUTO(json_text_release)
-        json_t *arn =
-            json_sprintf("arn:*:secretsmanager:*:%s:secret:%s-??????", account, secrets[i]);
+    write_policy_name(secrets, n, name);
+    AUTO(json_text_release) json_t *request = MEMBERS("RoleName", role, "PolicyName", name);
+    struct err why;
+    const enum errc code =
+        send_policy(cli, account, "PutRolePolicy", request, "PolicyDocument", policy, &why);
 
-        add_once(readable, arn);
-        if (json_is_array(decryptable)) {
-            add_once(decryptable, arn);
-        }
+    if (code == ERR_LIMIT_EXCEEDED || (code != OK && strstr(why.message, "policy size") != NULL)) {
+        return err_set(err, code,
+                       "cannot extend the role %s: %.400s. Name the secrets with a pattern such as "
+                       "'app/*', or delete inline policies that the role no longer needs",
+                       role, why.message);
     }
-    return send_policy(cli, account, "PutRolePolicy",
-                       MEMBERS("RoleName", role, "PolicyName", POLICY_NAME), "PolicyDocument",
-                       policy, err);
+    return code == OK ? OK
+                      : err_set(err, code, "cannot extend the role %s: %.800s", role, why.message);
 }

@@ -11,7 +11,8 @@ bool machine_role_secret_is_valid(const char *secret);
 /* Creates the role, which trusts only the account's enrolled machines, unless it exists. */
 MUSTCHECK enum errc machine_role_create(struct cli *cli, const char *account, const char *role,
                                         struct err *err);
-/* Adds the secrets to the role's inline policy for machines, and keeps the rest of that policy. */
+/* Gives the role an inline policy that allows reading the secrets, of which there must be at least
+ * one. Each list gets its own policy, so that concurrent commands cannot undo each other. */
 MUSTCHECK enum errc machine_role_allow(struct cli *cli, const char *account, const char *role,
                                        char *const *secrets, size_t n, struct err *err);
 

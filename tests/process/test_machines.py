@@ -1,5 +1,6 @@
 """Enrolment, renewal and revocation of machines (docs/machines.md)."""
 import base64
+import concurrent.futures
 import datetime
 import itertools
 import json
@@ -101,10 +102,13 @@ def test_other_credentials_come_before_the_machine(site, tmp_path):
 def test_secret_extends_the_role_also_to_a_customers_key(site, tmp_path):
     key = site.instance.client(service="kms").create_key()["KeyMetadata"]["Arn"]
     site.instance.client().create_secret(Name="team/one", SecretString="1", KmsKeyId=key)
-    invite(site.env, "team", "--secret", "app/db", role="team")
-    host = site.enrolled(tmp_path, "--secret", "team/*", "--secret", "app/db", role="team")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda number, secret: invite(site.env, f"team-{number}", "--secret", secret, role="team"), range(4), ["app/db", "team/*"] * 2))
+    host = site.enrolled(tmp_path, role="team")
     assert (host.run("secret", "get", "team/one"), host.run("secret", "get", "app/db")) == ("1", "password")
-    assert len(site.iam.get_role_policy(RoleName="team", PolicyName="redoubt-machine-secrets")["PolicyDocument"]["Statement"][0]["Resource"]) == 2
+    assert len(site.iam.list_role_policies(RoleName="team")["PolicyNames"]) == 2
+    many = [f"--secret=team/secret-{number}" for number in range(200)]
+    assert "with a pattern" in refusal(site.env, "machine", "invite", "many", "--role", "team", *many)
     blob = site.instance.client(service="kms").encrypt(KeyId=key, Plaintext=b"x")["CiphertextBlob"]
     assert error_of(site.instance.client(service="kms", credentials=host.credentials()).decrypt, CiphertextBlob=blob) == "AccessDeniedException"
 
@@ -211,7 +215,10 @@ def test_inviting_gives_no_more_than_iam(site):
     assert "GetSessionToken" in refused(site.environment_of(site.instance.client(service="sts").get_session_token()["Credentials"]))
     assert site.row("passed") is None
     site.instance.wait()
-    assert parts_of(invite({**may_pass, "AWS_REGION": WEST, "AWS_DEFAULT_REGION": WEST}, "passed"))[2][0].startswith(WEST)
+    western = {**may_pass, "AWS_REGION": WEST, "AWS_DEFAULT_REGION": WEST}
+    site.iam.create_role(RoleName="not-yet-in-the-west", AssumeRolePolicyDocument=trust_policy())
+    assert "iam:PassRole" in refusal(western, "machine", "invite", "passed", "--role", "not-yet-in-the-west")
+    assert parts_of(invite(western, "passed"))[2][0].startswith(WEST)
 
 
 def test_revoking_ends_certificates_and_sessions_in_every_region(site, tmp_path):
