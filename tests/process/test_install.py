@@ -38,6 +38,8 @@ def test_install(tmp_path):
     assert run(there / "bin/redoubt", "version").startswith("redoubt ")
     unit = (there / "lib/systemd/system/redoubt.service").read_text()
     assert re.search(r"^ExecStart=/opt/redoubt/bin/redoubt server ", unit, re.M)
+    assert "\nExecStart=/opt/redoubt/bin/redoubt agent " in (there / "lib/systemd/system/redoubt-agent.service").read_text()
+    assert "ListenStream=" in (there / "lib/systemd/system/redoubt-agent.socket").read_text()
     assert (there / "lib/sysusers.d/redoubt.conf").read_text().splitlines()[-1].startswith("u redoubt ")
     for path in ("man/man1/redoubt.1", "man/man5/redoubt.conf.5", "bash-completion/completions/redoubt", "zsh/site-functions/_redoubt",
                  "fish/vendor_completions.d/redoubt.fish", "redoubt/monitoring/alerts.yml"):
