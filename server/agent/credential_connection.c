@@ -69,6 +69,10 @@ static enum errc prepare(struct credential_responder *responder,
     if (code != OK) {
         return code;
     }
+    /* A start that has been abandoned must not replace the records of the unit's next start. */
+    if (atomic_load(&responder->is_cancelled)) {
+        return err_default(err, ERR_UNAVAILABLE);
+    }
     code = deliveries_note(responder->deliveries, request, state.invocation, is_followed, ret, err);
     follower_update(responder->follower);
     return code;
