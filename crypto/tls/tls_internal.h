@@ -20,4 +20,9 @@ enum { TLS_NODE_TEXT = 16 };
  */
 MUSTCHECK bool tls_name_of(const X509 *cert, struct tls_name *ret);
 
+/* Makes every handshake of `ctx` fail if tls_chain_fault refuses the peer's certificates. */
+void tls_chain_guard(SSL_CTX *ctx);
+/* Returns why OpenSSL must not parse the body of a Certificate message, or NULL if it may. */
+const char *tls_chain_fault(const uint8_t *body, size_t len, bool is_tls_1_3);
+
 #endif

@@ -1,8 +1,10 @@
 /* The first byte chooses what the rest of the input is: a certificate in DER ("c"), a bundle with a
- * certificate and a CRL ("t"), or the signature headers of a request. No input breaks a parser, and
- * every CRL that can be imported can also be evaluated. */
+ * certificate and a CRL ("t"), the body of a TLS Certificate message ("h"), or the signature
+ * headers of a request. No input breaks a parser, and every CRL that can be imported can also be
+ * evaluated. */
 #include "crypto/pki/pki_trust.h"
 #include "crypto/sigv4/sigv4_x509.h"
+#include "crypto/tls/tls_internal.h"
 
 #include <string.h>
 
@@ -97,6 +99,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_certificate(data + 1, size - 1, &arena);
     } else if (data[0] == 't') {
         check_trust(text, size - 1, &arena);
+    } else if (data[0] == 'h') {
+        (void)tls_chain_fault(data + 1, size - 1, true);
+        (void)tls_chain_fault(data + 1, size - 1, false);
     } else {
         check_request(text, &arena);
     }

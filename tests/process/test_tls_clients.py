@@ -7,13 +7,14 @@ import os
 import re
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 
 import botocore.exceptions
 import pytest
 
-from cluster import BINARY, Cluster, eventually
+from cluster import BINARY, DOOR_OFFSETS, Cluster, eventually
 from dev import Dev
 
 REGION = "us-east-1"
@@ -157,6 +158,34 @@ def test_client_certificates(rule):
         assert (status == 0, answered) == ((True, 200) if rule == "optional" else (False, 0))
         if rule == "optional":
             assert cluster.client().get_secret_value(SecretId="with/both")["SecretString"] == "v"
+
+
+def test_a_costly_chain_is_refused_before_it_is_parsed():
+    """OpenSSL would parse the additional certificates, ignore them, and accept the client."""
+    with TlsCluster(tls_client_ca="../ca.crt", tls_client_cert="optional", tls_min_version="1.2") as cluster:
+        cluster.start()
+        certificate, key = cluster.certificate("good")
+        curve = subprocess.check_output(["openssl", "ecparam", "-name", "prime256v1", "-param_enc", "explicit", "-genkey", "-noout"])
+        explicit = subprocess.check_output(["openssl", "req", "-x509", "-key", "/dev/stdin", "-subj", "/CN=x"], input=curve).decode()
+        own, authority = certificate.read_text(), cluster.ca.read_text()
+        api, peer, raft = (int(cluster.endpoint(REGION).rpartition(":")[2]) + offset for offset in DOOR_OFFSETS[:3])
+
+        def shake_hands(port, version, more):
+            certificate.write_text(own + more)
+            context = ssl.create_default_context(cafile=cluster.ca)
+            context.maximum_version = version
+            context.load_cert_chain(certificate, key)
+            with socket.create_connection(("127.0.0.1", port), 20) as plain, context.wrap_socket(plain, server_hostname="localhost") as stream:
+                if more == authority * 15:
+                    stream.sendall(b"GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                return stream.recv(4)
+
+        old, new = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
+        for port, version in ((api, old), (api, new), (peer, new), (raft, new)):
+            assert port == raft or shake_hands(port, version, authority * 15) == b"HTTP"
+            for more in (explicit, authority * 16):
+                with pytest.raises(ssl.SSLError, match="ALERT_DECODE_ERROR"):
+                    shake_hands(port, version, more)
 
 
 def test_renewed_while_it_runs():
