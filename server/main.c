@@ -44,8 +44,8 @@ static void harden(bool runs_program) {
 
 /* The loader binds a function of a library at its first call, and saves all vector registers on the
  * stack meanwhile. They hold what memcpy has copied last, which may be a secret, and nobody wipes
- * that copy. Only the environment makes the loader bind everything at the start, so a server
- * executes itself again. If that fails, the server continues without. */
+ * that copy. Only the environment makes the loader bind everything at the start, so a process that
+ * holds secrets for long executes itself again. If that fails, the process continues without. */
 static void bind_libraries_now(char **argv) {
     static const char variable[] = "LD_BIND_NOW", ours[] = "redoubt";
     const char *value = getenv(variable), *self = (const char *)getauxval(AT_EXECFN);
@@ -82,7 +82,7 @@ static bool serves_secrets(int argc, char **argv) {
         }
     }
     return strcmp(argv[1], "server") == 0 || strcmp(argv[1], "agent") == 0 ||
-           strcmp(argv[1], DEV_TEST_NODE) == 0;
+           strcmp(argv[1], "run") == 0 || strcmp(argv[1], DEV_TEST_NODE) == 0;
 }
 
 /* A closed standard stream would become the next socket or file that the program opens, which would

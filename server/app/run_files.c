@@ -194,6 +194,7 @@ static enum errc choose_place(struct run_file *file, const struct run_user *user
         if (i > 0 && (places[i] == NULL || places[i][0] != '/')) {
             continue;
         }
+        errno = 0;
         file->place =
             openat(file->parent, i > 0 ? places[i] : ".", O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (create_folder(file, user)) {
@@ -203,6 +204,11 @@ static enum errc choose_place(struct run_file *file, const struct run_user *user
                            file->folder_name, file->name);
             memcpy(file->target, target, sizeof(target));
             return OK;
+        }
+        if (errno == EMFILE) {
+            return err_set(err, ERR_IO,
+                           "cannot create %.600s: too many open files. Raise `ulimit -n`",
+                           file->path);
         }
         close_fd(&file->place);
     }

@@ -22,6 +22,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import BotoCoreError
 
 import databases
+import test_run
 from backups import backup, burn, configure, make_recovery_key, wait_safe
 from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions
@@ -416,3 +417,19 @@ def test_no_function_is_bound_while_it_serves(tmp_path):
         needed = set(re.findall(r"binding file (\S+\.so\S*) ", at_start))
         assert needed and not [line for line in later.splitlines() if (m := re.search(r"binding file (\S+) ", line)) and m[1] in needed
                                and re.search(r"\[[A-Z]+_[\d.]+\]$", line)]
+
+
+@test_run.as_root
+def test_redoubt_run_keeps_no_former_value(tmp_path):
+    with Cluster([test_run.EAST]) as cluster:
+        api, env = cluster.start().client(test_run.EAST), test_run.aimed(cluster, test_run.EAST)
+        for watch in ([], ["--watch"]):
+            first, second = uuid.uuid4().hex, uuid.uuid4().hex
+            name = test_run.create(api, {"A": first})
+            options = ["--env-from", name, "--file", f"{tmp_path}/file{len(watch)}={name}#A", *watch]
+            with test_run.Running(env, *options, script="echo $A $LD_BIND_NOW; read line") as program:
+                assert program.line() == first
+                if watch:
+                    test_run.put(api, name, {"A": second})
+                    assert program.line() == second
+                eventually(lambda: not hits(memory_of(program.pid), {"head": first[:16].encode(), "tail": first[16:].encode()}))

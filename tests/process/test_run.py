@@ -285,6 +285,14 @@ def test_files_go_with_the_program(env, api, tmp_path, end):
         eventually(lambda: not path.is_symlink() and not real.parent.exists() and all(state(pid) == "Z" for pid in pids))
 
 
+def test_a_lack_of_descriptors_is_reported_as_such(env, tmp_path):
+    options = [f"--file={tmp_path}/{n}=word" for n in range(9)]
+    for limit in (20, 21, 22):  # Each file needs three descriptors.
+        with Running(env, *options, script="true", before=["prlimit", f"--nofile={limit}"]) as program:
+            assert "oo many open files" in program.line(program.stderr) and program.wait(WAIT_SECONDS) == 125
+    assert not os.listdir(tmp_path)
+
+
 def test_a_path_is_exclusive_and_leftovers_are_removed(env):
     with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
         os.mkdir(f"{folder}/.redoubt-run-foreign", 0o700)
