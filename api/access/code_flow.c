@@ -30,6 +30,22 @@ static bool has_word(const char *list, const char *word) {
     return false;
 }
 
+void code_flow_write_redirect(const struct web_providers *providers, const struct code_flow *flow,
+                              const struct web_endpoints *endpoints, struct buf *out) {
+    buf_append_str(out, flow->redirect_uri);
+    if (endpoints->names_issuer || !web_providers_have_other_console(providers, flow->provider)) {
+        return;
+    }
+    buf_append_str(out, "?from=");
+    for (const char *at = flow->provider->issuer + strlen("https://"); *at != '\0'; at++) {
+        if (*at == '/' || *at == ':') {
+            buf_append_u8(out, (uint8_t)*at);
+        } else {
+            query_encode_byte(out, (uint8_t)*at);
+        }
+    }
+}
+
 void code_flow_write_url(const struct code_flow *flow, const struct web_endpoints *endpoints,
                          struct buf *out) {
     const struct sign_in_settings *settings = &flow->provider->console;
@@ -289,8 +305,11 @@ enum errc code_flow_redeem(struct web_providers *providers, const struct code_fl
     enum errc code =
         code_flow_discover(providers, flow->provider, is_cancelled, &self.endpoints, err);
 
-    /* Never send one provider's code to another provider (RFC 9207). */
-    if (code == OK && (self.endpoints.names_issuer || flow->issuer[0] != '\0') &&
+    /* Never send one provider's code to another provider (RFC 9207). A dishonest provider
+     * could send the browser on to another one, and would not promise to name itself. */
+    const bool needs_issuer =
+        self.endpoints.names_issuer || web_providers_have_other_console(providers, flow->provider);
+    if (code == OK && (needs_issuer || flow->issuer[0] != '\0') &&
         strcmp(flow->issuer, flow->provider->issuer) != 0) {
         return err_set(
             err, ERR_ACCESS_DENIED,

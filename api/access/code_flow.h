@@ -20,8 +20,14 @@ struct code_flow {
     const char *nonce;
     const char *verifier;
     const char *code;   /* from the authorization response */
-    const char *issuer; /* the response's parameter "iss", or "" */
+    const char *issuer; /* from the response's parameter "iss" or "from", or "" */
 };
+
+/* Appends the redirect address, given the console's address in flow->redirect_uri. If the console
+ * has several issuers, every response must say where it comes from. A provider that does not name
+ * itself therefore gets an address of its own (RFC 9700, 4.4.2). */
+void code_flow_write_redirect(const struct web_providers *providers, const struct code_flow *flow,
+                              const struct web_endpoints *endpoints, struct buf *out);
 
 /* Appends the URL of the authorization request. It needs neither `code` nor `issuer`. */
 void code_flow_write_url(const struct code_flow *flow, const struct web_endpoints *endpoints,

@@ -91,6 +91,21 @@ enum errc lineage_derive(struct op_context *context, Redoubt__Session *session) 
     return OK;
 }
 
+enum errc lineage_begin(struct op_context *context, Redoubt__Session *session, int64_t began_ms) {
+    Redoubt__Lineage *lineage = arena_alloc(context->arena, sizeof(*lineage));
+
+    if (lineage == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__lineage__init(lineage);
+    lineage->has_person = lineage->has_began_ms = true;
+    lineage->identity = op_lend(lineage_identity(session));
+    lineage->person = lineage_person(first_person(session));
+    lineage->began_ms = began_ms;
+    session->lineage = lineage;
+    return OK;
+}
+
 enum errc lineage_bind_machine(struct op_context *context, const Redoubt__DirectoryEntry *machine,
                                Redoubt__Session *session) {
     Redoubt__Lineage *lineage = arena_alloc(context->arena, sizeof(*lineage));
@@ -109,6 +124,23 @@ enum errc lineage_bind_machine(struct op_context *context, const Redoubt__Direct
     lineage->machine_id = machine->machine->id;
     session->lineage = lineage;
     return op_done(context);
+}
+
+enum errc lineage_check_since(const struct view *view, const Redoubt__Session *session,
+                              int64_t since_ms) {
+    AUTO(sign_outs_release) Redoubt__SignOuts *row = NULL;
+    const uint64_t person = lineage_person(first_person(session));
+    const enum errc code = view_sign_outs(view, lineage_identity(session), &row);
+
+    for (size_t i = 0; code == OK && row != NULL && i < sign_outs_count(&row->records); i++) {
+        const struct sign_out record = sign_out_at(&row->records, i);
+
+        if ((record.person == person || record.person == SIGN_OUT_ALL) &&
+            record.began_ms >= since_ms) {
+            return ERR_EXPIRED_TOKEN;
+        }
+    }
+    return code;
 }
 
 enum errc lineage_check(const struct view *view, const Redoubt__Session *session,

@@ -29,6 +29,13 @@ MUSTCHECK enum errc lineage_derive(struct op_context *context, Redoubt__Session 
 MUSTCHECK enum errc lineage_bind_machine(struct op_context *context,
                                          const Redoubt__DirectoryEntry *machine,
                                          Redoubt__Session *session);
+/* Notes that the first session of a chain rests on a sign-in at the earlier time `began_ms`. */
+MUSTCHECK enum errc lineage_begin(struct op_context *context, Redoubt__Session *session,
+                                  int64_t began_ms);
+/* Returns ERR_EXPIRED_TOKEN if a sign-out has ended a chain of the session's identity and person
+ * that began at `since_ms` or later. */
+MUSTCHECK enum errc lineage_check_since(const struct view *view, const Redoubt__Session *session,
+                                        int64_t since_ms);
 /* Returns ERR_EXPIRED_TOKEN if the session, or one that it was derived from, has been ended. */
 MUSTCHECK enum errc lineage_check(const struct view *view, const Redoubt__Session *session,
                                   const char *access_key_id);

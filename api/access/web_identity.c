@@ -230,6 +230,17 @@ bool web_providers_have_console(const struct web_providers *providers) {
     return false;
 }
 
+bool web_providers_have_other_console(const struct web_providers *providers,
+                                      const struct web_provider *provider) {
+    for (size_t i = 0; i < providers->n; i++) {
+        const struct web_provider *other = &providers->items[i].settings;
+        if (other->console.json != NULL && strcmp(other->issuer, provider->issuer) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_set(const atomic_bool *flag) {
     return flag != NULL && atomic_load(flag);
 }

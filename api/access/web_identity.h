@@ -62,6 +62,10 @@ MUSTCHECK enum errc web_identity_check(struct web_providers *providers, const st
 /* --- The console's sign-in by the authorization code flow --- */
 
 bool web_providers_have_console(const struct web_providers *providers);
+/* Returns true if the console also has the code flow with another issuer than that of `provider`.
+ */
+bool web_providers_have_other_console(const struct web_providers *providers,
+                                      const struct web_provider *provider);
 /* Returns the provider if it has the member "console", and otherwise NULL. Accepts NULL. */
 const struct web_provider *web_providers_find_console(struct web_providers *providers,
                                                       const char *account, const char *issuer);

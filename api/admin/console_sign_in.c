@@ -3,6 +3,7 @@
  * No node remembers a sign-in. Each step gives the page a ticket that is encrypted under the
  * session key, so any node that shares the identities can take the next step. The page never sees
  * the PKCE verifier or the ID token, and does not choose the session's name. */
+#include "api/access/lineage.h"
 #include "api/access/session_keys.h"
 #include "api/admin/admin.h"
 #include "api/audit_identity.h"
@@ -59,6 +60,7 @@ struct work {
     struct sign_in_call call;
     json_t *ticket; /* owned; the content of the request's ticket */
     unsigned pauses;
+    int64_t offered_ms; /* when the roles were offered, or 0 if the request makes no choice */
     char name[SIGN_IN_NAME_MAX + 1];
     struct web_identity identity;
     const char *roles[SIGN_IN_RULES_MAX]; /* the person may use these roles */
@@ -235,7 +237,11 @@ static enum errc write_start(struct task *task) {
     flow.state = random_text(task);
     flow.nonce = random_text(task);
     flow.verifier = random_text(task);
-    if (flow.state == NULL || flow.nonce == NULL || flow.verifier == NULL) {
+    buf_init(&text, CODE_FLOW_REQUEST);
+    code_flow_write_redirect(task->service->web_providers, &flow, &work->call.endpoints, &text);
+    flow.redirect_uri = task_keep_text(task, &text);
+    if (flow.state == NULL || flow.nonce == NULL || flow.verifier == NULL ||
+        flow.redirect_uri == NULL) {
         return ERR_NO_MEMORY;
     }
     buf_init(&text, CODE_FLOW_REQUEST);
@@ -317,6 +323,19 @@ static enum errc identify(struct task *task, const json_t *claims) {
     return task->record.identity != NULL && task->record.parameters != NULL ? OK : ERR_NO_MEMORY;
 }
 
+/* No node remembers that a ticket was used. A sign-out from any of its roles makes it void, because
+ * the ticket would otherwise undo the sign-out. */
+static enum errc check_sign_outs(struct task *task, const Redoubt__Session *session) {
+    const int64_t offered_ms = ((const struct work *)task->work)->offered_ms;
+    const enum errc code =
+        offered_ms != 0 ? lineage_check_since(task->view, session, offered_ms) : OK;
+
+    return code == ERR_EXPIRED_TOKEN
+               ? err_set(task->err, ERR_ACCESS_DENIED,
+                         "You were signed out after this sign-in began. Sign in again.")
+               : code;
+}
+
 /* Lists the roles that fit the person's groups and whose trust policies allow the person. */
 static enum errc find_roles(struct task *task, const json_t *claims) {
     struct work *work = task->work;
@@ -333,8 +352,10 @@ static enum errc find_roles(struct task *task, const json_t *claims) {
         code = web_session_prepare(task->context, &work->identity, roles[i], work->name, &session);
         if (code == OK) {
             work->roles[work->n_roles++] = roles[i];
+            code = check_sign_outs(task, &session.session);
+        } else if (code == ERR_ACCESS_DENIED) {
+            code = OK;
         }
-        code = code == ERR_ACCESS_DENIED ? OK : code;
     }
     if (code == OK && work->n_roles == 0) {
         return err_set(task->err, ERR_ACCESS_DENIED,
@@ -355,6 +376,10 @@ static enum errc issue(struct task *task, const char *role) {
     enum errc code =
         web_session_prepare(task->context, &work->identity, role, work->name, &prepared);
 
+    /* A sign-out of the session then names the ticket's time, even if this node's clock lags. */
+    if (code == OK && work->offered_ms != 0) {
+        code = lineage_begin(task->context, &prepared.session, work->offered_ms);
+    }
     code =
         code == OK ? sts_issue(task->context, &prepared.session, prepared.seconds, &issued) : code;
     if (code != OK) {
@@ -456,9 +481,13 @@ const struct op op_admin_finish_console_sign_in = {
 static enum errc choose(struct task *task) {
     const struct in *in = task->in;
     enum errc code = ticket_open(task, CHOICE_LABEL);
-    const struct work *work = task->work;
+    struct work *work = task->work;
 
-    code = code == OK ? find_roles(task, json_object_get(work->ticket, "claims")) : code;
+    if (code == OK) {
+        work->offered_ms =
+            json_integer_value(json_object_get(work->ticket, "expires_ms")) - CHOICE_MS;
+        code = find_roles(task, json_object_get(work->ticket, "claims"));
+    }
     if (code != OK) {
         return code;
     }

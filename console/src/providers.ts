@@ -93,7 +93,9 @@ export async function comeBackWithCode(given: URLSearchParams): Promise<Grant | 
   if (error !== null) {
     throw new Error(`The identity provider did not sign you in: ${description === null ? error : `${description} (${error})`}`);
   }
-  const response = { ticket, code: given.get("code") ?? "", state: given.get("state") ?? "", issuer: given.get("iss") ?? "" };
+  // A provider that does not send `iss` has `from` in its redirect address, if the console has other providers too.
+  const from = given.get("from"), issuer = given.get("iss") ?? (from === null ? "" : `https://${from}`);
+  const response = { ticket, code: given.get("code") ?? "", state: given.get("state") ?? "", issuer };
   const answer = await post<Granted | Choice>("sign-in/finish", response);
   return "roles" in answer ? answer : grantOf(answer.credentials, answer.region);
 }

@@ -65,8 +65,8 @@ class Mock(http.server.ThreadingHTTPServer):
             issuer = self.server.issuer
             if self.path.startswith("/auth?"):
                 self.send_response(302)
-                back = urllib.parse.urlencode(self.server.authorize(self.path, "bob"))
-                self.send_header("Location", f"{query_of(self.path)['redirect_uri']}?{back}")
+                back = self.server.authorize(self.path, "bob")
+                self.send_header("Location", f"{query_of(self.path)['redirect_uri']}&code={back['code']}&state={back['state']}")
                 self.end_headers()
                 return
             self.send(self.server.signer.key_set() if self.path == "/keys" else {
@@ -94,7 +94,8 @@ class Mock(http.server.ThreadingHTTPServer):
     def authorize(self, url, person, signer=None, **claims):
         asked = query_of(url)
         claims = {"iss": self.issuer, "sub": person, "aud": "private", "nonce": asked["nonce"], **PEOPLE[person], **claims}
-        return {"code": (signer or self.signer).token(**claims), "state": asked["state"]}
+        return {"code": (signer or self.signer).token(**claims), "state": asked["state"],
+                "iss": "https://" + query_of(asked["redirect_uri"])["from"]}  # The page derives the issuer in this way.
 
 
 class Site:
@@ -222,6 +223,45 @@ def test_a_choice_among_the_roles_that_fit_and_trust(site, source):
     assert_refused(site.post("choose", ticket=response["ticket"], role=role("reader")), "did not begin at this deployment")
 
 
+def test_a_sign_out_makes_the_ticket_for_the_choice_void(site):
+    def offer(subject):
+        return site.post("finish", **site.response(site.mock, "bob", sub=subject))[1]["ticket"]
+
+    def assert_void(ticket):
+        for name in ("operator", "reader"):
+            assert_refused(site.post("choose", node=1, ticket=ticket, role=role(name)), "You were signed out")
+
+    used, of_another = offer("leaver"), offer("stayer")
+    key = site.post("choose", ticket=used, role=role("reader"))[1]["credentials"]
+    assert post(site.nodes[0], "/v1/sign-out", {}, key)[0] == 200
+    assert_void(used)
+    unused = offer("leaver")
+    subprocess.run([BINARY, "role", "sign-out", "reader", "--subject", "leaver", "--config", site.cluster.config(EAST)], check=True, timeout=60)
+    assert_void(unused)
+    for ticket in (of_another, offer("leaver")):
+        assert "/reader/" in site.arn(site.post("choose", ticket=ticket, role=role("reader")))
+
+
+def test_among_several_providers_a_response_must_name_its_issuer(site):
+    """The mock does not promise `iss`. It could send the browser on to another such provider, and would then get that provider's code."""
+    assert query_of(site.start(issuer=site.mock.issuer)["url"])["redirect_uri"] == f"{site.nodes[0]}/console/?from={site.mock.host}"
+    assert_refused(site.post("finish", **{**site.response(site.mock, "ann"), "issuer": ""}), "does not come from")
+
+
+def test_a_single_provider_needs_no_address_of_its_own(site, tmp_path):
+    entries = json.loads((site.cluster.folder / "providers.json").read_text())["providers"]
+    (site.cluster.folder / "single.json").write_text(json.dumps({"providers": entries[2:]}))
+    (tmp_path / "settings.conf").write_text(f"[identity]\nweb_providers = {site.cluster.folder / 'single.json'}\n")
+    with Redoubt.launch(program=BINARY, regions=[EAST], options=["--data", tmp_path]) as kit:
+        page = f"{kit.endpoint}/console/"
+        _, started = post(kit.endpoint, "/console/sign-in/start", {"issuer": site.mock.issuer, "account": ACCOUNT, "redirect_uri": page})
+        asked = query_of(started["url"])
+        assert asked["redirect_uri"] == page
+        code = site.mock.signer.token(iss=site.mock.issuer, sub="eve", aud="private", nonce=asked["nonce"], **PEOPLE["eve"])
+        answer = post(kit.endpoint, "/console/sign-in/finish", {"ticket": started["ticket"], "code": code, "state": asked["state"]})
+        assert_refused(answer, "none of your groups")
+
+
 def test_people_without_a_role(site, source):
     assert_refused(site.post("finish", **site.response(source, "eve")), "none of your groups")
     assert_refused(site.post("finish", **site.response(source, "joe")), f"{role('locked')}, but the role does not exist or its trust policy")
@@ -304,6 +344,7 @@ def test_tickets_expire(site, tmp_path):
             return post(kit.endpoint, f"/console/sign-in/{step}", members)
         _, started = call("start", issuer=site.mock.issuer, account=ACCOUNT, redirect_uri=f"{kit.endpoint}/console/")
         response = {"ticket": started["ticket"], **site.mock.authorize(started["url"], "bob")}
+        response["issuer"] = response.pop("iss")
         kit.advance("25m")
         choice = {"ticket": call("finish", **response)[1]["ticket"], "role": role("reader")}
         assert call("choose", **choice)[0] == 200
