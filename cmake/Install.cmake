@@ -12,7 +12,7 @@ install(FILES README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md DESTINATION
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES backup/FORMAT.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/backup)
 install(FILES cluster/REGION.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/cluster)
-install(FILES replication/PROTOCOL.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/replication)
+install(FILES replication/PROTOCOL.md replication/GROUPS.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/replication)
 install(FILES storage/FORMAT.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/storage)
 install(FILES tests/README.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/tests)
 install(FILES packaging/redoubt-agent.socket DESTINATION lib/systemd/system)
