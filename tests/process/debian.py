@@ -172,6 +172,7 @@ class Machine:
             self.process.wait(timeout=60)
             for folder, _, _ in os.walk(self.group, topdown=False):
                 os.rmdir(folder)
+            self.process = None
 
 
 class Machines(dict):

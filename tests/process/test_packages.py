@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 import threading
 import time
 
@@ -25,8 +26,8 @@ from timing import assert_duration, within
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 FORMER = ROOT / "tests" / "golden" / "packaging_0.1.0"
 EAST = ["east1", "east2", "east3"]
-INVITATION = "redoubt1-…"
-LOOKS = ["get-secret-value", "redoubt status", "redoubt health", "docker logs"]
+INVITATION = r"redoubt(-machine)?1-…"
+LOOKS = ["get-secret-value", "redoubt status", "redoubt health", "docker logs", "rotation history", "failover-group show"]
 # Podman is the engine. Inside a container it has neither overlays nor controllers of its own, nor the kernel's key rings.
 ENGINE = {"nodocker": "",
           "storage.conf": '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n',
@@ -57,8 +58,8 @@ class Reader(contextlib.AbstractContextManager):
 
     def enter(self, command, name=None):
         name = name or re.search(r"# on (\w+)$", command)[1]
-        output, status = self.terminals[name].enter(command.replace(INVITATION, self.invitations.get(name, "")))
-        self.invitations.update(re.findall(r"# On (\w+),.*\necho (\S+) \|", output))
+        output, status = self.terminals[name].enter(re.sub(INVITATION, self.invitations.get(name, ""), command))
+        self.invitations.update(re.findall(r"# On (\w+),.*\necho '?([^ ']+)'? \|", output))
         assert status == "0" or any(look in command for look in LOOKS), f"{name}$ {command}\n{output}"
         return output, status
 
@@ -412,3 +413,94 @@ def test_a_node_that_was_set_up_by_hand(machines):
     pid = unit(machine, "MainPID")
     assert "not restarting: somebody has to type" in machine.run("sudo apt-get install --reinstall ./redoubt_*.deb")
     assert unit(machine, "MainPID") == pid
+
+
+# ---- docs/applications.md ----
+
+NODES = {"east1": "us-east-1", "west1": "us-west-2", "europe1": "eu-west-1"}
+DATABASE = """apt-get install --no-install-recommends postgresql
+echo "listen_addresses = '*'" >>/etc/postgresql/15/main/postgresql.conf
+echo "host app app all scram-sha-256" >>/etc/postgresql/15/main/pg_hba.conf
+systemctl restart postgresql@15-main
+runuser -u postgres -- psql -c "CREATE ROLE app LOGIN PASSWORD 'first'" -c "CREATE DATABASE app OWNER app"
+"""
+
+
+def prepare_application_site(machines, reader):
+    """Creates what the page assumes: three regions that may reach a database."""
+    machines["db1"].path("root/database.sh").write_text(DATABASE)
+    commands = {"db1": "sudo sh -e /root/database.sh", "east1": "sudo apt-get install ./redoubt_*.deb awscli"}
+    at_once(lambda name: machines[name].run(commands.get(name, "sudo apt-get install ./redoubt_*.deb")), [*NODES, "db1"])
+    reader.enter("sudo redoubt init --region us-east-1 --host east1", "east1")
+    for name in ("west1", "europe1"):
+        reader.enter(f"sudo redoubt invite {NODES[name]}={name}", "east1")
+        reader.enter("echo redoubt1-… | sudo redoubt join", name)
+    for name in NODES:
+        with machines[name].path("etc/redoubt/redoubt.conf").open("a") as config:
+            config.write(f"\n[rotation]\nprivate_networks = {machines['db1'].address}/32\n")
+        machines[name].run("sudo systemctl restart redoubt")
+    eventually(lambda: machines["east1"].attempt("sudo redoubt status").returncode == 0, 60, 0.2, "a status without problems")
+
+
+class Service:
+    """The unit `app` of the page."""
+
+    def __init__(self, machine):
+        self.machine, self.passwords = machine, []
+
+    def invocation(self):
+        return self.machine.run("sudo systemctl show --property=InvocationID --value app")
+
+    def answers(self):
+        """Returns how many of the running process's queries the database has answered."""
+        return self.machine.run(f"sudo journalctl --output=cat _SYSTEMD_INVOCATION_ID={self.invocation()}").count("(1 row)")
+
+    def password(self):
+        return self.machine.attempt("sudo cat '/run/credentials/app.service/app~db#password'").stdout
+
+    def wait_for_new_password(self):
+        eventually(lambda: len(self.password()) == 32 and self.password() not in self.passwords, 30, 0.1, "a new password")
+        self.passwords.append(self.password())
+        self.wait_for_answers()
+
+    def wait_for_answers(self):
+        before = self.answers()
+        eventually(lambda: self.answers() > before, 30, 0.2, "an answer of the database")
+
+    def accepts(self, password):
+        return self.machine.attempt(f"PGPASSWORD='{password}' psql -h db1 -U app -c 'SELECT 1'").returncode == 0
+
+
+def test_the_page_of_applications(package):
+    text = sections("applications.md")
+    with Machines([*NODES, "db1", "web1"], package, "awscli", "postgresql") as machines, Reader(machines) as reader:
+        web, service = machines["web1"], Service(machines["web1"])
+        prepare_application_site(machines, reader)
+        reader.follow(text["Store the password"])
+        assert reader.follow(text["Start the service"]) == 3
+        service.wait_for_new_password()
+        reader.follow(text["Rotate the password"])
+        service.wait_for_new_password()
+
+        running = service.invocation()
+        machines["east1"].switch_off()
+        service.wait_for_answers()
+        assert service.invocation() == running
+        reader.follow(text["Lose a region"])
+        service.wait_for_new_password()
+
+        # A machine that starts afresh needs nothing from the lost region, which was the home of the identities.
+        keys = web.run("sudo sh -c 'cat /var/lib/redoubt-machine/*'")
+        web.run("sudo redoubt machine renew; sudo systemctl restart redoubt-agent; sudo systemctl restart app")
+        assert web.run("sudo sh -c 'cat /var/lib/redoubt-machine/*'") != keys
+        service.wait_for_answers()
+        assert [service.accepts(password) for password in ["first", *service.passwords]] == [False, False, False, True]
+        assert "authentication failed" not in web.run("sudo journalctl -u app")
+
+        # The overlay's upper folder has everything that the machine has written to its disk.
+        patterns = [word for password in service.passwords for word in ("-e", password)]
+        found = subprocess.run(["grep", "-rlaF", *patterns, web.folder / "upper"], capture_output=True, text=True)
+        assert (found.returncode, found.stdout) == (1, "")
+        visible = web.run("sudo journalctl --all; ps axww")
+        assert not [password for password in service.passwords if password in visible]
+        assert web.attempt(r"sudo grep -rlE 'AKIA[A-Z0-9]{16}' /etc /var/lib/redoubt-machine /root /home --exclude=*.deb").stdout == ""
