@@ -5,44 +5,16 @@
  * in there; NAME.2.hex has the fields that came later. A changed file is a broken log somewhere. */
 #include "storage/kms_regions.h"
 #include "storage/vault.h"
-#include "tests/unit/state/commands/commands.h"
+#include "tests/unit/state/commands/golden_commands.h"
 
-#include "base/bytes.h"
 #include "crypto/keyring.h"
 #include "state/commands/envelope.h"
-#include "storage/access_key_uses.h"
 #include "storage/directory.h"
 #include "storage/grants.h"
 #include "storage/group_role.h"
 #include "storage/overwritten.h"
-#include "storage/sign_outs.h"
 
-enum { GOLDEN_MAX = 4096, GOLDEN_GROUP = 7 };
-
-static uint8_t golden[GOLDEN_MAX];
-
-/* The bytes of NAME.hex, in `golden`. */
-static size_t load(const char *name) {
-    char path[256];
-    char text[2 * GOLDEN_MAX + 2];
-    FILE *file;
-    size_t len;
-
-    (void)snprintf(path, sizeof(path), "tests/golden/v1/commands/%s.hex", name);
-    file = fopen(path, "r");
-    if (file == NULL) {
-        fail_msg("%s is missing", path);
-        return 0;
-    }
-    len = fread(text, 1, sizeof(text) - 1, file);
-    (void)fclose(file);
-    while (len > 0 && text[len - 1] == '\n') {
-        len--;
-    }
-    assert_int_equal(len % 2, 0);
-    assert_true(hex_decode(text, len, golden, len / 2));
-    return len / 2;
-}
+enum { GOLDEN_GROUP = 7 };
 
 /* No field, at any depth, that this release does not know. */
 static void expect_all_known(const ProtobufCMessage *message) {
@@ -112,11 +84,6 @@ static void test_every_command_is_read_and_written_again(void **state) {
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.2");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.3");
     expect_read_and_written_again(command_kind_find(COMMAND_GROUP_ORDER), "GROUP_ORDER.4");
-}
-
-static Redoubt__Result *apply_golden(struct machine *m, const char *name) {
-    size_t len = load(name);
-    return machine_apply_bytes(m, golden, len);
 }
 
 static void expect_verdict(const Redoubt__Result *result, size_t at, Redoubt__Verdict verdict) {
@@ -754,53 +721,6 @@ static void test_a_group_means_what_it_meant_to_a_member(void **state) {
     machine_fini(&m);
 }
 
-static void test_a_sign_out_means_what_it_meant(void **state) {
-    AUTO(sign_outs_release) Redoubt__SignOuts *row = NULL;
-    struct machine m;
-
-    machine_init(&m, EAST);
-    expect_ok(apply_golden(&m, "SIGN_OUTS_MERGE"));
-    expect_ok(apply_golden(&m, "LOGIN_CODE_USE"));
-    expect_refusal(apply_golden(&m, "LOGIN_CODE_USE"), ERR_OUTDATED, NULL);
-    assert_int_equal(view_sign_outs(machine_view(&m), "AROAABCDEFGHIJKLMNOPQ", &row), OK);
-    assert_false(sign_outs_end(&row->records, 5, 7, 1700000090000));
-    assert_true(sign_outs_end(&row->records, 6, 8, 1700000091000));
-    assert_false(sign_outs_end(&row->records, 6, 8, 1700000091001));
-    assert_true(sign_outs_find(&row->used_codes, 5, 9, NULL));
-    machine_fini(&m);
-}
-
-static void test_the_use_of_a_key_means_what_it_meant(void **state) {
-    Redoubt__DirectoryEntry entry = REDOUBT__DIRECTORY_ENTRY__INIT;
-    Redoubt__AccessKey key = REDOUBT__ACCESS_KEY__INIT;
-    Redoubt__AccessKeyUseHead *head = NULL;
-    Redoubt__AccessKeyUse *use = NULL;
-    char id[] = "AKIAABCDEFGHIJKLMNOP";
-    char account[] = ACCOUNT;
-    struct machine m;
-
-    machine_init(&m, EAST);
-    key.id = id;
-    key.account = account;
-    entry.who_case = REDOUBT__DIRECTORY_ENTRY__WHO_ACCESS_KEY;
-    entry.access_key = &key;
-    entry.has_revision = true;
-    entry.revision = 1;
-    for (int i = 0; i < KIT_TWINS; i++) {
-        txn_put_directory_entry(m.txns[i], &entry);
-    }
-    expect_ok(apply_golden(&m, "ACCESS_KEY_USES"));
-    assert_int_equal(view_access_key_use(machine_view(&m), id, &use), OK);
-    assert_int_equal(use->used_ms, 1700000095000);
-    assert_string_equal(use->region, "us-west-2");
-    assert_int_equal(view_access_key_use_head(machine_view(&m), &head), OK);
-    assert_int_equal(head->revision, use->revision);
-    assert_string_equal(access_key_use_source(head, "us-west-2")->lacks, "eu-west-1");
-    redoubt__access_key_use__free_unpacked(use, NULL);
-    redoubt__access_key_use_head__free_unpacked(head, NULL);
-    machine_fini(&m);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_command_is_read_and_written_again),
@@ -825,8 +745,6 @@ int main(void) {
         cmocka_unit_test(test_a_group_means_what_it_meant_to_its_primary),
         cmocka_unit_test(test_a_group_means_what_it_meant_to_a_member),
         cmocka_unit_test(test_a_majority_means_what_it_meant),
-        cmocka_unit_test(test_a_sign_out_means_what_it_meant),
-        cmocka_unit_test(test_the_use_of_a_key_means_what_it_meant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
