@@ -57,8 +57,8 @@ def approve(endpoint, query, keys):
 
 
 class DpopKey:
-    def __init__(self):
-        self.private = ec.generate_private_key(ec.SECP256R1())
+    def __init__(self, private=None):
+        self.private = private or ec.generate_private_key(ec.SECP256R1())
         numbers = self.private.public_key().public_numbers()
         self.jwk = {"kty": "EC", "crv": "P-256", "x": text64(numbers.x.to_bytes(32, "big")), "y": text64(numbers.y.to_bytes(32, "big"))}
 

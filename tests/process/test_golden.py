@@ -17,6 +17,7 @@ import golden_level_7
 import golden_level_8
 import golden_level_9
 import golden_level_10
+import golden_level_11
 from backups import ROOT_KEY, backup, burn
 from clock import Clock
 from cluster import LEVEL, Cluster, eventually, wait_in_sync
@@ -81,7 +82,7 @@ def look_at_access(folder, is_young):
         audit(folder, node, "verify")
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9, 10])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 10, 11])
 def test_two_regions_of_a_former_release(level):
     with Folder(GOLDEN / f"level_{level}" / "dev.tar.xz") as folder:
         made = int((folder.data / "made").read_text())
@@ -133,12 +134,14 @@ def test_two_regions_of_a_former_release(level):
             golden_level_9.look(folder)
         if level >= 10:
             golden_level_10.look(folder, json.loads((folder.data / "kept").read_text()))
+        if level >= 11:
+            golden_level_11.look(folder, json.loads((folder.data / "kept").read_text()), made)
         folder.stop(EAST)
         folder.start(EAST)
         assert value(east, "golden/west") == "west, second"
 
 
-@pytest.mark.parametrize("level", [6, 7, 8, 9])
+@pytest.mark.parametrize("level", [6, 7, 8, 9, 11])
 def test_sessions_of_a_former_release(tmp_path, level):
     """On the day when the archive was made: a session lives for hours."""
     archive = GOLDEN / f"level_{level}" / "dev.tar.xz"
@@ -150,6 +153,8 @@ def test_sessions_of_a_former_release(tmp_path, level):
         folder.start()
         kept = json.loads((folder.data / "kept").read_text())
         golden_access.look_at_sessions(folder, kept)
+        if level >= 11:
+            golden_level_11.look_at_sessions(folder, kept, clock.shift)
         clock.move(clock.shift + golden_access.SESSION_SECONDS)
         for name in ("session", "role"):
             client = golden_access.caller(folder, kept, name, WEST)
