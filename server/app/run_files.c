@@ -159,6 +159,24 @@ static enum errc clear_path(const struct run_file *file, struct err *err) {
 
 /* --- creating --- */
 
+static bool is_empty(int at) {
+    AUTO(close_fd) int fd = open_folder(at, ".");
+    DIR *folder = fd >= 0 ? fdopendir(fd) : NULL;
+    int n_entries = 0;
+
+    if (folder == NULL) {
+        return false;
+    }
+    fd = -1;
+    while (n_entries <= 2 && readdir(folder) != NULL) {
+        n_entries++;
+    }
+    (void)closedir(folder);
+    return n_entries == 2; /* "." and ".." */
+}
+
+/* The owner of the place can rename another folder to our name before we open it. We therefore
+ * change the mode only of an empty folder that we own. */
 static bool create_folder(struct run_file *file, const struct run_user *user) {
     struct stat about;
     uint64_t chance;
@@ -174,7 +192,7 @@ static bool create_folder(struct run_file *file, const struct run_user *user) {
     }
     file->folder = open_folder(file->place, file->folder_name);
     if (file->folder >= 0 && fstat(file->folder, &about) == 0 && about.st_uid == geteuid() &&
-        about.st_nlink == 2 && is_in_memory(file->folder) &&
+        is_empty(file->folder) && is_in_memory(file->folder) &&
         flock(file->folder, LOCK_EX | LOCK_NB) == 0 &&
         fchmod(file->folder, S_ISVTX | (user->is_set ? 0711 : 0700)) == 0) {
         return true;

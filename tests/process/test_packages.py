@@ -428,8 +428,8 @@ runuser -u postgres -- psql -c "CREATE ROLE app LOGIN PASSWORD 'first'" -c "CREA
 
 def prepare_application_site(machines, reader):
     """Creates what the page assumes: three regions that may reach a database."""
-    machines["db1"].path("root/database.sh").write_text(DATABASE)
-    commands = {"db1": "sudo sh -e /root/database.sh", "east1": "sudo apt-get install ./redoubt_*.deb awscli"}
+    machines["db1"].path(f"home/{USER}/database.sh").write_text(DATABASE)
+    commands = {"db1": "sudo sh -e database.sh", "east1": "sudo apt-get install ./redoubt_*.deb awscli"}
     at_once(lambda name: machines[name].run(commands.get(name, "sudo apt-get install ./redoubt_*.deb")), [*NODES, "db1"])
     reader.enter("sudo redoubt init --region us-east-1 --host east1", "east1")
     for name in ("west1", "europe1"):
@@ -503,4 +503,4 @@ def test_the_page_of_applications(package):
         assert (found.returncode, found.stdout) == (1, "")
         visible = web.run("sudo journalctl --all; ps axww")
         assert not [password for password in service.passwords if password in visible]
-        assert web.attempt(r"sudo grep -rlE 'AKIA[A-Z0-9]{16}' /etc /var/lib/redoubt-machine /root /home --exclude=*.deb").stdout == ""
+        assert web.attempt(r"sudo grep -rlE 'AKIA[A-Z0-9]{16}' /etc /var/lib/redoubt-machine ~root /home --exclude=*.deb").stdout == ""
