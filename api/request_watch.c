@@ -10,8 +10,6 @@ enum {
     /* Connections between nodes are too few to wait for changes. A forwarded request is therefore
      * answered at once, and the node that forwards it slows the client down by this pause. */
     FORWARD_PAUSE_MS = 400,
-    /* Longer waits end on whole seconds, so that a worker answers many of them in one turn. */
-    ROUNDED_WAIT_MS = 10 * 1000,
 };
 
 /* A request between two passes. */
@@ -38,6 +36,14 @@ enum errc request_watch_begin(struct request *request) {
     return OK;
 }
 
+/* Long waits end together, up to a tenth early. A worker then answers many of them in one turn,
+ * while the processor's caches are warm. */
+static uint64_t rounded_end_ms(uint64_t now_ms, unsigned wait_ms) {
+    const unsigned unit_ms = wait_ms >= 100 * 1000 ? 10 * 1000 : wait_ms >= 10 * 1000 ? 1000 : 1;
+
+    return (now_ms + wait_ms) / unit_ms * unit_ms;
+}
+
 /* A wait ends with the caller's session, so that the client renews its credentials in time. */
 static uint64_t due_ms_of(const struct request *request, uint64_t now_ms) {
     const struct caller *caller = request->caller;
@@ -47,7 +53,7 @@ static uint64_t due_ms_of(const struct request *request, uint64_t now_ms) {
     if (caller->is_temporary && session_ms < (int64_t)wait_ms) {
         return now_ms + (session_ms > 0 ? (uint64_t)session_ms : 0);
     }
-    return wait_ms < ROUNDED_WAIT_MS ? now_ms + wait_ms : (now_ms + wait_ms) / 1000 * 1000;
+    return rounded_end_ms(now_ms, wait_ms);
 }
 
 enum errc request_watch_prepare(struct request *request) {

@@ -38,6 +38,7 @@ from pytest_redoubt import Redoubt  # noqa: E402
 REGION, SECRET = "us-east-1", "app/db"
 OTHERS = ["eu-west-1", "ap-south-1"]
 POLL_SECONDS = 10
+LONG_WAIT_SECONDS = 100  # A node ends shorter waits less cheaply. Only the first round has them, so they are not measured.
 ROTATIONS = 10
 PARTS = ["regions", "none", "feed", "tls", "polling"]
 
@@ -45,7 +46,7 @@ PARTS = ["regions", "none", "feed", "tls", "polling"]
 class Node:
     def __init__(self, cluster: Cluster, tls: bool) -> None:
         self.cluster = cluster
-        self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{cluster.port}"
+        self.endpoint = f"{'https' if tls else 'http'}://localhost:{cluster.port}"
         self.context = ssl.create_default_context(cafile=next(cluster.data.rglob("ca.crt"))) if tls else None
         self.root = botocore.credentials.Credentials(cluster.access_key, cluster.secret_key)
 
@@ -56,7 +57,7 @@ class Node:
     def connect(self) -> socket.socket:
         plain = socket.create_connection(("127.0.0.1", self.cluster.port), timeout=60)
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return self.context.wrap_socket(plain, server_hostname="127.0.0.1") if self.context else plain
+        return self.context.wrap_socket(plain, server_hostname="localhost") if self.context else plain
 
     def request(self, credentials: Any, operation: str, **members: Any) -> bytes:
         headers, body = signed(self.endpoint, REGION, credentials, members, operation)
@@ -171,6 +172,8 @@ def measure(n: int, seconds: float, polls: bool, tls: bool) -> None:
         node.call(node.root, "CreateSecret", Name=SECRET, SecretString="first", ClientRequestToken="1" * 32)
         clients = Clients(node, n, polls)
         clients.spread_polls()
+        if not polls and clients.wait > LONG_WAIT_SECONDS:
+            clients.run(LONG_WAIT_SECONDS)
         began, cpu = time.monotonic(), node.cpu_seconds()
         clients.run(seconds)
         percent = 100 * (node.cpu_seconds() - cpu) / (time.monotonic() - began)
@@ -222,7 +225,7 @@ def measure_regions(delay_ms: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--clients", type=int, default=10000)
-    parser.add_argument("--seconds", type=float, default=20, help="of each measurement of CPU time")
+    parser.add_argument("--seconds", type=float, default=30, help="of each measurement of CPU time")
     parser.add_argument("--delay-ms", type=int, default=100, help="of the links between regions, in each direction")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     options = parser.parse_args()

@@ -57,8 +57,8 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 # These files also run under ThreadSanitizer, in the tier all: a region of three nodes with writes, settings that change during requests, the leader's background
-# checks, and the tests' helpers.
-set(WITH_THREADS any_node harness kit_front reload status)
+# checks, waiting watchers, and the tests' helpers.
+set(WITH_THREADS any_node feed harness kit_front reload status)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
