@@ -10,6 +10,9 @@ enum {
     /* Connections between nodes are too few to wait for changes. A forwarded request is therefore
      * answered at once, and the node that forwards it slows the client down by this pause. */
     FORWARD_PAUSE_MS = 400,
+    /* Timers follow a coarse clock. One that fired before the time is up would cost a second pass.
+     */
+    TIMER_SLACK_MS = 20,
 };
 
 /* A request between two passes. */
@@ -164,10 +167,9 @@ static enum errc park(struct request *request, enum watch_outcome awaits) {
                             .origin = request->origin,
                             .from = request->from,
                             .forwarded = forwarded};
-        /* The added millisecond keeps a coarse timer from firing before the time is up. */
-        code = watch_hub_park(request->service->watch_hub, &parked->watcher, watch->pass.keys,
-                              watch->pass.n_keys,
-                              until_ms > now_ms ? (unsigned)(until_ms - now_ms) + 1 : 0);
+        code = watch_hub_park(
+            request->service->watch_hub, &parked->watcher, watch->pass.keys, watch->pass.n_keys,
+            until_ms > now_ms ? (unsigned)(until_ms - now_ms) + TIMER_SLACK_MS : 0);
     }
     if (code != OK) {
         free(forwarded);

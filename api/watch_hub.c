@@ -18,8 +18,8 @@ enum {
      * each worker, so that they can crowd out neither small watchers nor other requests. */
     SMALL_BYTES = 2048,
     LARGE_BUDGET = LIMIT_HTTP_BODIES / 4,
-    /* A poll costs up to 200 microseconds, so this rate takes less than 1 % of a core. */
-    POLLS_PER_S = 30,
+    /* A poll costs up to 250 microseconds, so this rate takes half a percent of a core. */
+    POLLS_PER_S = 20,
 };
 
 _Static_assert(LARGE_BUDGET + LIMIT_HTTP_CLIENTS * SMALL_BYTES <= LIMIT_HTTP_BODIES / 2,
@@ -333,7 +333,7 @@ bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, 
 
 /* The steps are coarse, so that the result says little about other clients. */
 unsigned watch_hub_suggested_wait_s(const struct watch_hub *hub) {
-    static const unsigned steps[] = {WATCH_WAIT_DEFAULT_S, 50, 120};
+    static const unsigned steps[] = {WATCH_WAIT_DEFAULT_S, 50, 120, 300};
     size_t n = 0;
 
     for (const struct watch_lane *lane = hub->lanes; lane != NULL; lane = lane->next) {

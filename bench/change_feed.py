@@ -38,7 +38,7 @@ from pytest_redoubt import Redoubt  # noqa: E402
 REGION, SECRET = "us-east-1", "app/db"
 OTHERS = ["eu-west-1", "ap-south-1"]
 POLL_SECONDS = 10
-LONG_WAIT_SECONDS = 100  # A node ends shorter waits less cheaply. Only the first round has them, so they are not measured.
+WARM_UP_SECONDS = 125  # The short waits of the first round end in this time, and the timers of the new connections fire.
 ROTATIONS = 10
 PARTS = ["regions", "none", "feed", "tls", "polling"]
 
@@ -112,7 +112,7 @@ class Clients:
     def __init__(self, node: Node, n: int, polls: bool) -> None:
         self.node, self.polls, self.session = node, polls, node.session()
         self.cursor = node.call(self.session, "WatchSecrets", SecretIdList=[SECRET])["Cursor"]
-        self.wait = 300 if n > 3600 else 20
+        self.wait = next((wait for wait in (20, 50, 120, 300) if n <= 20 * wait), 600)  # the node will suggest this wait
         self.signed_at, self.request = 0.0, b""
         self.selector = selectors.DefaultSelector()
         self.due: list[tuple[float, int, socket.socket]] = []
@@ -172,8 +172,8 @@ def measure(n: int, seconds: float, polls: bool, tls: bool) -> None:
         node.call(node.root, "CreateSecret", Name=SECRET, SecretString="first", ClientRequestToken="1" * 32)
         clients = Clients(node, n, polls)
         clients.spread_polls()
-        if not polls and clients.wait > LONG_WAIT_SECONDS:
-            clients.run(LONG_WAIT_SECONDS)
+        if not polls and clients.wait > WARM_UP_SECONDS:
+            clients.run(WARM_UP_SECONDS)
         began, cpu = time.monotonic(), node.cpu_seconds()
         clients.run(seconds)
         percent = 100 * (node.cpu_seconds() - cpu) / (time.monotonic() - began)

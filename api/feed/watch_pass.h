@@ -15,7 +15,7 @@
 enum {
     WATCH_IDS_MAX = 256, /* one pass authorizes so many secrets in a few milliseconds */
     WATCH_WAIT_DEFAULT_S = 20,
-    WATCH_WAIT_MAX_S = 300,
+    WATCH_WAIT_MAX_S = 600,
     /* A change that no majority of its failover group has stored is withheld for this long. The
      * client is then told to read again, so that one group cannot stall its other secrets. */
     WATCH_MAJORITY_MS = 2000,

@@ -9,7 +9,7 @@
 
 enum {
     WAIT_S = 20,
-    WAIT_MAX_S = 300,
+    WAIT_MAX_S = 600,
     BACKOFF_FIRST_MS = 200,
     BACKOFF_MAX_MS = 5000,
     /* A server that answers without news sooner than this is called no more often. */

@@ -162,7 +162,7 @@ def test_bad_requests_and_foreign_cursors(site):
                              ({"SecretIdList": [f"arn:aws:secretsmanager:{EU}:{ACCOUNT}:secret:a-AbCdEf"]}, "region that its ARN names")]:
         error = refusal(site.watcher(**selection).poll)
         assert error.status == 400 and words in error.message
-    assert "300" in refusal(site.watcher().poll, 301).message
+    assert "600" in refusal(site.watcher().poll, 601).message
     watcher = site.watcher(SecretIdList=["a", "b"]).begin()
     cursor = watcher.cursor
     for watcher.selection, watcher.cursor, expected in [({"SecretIdList": ["b", "a"]}, cursor, {}), ({"SecretIdList": ["a"]}, cursor, "reset"),

@@ -15,8 +15,9 @@ enum {
     /* A request waits at most this long for a start, a reset, a paused region or a node's answer.
      * SDKs give up much earlier. */
     FRONT_WAIT_MS = 5 * 60 * 1000,
-    /* A request of the change feed may wait at its node for that long, and then for a majority. */
-    FEED_WAIT_MS = FRONT_WAIT_MS + 60 * 1000,
+    /* A request of the change feed may wait at its node for ten minutes, and then for a majority.
+     */
+    FEED_WAIT_MS = FRONT_WAIT_MS + 6 * 60 * 1000,
     /* A held request polls the routing table quickly at first, because a start is short. */
     QUICK_POLL_MS = 5,
     QUICK_FOR_MS = 1000,
