@@ -13,6 +13,8 @@ enum {
     /* Timers follow a coarse clock. One that fired before the time is up would cost a second pass.
      */
     TIMER_SLACK_MS = 20,
+    /* Every pass decodes the body again. The longest list of the longest ARNs has 160 KiB. */
+    BODY_MAX = 192 * 1024,
 };
 
 /* A request between two passes. */
@@ -64,6 +66,12 @@ enum errc request_watch_prepare(struct request *request) {
     struct watch_hub *hub = request->service->watch_hub;
     const uint64_t now_ms = mono_ms(request);
 
+    if (request->http->body.len > BODY_MAX) {
+        return err_set(&request->err, ERR_INVALID_PARAMETER,
+                       "The body of WatchSecrets can have at most %d bytes. Leave out white space "
+                       "and unknown members, or watch fewer secrets.",
+                       BODY_MAX);
+    }
     if (watch->clock.due_ms == 0) {
         watch->clock.due_ms = due_ms_of(request, now_ms);
     }

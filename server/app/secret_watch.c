@@ -165,10 +165,11 @@ static enum errc take_changes(struct secret_watch *watch, json_t *list,
 static void choose_wait(struct secret_watch *watch, const json_t *response, uint64_t took_ms) {
     const json_int_t suggested =
         json_integer_value(json_object_get(response, "SuggestedWaitSeconds"));
-    const uint64_t took_s = took_ms / 1000;
+    const unsigned took_s =
+        took_ms / 1000 < watch->wait_s ? (unsigned)(took_ms / 1000) : watch->wait_s;
 
-    if (response == NULL && took_s > WAIT_S && took_s < watch->wait_s) {
-        watch->short_wait_s = took_s * 3 / 4 > WAIT_S ? (unsigned)(took_s * 3 / 4) : WAIT_S;
+    if (response == NULL && took_s > WAIT_S) {
+        watch->short_wait_s = took_s * 3 / 4 > WAIT_S ? took_s * 3 / 4 : WAIT_S;
         watch->short_waits_end_ms = now_ms() + SHORT_WAITS_MS;
     }
     watch->wait_s = suggested > WAIT_S && suggested <= WAIT_MAX_S ? (unsigned)suggested : WAIT_S;

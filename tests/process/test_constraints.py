@@ -52,7 +52,7 @@ def cut(text, room=ECHO):
 
 
 def shown(member, value):
-    if member["sensitive"]:
+    if member["sensitive"] or member["name"] == "Cursor":  # WatchSecrets keeps its cursor out of errors
         return ""
     if isinstance(value, list):
         return shown_list(value) if all(isinstance(v, str) for v in value) else ""
@@ -368,6 +368,7 @@ REFERENCE = {
     "Tags.Key": (1, 128), "Tags.Value": (None, 256), "Filters.Key": (None, None),
     "ExternalSecretRotationMetadata.Key": (1, 256), "ExternalSecretRotationMetadata.Value": (1, 2048),
     "SortOrder": (None, None), "SortBy": (None, None),
+    "WatchSecrets SecretIdList": (1, 256), "Prefix": (None, 512), "Cursor": (1, 1024), "WaitSeconds": (None, 600),  # docs/change-feed.md
 }
 ELEMENTS = {"VersionStages": (1, 256), "TagKeys": (1, 128), "RemoveReplicaRegions": (1, 128), "Values": (None, 512),
             "SecretIdList": (1, 2048)}

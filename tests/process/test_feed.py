@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import datetime
+import http.server
 import json
 import pathlib
 import queue
@@ -159,10 +160,12 @@ def test_a_long_backlog_comes_in_pages(site):
 def test_bad_requests_and_foreign_cursors(site):
     for selection, words in [({"SecretIdList": ["a"], "Prefix": "a"}, "not both"), ({"Prefix": "a*"}, "no wildcards"), ({"SecretIdList": []}, "secretIdList"),
                              ({"SecretIdList": ["a b"]}, "Invalid name"), ({"SecretIdList": [f"s{i}" for i in range(257)]}, "256"),
+                             ({"Prefix": "a", "Padding": "x" * 200_000}, "at most 196608 bytes"),
                              ({"SecretIdList": [f"arn:aws:secretsmanager:{EU}:{ACCOUNT}:secret:a-AbCdEf"]}, "region that its ARN names")]:
         error = refusal(site.watcher(**selection).poll)
         assert error.status == 400 and words in error.message
     assert "600" in refusal(site.watcher().poll, 601).message
+    site.watcher(SecretIdList=[f"arn:aws:secretsmanager:{US}:{ACCOUNT}:secret:{i:0512}-AbCdEf" for i in range(256)]).begin()
     watcher = site.watcher(SecretIdList=["a", "b"]).begin()
     cursor = watcher.cursor
     for watcher.selection, watcher.cursor, expected in [({"SecretIdList": ["b", "a"]}, cursor, {}), ({"SecretIdList": ["a"]}, cursor, "reset"),
@@ -273,19 +276,30 @@ def test_a_watcher_without_its_right_key_or_session_learns_nothing_more(site):
 @pytest.mark.tier_all
 def test_large_watchers_crowd_out_nobody(site):
     """The server ignores an unknown member, but keeps it in memory while the request waits."""
-    cursor, refused, watchers = site.watcher(SecretIdList=["large"]).begin().cursor, site.metric("refused_watchers_total"), []
-    site.waiting(0)
-    for padding in ["x" * 2_000_000] * 80 + [""] * 4:
-        watchers.append(site.watcher(SecretIdList=["large"], Padding=padding))
+    def watch(name, cursor, padding):
+        watchers.append(site.watcher(SecretIdList=[name], Padding=padding))
         watchers[-1].cursor = cursor
         watchers[-1].send(300)
-        eventually(lambda: site.metric("watchers") + site.metric("refused_watchers_total") - refused == len(watchers), every=0.001)
-    assert 33 + 4 <= site.metric("watchers") <= 2 * 33 + 4, "each of the two workers keeps 64 MiB"
-    site.create("large")
-    assert [watcher.receive() for watcher in watchers[-4:]] == [{"large": "Value"}] * 4
-    assert refusal(watchers[79].receive).code == "ThrottlingException"
+
+    def settle():
+        eventually(lambda: site.metric("watchers") + site.metric("refused_watchers_total") - refused == len(watchers))
+    large, small = (site.watcher(SecretIdList=[name]).begin().cursor for name in ("large", "small"))
+    refused, watchers, each = site.metric("refused_watchers_total"), [], 64 * 2**20 // 196_000
+    site.waiting(0)
+    for _ in range(15):
+        for _ in range(50):
+            watch("large", large, "x" * 196_000)
+        settle()
+    assert each - 1 <= site.metric("watchers") <= 2 * each, "each of the two workers keeps 64 MiB"
+    for _ in range(4):
+        watch("small", small, "")
+    settle()
+    site.create("small")
+    assert [watcher.receive() for watcher in watchers[-4:]] == [{"small": "Value"}] * 4
+    assert refusal(next(watcher for watcher in watchers[:-4] if watcher.has_answer()).receive).code == "ThrottlingException"
     for watcher in watchers:
         watcher.connection.close()
+    site.waiting(0)
 
 
 @pytest.mark.tier_all
@@ -537,6 +551,27 @@ def test_the_command_polls_a_server_without_a_feed(regions):
         client.put_secret_value(SecretId="polled/db", SecretString="2")
         assert listed.line() == prefixed.line() == "Value polled/db"
     regions.clear_errors()
+
+
+@pytest.mark.tier_all
+def test_the_command_stays_below_the_timeout_of_a_proxy(site):
+    waits = queue.Queue()
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            wait = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["WaitSeconds"]
+            waits.put(wait)
+            if wait > 31:
+                return time.sleep(31)
+            body = json.dumps({"Cursor": "c", "Changes": [], "Reset": True, "SuggestedWaitSeconds": 600}).encode()
+            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        with watch(site.cluster.environment(), "db", "--endpoint", f"http://127.0.0.1:{proxy.server_port}"):
+            first, suggested, after_error, learned = (waits.get(timeout=60) for _ in range(4))
+        proxy.shutdown()
+    assert (first, suggested, after_error) == (20, 600, 20) and 20 < learned <= 31
 
 
 def test_the_example_of_the_manual(site):
