@@ -73,7 +73,8 @@ class Node:
         return int(pathlib.Path(f"/proc/{self.cluster.processes[REGION].pid}/statm").read_text().split()[1]) * resource.getpagesize() / 1e6
 
     def cpu_seconds(self) -> float:
-        return sum(int(task.read_text().split()[0]) for task in pathlib.Path(f"/proc/{self.cluster.processes[REGION].pid}/task").glob("*/schedstat")) / 1e9
+        tasks = pathlib.Path(f"/proc/{self.cluster.processes[REGION].pid}/task").glob("*/schedstat")
+        return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
 
     def session(self) -> Any:
         def client(service: str, key: Any) -> Any:
@@ -210,8 +211,8 @@ def measure_regions(delay_ms: int) -> None:
     print(f"{f'{delay_ms} ms each way':28}{'median s':>12}{'worst s':>12}")
     with Redoubt.launch(regions=[REGION, *OTHERS], program=BINARY) as redoubt:
         for kind, acks in (("group", "1"), ("majority", "majority")):
-            subprocess.run([BINARY, "failover-group", "create", kind, "--prefix", f"{kind}/", "--regions", ",".join([REGION, *OTHERS]), "--acks", acks,
-                            "--endpoint", redoubt.endpoint], env=redoubt.environment(), check=True, capture_output=True)
+            subprocess.run([BINARY, "failover-group", "create", kind, "--prefix", f"{kind}/", "--regions", ",".join([REGION, *OTHERS]),
+                            "--acks", acks, "--endpoint", redoubt.endpoint], env=redoubt.environment(), check=True, capture_output=True)
             redoubt.wait()
             redoubt.client(REGION).create_secret(Name=f"{kind}/db", SecretString="first")
         redoubt.client(REGION).create_secret(Name="replicated/db", SecretString="first", AddReplicaRegions=[{"Region": OTHERS[0]}])

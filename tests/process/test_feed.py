@@ -130,7 +130,8 @@ def test_a_change_that_was_undone_is_reported(site):
     site.create("undone")
     old = site.secrets.get_secret_value(SecretId="undone")["VersionId"]
     watcher = site.watcher(SecretIdList=["undone"]).begin()
-    site.secrets.update_secret_version_stage(SecretId="undone", VersionStage="AWSCURRENT", MoveToVersionId=old, RemoveFromVersionId=site.put("undone"))
+    new = site.put("undone")
+    site.secrets.update_secret_version_stage(SecretId="undone", VersionStage="AWSCURRENT", MoveToVersionId=old, RemoveFromVersionId=new)
     assert watcher.poll() == {"undone": "Value"}
 
 
@@ -158,7 +159,8 @@ def test_a_long_backlog_comes_in_pages(site):
 
 
 def test_bad_requests_and_foreign_cursors(site):
-    for selection, words in [({"SecretIdList": ["a"], "Prefix": "a"}, "not both"), ({"Prefix": "a*"}, "no wildcards"), ({"SecretIdList": []}, "secretIdList"),
+    for selection, words in [({"SecretIdList": ["a"], "Prefix": "a"}, "not both"), ({"Prefix": "a*"}, "no wildcards"),
+                             ({"SecretIdList": []}, "secretIdList"),
                              ({"SecretIdList": ["a b"]}, "Invalid name"), ({"SecretIdList": [f"s{i}" for i in range(257)]}, "256"),
                              ({"Prefix": "a", "Padding": "x" * 200_000}, "at most 196608 bytes"),
                              ({"SecretIdList": [f"arn:aws:secretsmanager:{EU}:{ACCOUNT}:secret:a-AbCdEf"]}, "region that its ARN names")]:
@@ -237,7 +239,8 @@ def test_another_account_needs_the_resource_policy_and_the_key(site):
 
 def test_a_watcher_without_its_right_key_or_session_learns_nothing_more(site):
     site.create("gone", "gone-tagged", Tags=[{"Key": "team", "Value": "blue"}])
-    site.iam.create_role(RoleName="gone", AssumeRolePolicyDocument=policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}))
+    site.iam.create_role(RoleName="gone", AssumeRolePolicyDocument=policy(
+        {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": ACCOUNT}}))
     site.iam.put_role_policy(RoleName="gone", PolicyName="p", PolicyDocument=policy(allow(GET)))
     right, key, lister = (site.user(name, allow([GET, LIST, "sts:AssumeRole"])) for name in ("right", "key", "lister"))
     sts = site.cluster.client(US, service="sts", access_key=lister.access_key, secret_key=lister.secret_key, retries=5)
@@ -475,7 +478,8 @@ def test_a_failover_loses_no_change_and_reports_a_discarded_one():
         redoubt.client(US).put_secret_value(SecretId="app/lost", SecretString="discarded")
         assert former.poll() == {"app/lost": "Value"}
         redoubt.kill(US)
-        subprocess.run([BINARY, "failover", "--to", EU, "--accept-data-loss", "--endpoint", redoubt.endpoint], env=redoubt.environment(EU), check=True)
+        subprocess.run([BINARY, "failover", "--to", EU, "--accept-data-loss", "--endpoint", redoubt.endpoint],
+                       env=redoubt.environment(EU), check=True)
         redoubt.client(EU).put_secret_value(SecretId="app/new", SecretString="2")
         assert member.poll()["app/new"] == "Value"
         redoubt.heal()
