@@ -271,7 +271,7 @@ struct op_admin {
 /* The members of struct op that only the operations of a REST-JSON service use. */
 struct op_rest {
     const char *route; /* the method and the path, such as "POST /profile/{profileId}/enable" */
-    int status;        /* of a success; 0 means 200 */
+    int status;        /* the status of a success; 0 means 200 */
     /* If set, this function sees the decoded request and returns the operation that handles it,
      * which has the same name and shapes. It may also name the region that has to handle it. */
     const struct op *(*dispatch)(const void *in, char ret_region[LIMIT_REGION_NAME + 1]);
