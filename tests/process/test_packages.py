@@ -59,7 +59,7 @@ class Reader(contextlib.AbstractContextManager):
     def enter(self, command, name=None):
         name = name or re.search(r"# on (\w+)$", command)[1]
         output, status = self.terminals[name].enter(re.sub(INVITATION, self.invitations.get(name, ""), command))
-        self.invitations.update(re.findall(r"# On (\w+),.*\necho '?([^ ']+)'? \|", output))
+        self.invitations.update(re.findall(r"(?:# On|this line on) (\w+)[,.].*\necho '?([^ ']+)'? \|", output))
         assert status == "0" or any(look in command for look in LOOKS), f"{name}$ {command}\n{output}"
         return output, status
 
@@ -473,7 +473,7 @@ class Service:
 
 def test_the_page_of_applications(package):
     text = sections("applications.md")
-    with Machines([*NODES, "db1", "web1"], package, "awscli", "postgresql") as machines, Reader(machines) as reader:
+    with Machines([*NODES, "db1", "web1"], package, "awscli", "postgresql", "postgresql-client") as machines, Reader(machines) as reader:
         web, service = machines["web1"], Service(machines["web1"])
         prepare_application_site(machines, reader)
         reader.follow(text["Store the password"])
