@@ -58,6 +58,10 @@ class Network:
         ip("neighbour", "replace", self.address(receiver), "lladdr", NOWHERE, "dev", "eth0", "nud", "permanent",
            namespace=self.namespace(sender))
 
+    def unplug(self, i):
+        """The namespace's connections go silent, as after a power failure."""
+        ip("link", "set", f"{self.tag}v{i}", "down")
+
     def heal(self):
         for i in range(self.n):
             ip("neighbour", "flush", "dev", "eth0", "nud", "permanent", namespace=self.namespace(i))

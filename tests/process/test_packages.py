@@ -483,11 +483,14 @@ def test_the_page_of_applications(package):
         service.wait_for_new_password()
 
         running = service.invocation()
+        machines.network.unplug(list(machines).index("east1"))
         machines["east1"].switch_off()
         service.wait_for_answers()
         assert service.invocation() == running
         reader.follow(text["Lose a region"])
+        began = time.monotonic()
         service.wait_for_new_password()
+        print(f"The service had the new password {time.monotonic() - began:.1f} s after the rotation that followed the failover.")
 
         # A machine that starts afresh needs nothing from the lost region, which was the home of the identities.
         keys = web.run("sudo sh -c 'cat /var/lib/redoubt-machine/*'")
