@@ -327,6 +327,7 @@ static bool begin_check(const char *name, json_t *unit, struct unit_check *ret) 
     (void)snprintf(ret->unit, sizeof(ret->unit), "%s", name);
     (void)snprintf(ret->invocation, sizeof(ret->invocation), "%s", member_text(unit, "invocation"));
     ret->serial = member_int(unit, "serial");
+    ret->age_ms = (uint64_t)(now_ms() - member_int(unit, "served_ms"));
     ret->is_suspect = member_bool(unit, "suspect");
     ret->n_failures = (unsigned)member_int(unit, "failures");
     json_object_foreach(credentials, key, credential) {

@@ -58,6 +58,7 @@ struct unit_check {
     char invocation[INVOCATION_TEXT];
     int64_t serial;  /* changes whenever the unit receives a value */
     bool is_suspect; /* a value may have changed; otherwise only the unit's state is in question */
+    uint64_t age_ms; /* since the unit last received a value */
     unsigned n_failures;
     size_t n_credentials;
     struct checked_credential {

@@ -179,6 +179,7 @@ enum errc systemd_query_unit(const char *systemctl, const char *unit,
         return err_set(err, ERR_MALFORMED, "%.300s show did not print the unit's state", systemctl);
     }
     (void)find_property(&output, "InvocationID=", ret->invocation);
+    ret->is_starting = strcmp(state, "activating") == 0;
     ret->is_running = strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0;
     return OK;
 }

@@ -25,6 +25,7 @@ void agent_report(enum log_level level, const char *unit, const char *fmt, ...) 
 
 struct unit_state {
     bool is_running;                  /* the unit is neither inactive nor failed */
+    bool is_starting;                 /* the unit is activating */
     char invocation[INVOCATION_TEXT]; /* differs for each start; "" if there is none */
 };
 

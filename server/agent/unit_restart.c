@@ -76,8 +76,17 @@ static enum errc read_credentials(struct unit_restarter *restarter, struct unit_
     return code;
 }
 
+/* Returns the time after which a unit is checked again if its restart has not happened. Somebody
+ * may have cancelled the restart. Some versions of systemd also ignore try-restart for a unit that
+ * is still starting, so such a unit is checked soon, and less often the longer it takes. */
+static uint64_t recheck_ms(const struct unit_check *check, const struct unit_state *state) {
+    const uint64_t ms = RETRY_FIRST_MS + check->age_ms / 4;
+
+    return state->is_starting && ms < DELIVERIES_RESERVE_MS ? ms : DELIVERIES_RESERVE_MS;
+}
+
 static enum errc restart(struct unit_restarter *restarter, const struct unit_check *check,
-                         const char *changed, struct err *err) {
+                         const struct unit_state *state, const char *changed, struct err *err) {
     enum errc code;
 
     if (!deliveries_reserve(restarter->deliveries, check)) {
@@ -88,8 +97,7 @@ static enum errc restart(struct unit_restarter *restarter, const struct unit_che
     code = systemd_restart_unit(restarter->options->systemctl, check->unit, restarter->is_cancelled,
                                 err);
     if (code == OK) {
-        /* This check happens only if somebody cancels the restart. */
-        deliveries_repeat(restarter->deliveries, check, DELIVERIES_RESERVE_MS, 0);
+        deliveries_repeat(restarter->deliveries, check, recheck_ms(check, state), 0);
     } else {
         deliveries_release(restarter->deliveries, check);
     }
@@ -115,7 +123,7 @@ static enum errc run_check(struct unit_restarter *restarter, struct unit_check *
     code = check->is_suspect ? read_credentials(restarter, check, true, &findings, err) : OK;
     if (code == OK && findings.changed != NULL) {
         code = read_credentials(restarter, check, false, &findings, err);
-        return code == OK ? restart(restarter, check, findings.changed, err) : code;
+        return code == OK ? restart(restarter, check, &state, findings.changed, err) : code;
     }
     return code == OK && findings.has_lagged
                ? err_set(err, ERR_UNAVAILABLE,
