@@ -178,13 +178,22 @@ enum errc task_require_unsealed_sender(struct task *task) {
 
 /* --- ADMIT --- */
 
+/* No policy applies to a task with `is_unsigned`. Its `read` function authenticates the caller. */
+static enum errc check_signer(struct request *request, const struct view *view) {
+    if (request->op->is_unsigned) {
+        request_context_fill(request, view);
+        return request->op->read(&request->context, request->in, NULL);
+    }
+    const enum errc code = request_admit(request, view);
+
+    return code == OK ? admin_effects_check(&request->context, request->service, request->in)
+                      : code;
+}
+
 static enum errc admit_signer(struct request *request) {
     struct view *view = view_new(request->service->engine);
-    enum errc code = view != NULL ? request_admit(request, view) : ERR_NO_MEMORY;
+    const enum errc code = view != NULL ? check_signer(request, view) : ERR_NO_MEMORY;
 
-    if (code == OK) {
-        code = admin_effects_check(&request->context, request->service, request->in);
-    }
     view_free(view);
     request->context.view = NULL;
     if (code != OK) {

@@ -100,7 +100,7 @@ enum step_result step_route(struct request *request) {
         wire->op_name[0] = '\0'; /* the name is arbitrary client input, so it is not logged */
         return request_fail(request, code);
     }
-    if (wire->service == AWS_REDOUBT && request_task_new(request, VIA_SIGNATURE) != OK) {
+    if (request->op->admin.run != NULL && request_task_new(request, VIA_SIGNATURE) != OK) {
         return request_fail(request, ERR_NO_MEMORY);
     }
     if (request->op->is_watch && request->watch == NULL && request_watch_begin(request) != OK) {

@@ -66,6 +66,14 @@ static bool keep_owner(int fd, const char *path, mode_t mode) {
     return old.st_uid != 0 || (old.st_mode & S_IRGRP) == 0 || fchmod(fd, mode | S_IRGRP) == 0;
 }
 
+/* Whoever could read a public file can read its replacement, whatever this process's umask is. */
+static bool keep_readers(int fd, const char *path, enum key_file_kind kind) {
+    struct stat old;
+
+    return kind != KEY_FILE_PUBLIC || lstat(path, &old) != 0 || !S_ISREG(old.st_mode) ||
+           (old.st_mode & S_IROTH) == 0 || fchmod(fd, 0644) == 0;
+}
+
 /* Writes it under another name, which `name_fn` exchanges for the right one. */
 static enum errc make_file(const char *path, enum key_file_kind kind, const void *data, size_t len,
                            enum errc (*name_fn)(const char *, const char *, struct err *),
@@ -85,7 +93,8 @@ static enum errc make_file(const char *path, enum key_file_kind kind, const void
     if (fd < 0) {
         return fail(err, "create", path);
     }
-    is_written = keep_owner(fd, path, mode) && file_write_synced(fd, data, len);
+    is_written = keep_owner(fd, path, mode) && keep_readers(fd, path, kind) &&
+                 file_write_synced(fd, data, len);
     errc = is_written ? OK : fail(err, "write", path);
     if (close(fd) != 0 && errc == OK) {
         errc = fail(err, "write", path);

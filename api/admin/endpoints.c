@@ -1,7 +1,10 @@
 /* ListEndpoints collects the URLs at which clients reach the nodes of all regions that share the
  * identities. Each node knows only its own URL, so the first node asks the other nodes of its
- * region, and one node of every other region, which asks the nodes of that region. */
+ * region, and one node of every other region, which asks the nodes of that region.
+ * ListMachineEndpoints gives an enrolled machine the same list. */
+#include "api/access/certificate_caller.h"
 #include "api/admin/admin.h"
+#include "api/rolesanywhere/machine_trust.h"
 #include "base/node_id.h"
 #include "replication/directory_news.h"
 
@@ -120,5 +123,38 @@ const struct op op_admin_list_endpoints = {
     .out = &out_shape,
     .admin.site = RUNS_HERE,
     .admin.skips_barrier = true,
+    .admin.run = list_endpoints,
+};
+
+/* --- ListMachineEndpoints --- */
+
+#define IN(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
+OP_IN(IN)
+
+static enum errc admit_machine(struct op_context *context, const void *in_any, void *out) {
+    const struct in *in = in_any;
+    const struct pki_chain *chain = NULL;
+    Redoubt__DirectoryEntry *entry = NULL;
+
+    context->target = in->arn;
+    const enum errc code = certificate_caller_authenticate(context, &chain);
+
+    return code == OK ? machine_trust(context, NULL, in->arn, chain->leaf, &entry) : code;
+}
+
+/* This task is not an administrative operation, so it also works while those are switched off. */
+const struct op op_rolesanywhere_list_machine_endpoints = {
+    OP_NAMED(rolesanywhere, "ListMachineEndpoints"),
+    .summary = "List the URLs of all nodes for an enrolled machine (not in AWS)",
+    .rest.route = "POST /machines/endpoints",
+    .class = OP_READ,
+    .is_unsigned = true,
+    .is_free = true,
+    .errors = ERRS_NONE,
+    .in = &in_shape,
+    .out = &out_shape,
+    .read = admit_machine,
+    .admin.route = "POST /machines/endpoints",
+    .admin.site = RUNS_HERE,
     .admin.run = list_endpoints,
 };

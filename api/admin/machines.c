@@ -222,18 +222,6 @@ static enum errc check_room(struct task *task, const Redoubt__DirectoryEntry *fo
                : code;
 }
 
-/* This check only reports a common mistake early. CreateSession evaluates the trust policy. */
-static enum errc check_trust(struct task *task, const Redoubt__Role *role) {
-    return strstr(role->trust_policy, CERTIFICATE_SERVICE_PRINCIPAL) != NULL
-               ? OK
-               : err_set(task->err, ERR_INVALID_REQUEST,
-                         "The role %s does not trust machines. Its trust policy must allow "
-                         "sts:AssumeRole, sts:TagSession and sts:SetSourceIdentity to the "
-                         "service " CERTIFICATE_SERVICE_PRINCIPAL ". Add that, or use --secret "
-                         "with the name of a new role.",
-                         role->name);
-}
-
 /* *ret is a copy of `entry` with a new authority key, in the arena. */
 static enum errc add_authority(struct op_context *context, Redoubt__DirectoryEntry *entry,
                                Redoubt__DirectoryEntry **ret) {
@@ -296,7 +284,7 @@ static enum errc invite_machine(struct task *task) {
 
     code = code == OK ? iam_read(context, change, DIRECTORY_ROLE, in->role, &role) : code;
     code = code == OK && role == NULL ? no_role(context, in) : code;
-    code = code == OK ? check_trust(task, role->role) : code;
+    code = code == OK ? machine_role_check(role->role, ERR_INVALID_REQUEST, task->err) : code;
     code = code == OK ? iam_read(context, change, DIRECTORY_MACHINE, in->name, &former) : code;
     code = code == OK ? check_room(task, former) : code;
     code = code == OK ? new_entry(task, role->role, &entry) : code;

@@ -87,13 +87,34 @@ enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *m
     return op_done(context);
 }
 
+/* A policy that was written for the certificates of a CA relies on that CA to vouch for their
+ * names, and on a profile to narrow their sessions. An inviter chooses a machine's name freely, and
+ * a machine has no profile. The role's owner must therefore opt in. */
+enum errc machine_role_check(const Redoubt__Role *role, enum errc refusal, struct err *err) {
+    return strstr(role->trust_policy, CERTIFICATE_SERVICE_PRINCIPAL) != NULL &&
+                   strstr(role->trust_policy, ":machine") != NULL
+               ? OK
+               : err_set(err, refusal,
+                         "The role %s does not trust machines. Its trust policy must allow "
+                         "sts:AssumeRole, sts:TagSession and sts:SetSourceIdentity to the "
+                         "service " CERTIFICATE_SERVICE_PRINCIPAL
+                         ", on the condition that aws:SourceArn is like "
+                         "arn:*:rolesanywhere:*:%s:machine/*. Add that, or invite the machine "
+                         "with --secret and the name of a new role.",
+                         role->name, role->account);
+}
+
 enum errc machine_admit(struct op_context *context, const char *arn, const char *role_arn,
                         const struct pki_certificate *certificate, struct certificate_terms *ret) {
     Redoubt__DirectoryEntry *entry = NULL;
+    const Redoubt__Role *role = NULL;
     const char *own_role = NULL;
     enum errc code = machine_trust(context, NULL, arn, certificate, &entry);
 
     code = code == OK ? machine_role_arn(context, entry->machine, &own_role) : code;
+    code = code == OK ? machine_role_read(context, entry->machine, &role) : code;
+    code = code == OK && role != NULL ? machine_role_check(role, ERR_ACCESS_DENIED, context->err)
+                                      : code;
     if (code != OK) {
         return code;
     }

@@ -30,6 +30,11 @@ MUSTCHECK enum errc machine_role_read(struct op_context *context, const Redoubt_
 MUSTCHECK enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
                                      const char **ret);
 
+/* Fails with `refusal` unless the role's trust policy mentions the ARN of machines. The policy
+ * itself is evaluated later, by CreateSession. */
+MUSTCHECK enum errc machine_role_check(const Redoubt__Role *role, enum errc refusal,
+                                       struct err *err);
+
 /* Decides the terms of CreateSession for a machine, whose ARN stands for both the trust anchor and
  * the profile. The machine can ask only for its own role. */
 MUSTCHECK enum errc machine_admit(struct op_context *context, const char *arn, const char *role_arn,

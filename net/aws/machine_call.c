@@ -163,10 +163,10 @@ enum errc machine_session_get(const struct enrolment *enrolment, const struct ma
                      &response, &why);
 
     *ret = (struct aws_key){.id = ""};
+    /* Only the server can say that the certificate has expired: this machine's clock may be off. */
     if (code == ERR_ACCESS_DENIED) {
         return err_set(err, code, "the machine %s was refused%s: %.800s", enrolment->name.name,
-                       world_wall_ms(world_system()) >=
-                               enrolment_certificate(enrolment)->not_after_ms
+                       strstr(why.message, "certificate expired") != NULL
                            ? ". Revoke it and invite it again, because it did not renew its "
                              "certificate in time"
                            : "",

@@ -44,6 +44,7 @@ static enum errc take_settings(const json_t *settings, struct enrolment *ret, st
         return err_set(err, ERR_MALFORMED,
                        "it needs a machine's \"arn\", a \"role_arn\" and a list of \"endpoints\"");
     }
+    ret->follows_nodes = json_is_true(json_object_get(settings, "follow_nodes"));
     ret->arn = arena_strdup(&ret->arena, arn);
     ret->role_arn = arena_strdup(&ret->arena, role_arn);
     ret->endpoints = arena_alloc(&ret->arena, sizeof(*ret->endpoints));
@@ -189,12 +190,18 @@ static enum errc replace(const char *folder, const char *name, enum key_file_kin
     return code == OK ? key_file_replace(path, kind, content->data, content->len, err) : code;
 }
 
-enum errc machine_settings_write(const char *folder, const char *arn, const char *role_arn,
-                                 const struct endpoints *endpoints, const struct buf *authorities,
-                                 struct err *err) {
+enum errc machine_authorities_write(const char *folder, const struct buf *authorities,
+                                    struct err *err) {
+    return replace(folder, MACHINE_CA_FILE, KEY_FILE_PUBLIC, authorities, err);
+}
+
+enum errc machine_settings_write(const struct enrolment *enrolment, struct err *err) {
+    const struct endpoints *endpoints = enrolment->endpoints;
     AUTO(buf_fini) struct buf text;
     AUTO(json_text_release)
-    json_t *settings = json_pack("{sssss[]}", "arn", arn, "role_arn", role_arn, "endpoints");
+    json_t *settings =
+        json_pack("{sssssbs[]}", "arn", enrolment->arn, "role_arn", enrolment->role_arn,
+                  "follow_nodes", enrolment->follows_nodes, "endpoints");
     bool is_whole = settings != NULL;
 
     for (size_t i = 0; is_whole && i < endpoints->n; i++) {
@@ -210,9 +217,7 @@ enum errc machine_settings_write(const char *folder, const char *arn, const char
         return err_default(err, ERR_NO_MEMORY);
     }
     buf_append_u8(&text, '\n');
-    const enum errc code = replace(folder, MACHINE_CA_FILE, KEY_FILE_PUBLIC, authorities, err);
-
-    return code == OK ? replace(folder, MACHINE_SETTINGS_FILE, KEY_FILE_PUBLIC, &text, err) : code;
+    return replace(enrolment->folder, MACHINE_SETTINGS_FILE, KEY_FILE_PUBLIC, &text, err);
 }
 
 enum errc machine_identity_write(const char *folder, const char *certificate,

@@ -4,6 +4,7 @@
  *   ca.crt         the authorities of the servers' certificates, unless the system's are used
  *   identity.pem   the certificate and its key, in one file so that they are replaced together
  *   lock           locked by the process that enrols or renews
+ *   unreported     exists until the home of the identities has heard of the last renewal
  *
  * A machine is enrolled if it has identity.pem. Any thread may call these functions. */
 #ifndef NET_AWS_MACHINE_FOLDER_H
@@ -28,6 +29,7 @@ struct enrolment {
     const char *arn, *role_arn;
     struct machine_name name;
     struct endpoints *endpoints;
+    bool follows_nodes;        /* renewals replace the endpoints with those of the present nodes */
     const char *ca;            /* a path; NULL selects the system's authorities */
     const struct pki_key *key; /* NULL until enrolment_read_key has succeeded */
 };
@@ -55,10 +57,11 @@ size_t enrolment_find_endpoint(const struct enrolment *enrolment, const char *ur
  * `waits` is false, and ERR_IO if this process may not change the folder. */
 MUSTCHECK enum errc machine_folder_lock(const char *folder, bool waits, int *ret_fd,
                                         struct err *err);
-/* The next two functions need the lock. `authorities` is PEM text, and may be empty. */
-MUSTCHECK enum errc machine_settings_write(const char *folder, const char *arn,
-                                           const char *role_arn, const struct endpoints *endpoints,
-                                           const struct buf *authorities, struct err *err);
+/* The next three functions need the lock. `authorities` is PEM text, and may be empty. */
+MUSTCHECK enum errc machine_authorities_write(const char *folder, const struct buf *authorities,
+                                              struct err *err);
+/* Writes machine.json. The enrolment needs no arena, authority or key. */
+MUSTCHECK enum errc machine_settings_write(const struct enrolment *enrolment, struct err *err);
 /* Replaces the identity atomically, after checking that the certificate is for the key. */
 MUSTCHECK enum errc machine_identity_write(const char *folder, const char *certificate,
                                            const struct secret *key, struct err *err);

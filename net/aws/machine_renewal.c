@@ -1,17 +1,25 @@
 #include "net/aws/machine_renewal.h"
 
+#include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/log.h"
 #include "base/world.h"
+#include "crypto/key_file.h"
 #include "crypto/pki/pki_issue.h"
+#include "net/aws/machine_endpoints.h"
 
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+#define UNREPORTED_FILE "unreported"
 
 enum {
     WAIT_MIN_MS = 1000,
     WAIT_MAX_MS = 60 * 1000,
     /* A renewal or a report that only accompanies other work must not delay that work for long. */
     BRIEF_MS = 2000,
+    REPORT_PAUSE_MS = 10 * 60 * 1000,
 };
 
 static bool is_due(const struct enrolment *enrolment) {
@@ -19,17 +27,52 @@ static bool is_due(const struct enrolment *enrolment) {
 }
 
 /* The report only serves the list of machines, and it fails while the home of the identities is
- * lost. The next renewal makes up for that. */
-static void report(const struct enrolment *enrolment, const atomic_bool *is_cancelled) {
+ * lost. A file then reminds machine_repeat_report of it. The caller has the lock. A refusal is
+ * final, and usually means that the renewal has been recorded already. */
+static void report(const struct enrolment *enrolment, size_t n_attempts,
+                   const atomic_bool *is_cancelled) {
     AUTO(json_text_release) json_t *response = NULL;
     struct machine_route route = machine_route_of(enrolment, is_cancelled);
-    struct err why;
+    struct endpoints *endpoints = enrolment->endpoints;
+    enum errc code = ERR_UNAVAILABLE;
+    char path[PATH_MAX];
+    struct err why = {.message = ""};
 
     route.once_ms = BRIEF_MS;
-    if (machine_post(&route, "/machines/report", json_pack("{ss}", "machineArn", enrolment->arn),
-                     &response, &why) != OK) {
+    for (size_t i = 0; code == ERR_UNAVAILABLE && i < n_attempts; i++) {
+        endpoints->current = (endpoints->current + (i > 0 ? 1 : 0)) % endpoints->n;
+        code = machine_post(&route, "/machines/report",
+                            json_pack("{ss}", "machineArn", enrolment->arn), &response, &why);
+    }
+    if (code != OK) {
         LOG_DEBUG("machine.renewal_not_reported", F_STR("error", why.message));
     }
+    if (folder_path(path, enrolment->folder, UNREPORTED_FILE, NULL, NULL) != OK) {
+        return;
+    }
+    if (code == ERR_UNAVAILABLE) {
+        (void)!key_file_replace(path, KEY_FILE_PUBLIC, "", 0, NULL);
+    } else {
+        (void)unlink(path);
+    }
+}
+
+void machine_repeat_report(struct enrolment *enrolment, int64_t pause_ms,
+                           const atomic_bool *is_cancelled) {
+    char path[PATH_MAX];
+    struct stat file;
+    int lock = -1;
+
+    if (folder_path(path, enrolment->folder, UNREPORTED_FILE, NULL, NULL) != OK ||
+        stat(path, &file) != 0 ||
+        llabs(world_wall_ms(world_system()) - file.st_mtim.tv_sec * 1000LL) < pause_ms ||
+        machine_folder_lock(enrolment->folder, false, &lock, NULL) != OK) {
+        return;
+    }
+    if (enrolment_read_key(enrolment, NULL) == OK) {
+        report(enrolment, enrolment->endpoints->n, is_cancelled);
+    }
+    (void)close(lock);
 }
 
 /* The caller has the lock. The former certificate stays valid, so a failure at any point leaves the
@@ -40,6 +83,7 @@ static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
     AUTO(json_text_release) json_t *response = NULL;
     struct machine_route route = machine_route_of(enrolment, is_cancelled);
     enum errc code = pki_private_key_new(&key, err);
+    struct err why;
 
     route.once_ms = once_ms;
     if (code == OK) {
@@ -53,10 +97,14 @@ static enum errc exchange_key(struct enrolment *enrolment, unsigned once_ms,
                                       &key, err);
     }
     code = code == OK ? enrolment_read_key(enrolment, err) : code;
-    if (code == OK) {
-        report(enrolment, is_cancelled);
+    if (code != OK) {
+        return code;
     }
-    return code;
+    report(enrolment, 1, is_cancelled);
+    if (machine_endpoints_update(enrolment, is_cancelled, &why) != OK) {
+        LOG_WARN("machine.endpoints_not_updated", F_STR("error", why.message));
+    }
+    return OK;
 }
 
 struct renewal {
@@ -115,6 +163,8 @@ enum errc machine_renew_if_due(const char *folder, const atomic_bool *is_cancell
             LOG_INFO("machine.renewed", F_STR("machine", enrolment.name.name),
                      F_STR("expires", expires));
         }
+    } else if (code == OK) {
+        machine_repeat_report(&enrolment, REPORT_PAUSE_MS, is_cancelled);
     }
     if (enrolment.key != NULL) {
         *ret_wait_ms = wait_ms(&enrolment);

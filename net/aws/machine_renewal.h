@@ -20,6 +20,11 @@ MUSTCHECK enum errc machine_renew_if_due(const char *folder, const atomic_bool *
 /* Renews the certificate now, and leaves the new identity in `enrolment`. It waits for the lock. */
 MUSTCHECK enum errc machine_renew(struct enrolment *enrolment, struct err *err);
 
+/* Reports the last renewal to the home of the identities, if that has failed at least `pause_ms`
+ * ago. machine_renew_if_due does this too. */
+void machine_repeat_report(struct enrolment *enrolment, int64_t pause_ms,
+                           const atomic_bool *is_cancelled);
+
 /* Gets temporary credentials of the machine's role. It then also renews a certificate that is due,
  * if this process may. The caller owns *ret after OK.
  *

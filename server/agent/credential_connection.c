@@ -1,8 +1,10 @@
 #include "server/agent/credential_connection.h"
 
 #include "base/folder.h"
+#include "net/aws/machine_folder.h"
 
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 
 enum { SYSTEMD_CREDENTIAL_MAX = 1024 * 1024 };
@@ -30,6 +32,20 @@ static enum errc read_request(int fd, struct credential_request *ret, struct err
     return credential_request_parse(address.sun_path, is_known ? len - start : 0, ret, err);
 }
 
+/* A renewal can give the machine other endpoints, which only a new client reads. */
+static void drop_outdated_client(struct credential_responder *responder) {
+    char path[PATH_MAX];
+    struct stat file;
+
+    if (folder_path(path, machine_folder(NULL), MACHINE_SETTINGS_FILE, NULL, NULL) == OK &&
+        stat(path, &file) == 0 &&
+        (file.st_mtim.tv_sec != responder->settings.tv_sec ||
+         file.st_mtim.tv_nsec != responder->settings.tv_nsec)) {
+        responder->settings = file.st_mtim;
+        app_client_release(&responder->client);
+    }
+}
+
 static enum errc fetch(struct credential_responder *responder, const char *name,
                        struct credential_value *ret, struct err *err) {
     AUTO(secret_value_fini) struct secret_value whole = {.about = NULL};
@@ -38,6 +54,7 @@ static enum errc fetch(struct credential_responder *responder, const char *name,
     enum errc code = credential_resolve(&responder->options->aliases, name, &reference, err);
 
     options.is_cancelled = &responder->is_cancelled;
+    drop_outdated_client(responder);
     if (code == OK && responder->client == NULL) {
         code = app_client_new(&options, &responder->client, err);
     }

@@ -8,12 +8,15 @@
 
 #include "server/agent/follower.h"
 
+#include <time.h>
+
 /* One thread at a time may use this struct. Any thread may set the flag. */
 struct credential_responder {
     const struct agent_options *options;
     struct deliveries *deliveries;
     struct follower *follower;
     struct app_client *client; /* owned; is created when it is needed */
+    struct timespec settings;  /* the time of the machine's settings that the client has read */
     atomic_bool is_cancelled;
 };
 

@@ -33,8 +33,8 @@ static enum errc find_endpoints(struct cli *cli, struct endpoints *ret, struct e
     code = server_call(&cli->server, "ListEndpoints", NULL, &response, err);
     if (code == OK && member_text(response, "missing")[0] != '\0') {
         print(stderr,
-              "redoubt: the machine will not know the endpoints of %s, which did not answer. To "
-              "name all endpoints yourself, use --url.\n",
+              "redoubt: %s did not answer, so the machine will learn those endpoints only when it "
+              "renews its certificate. To name all endpoints yourself, use --url.\n",
               member_text(response, "missing"));
     }
     if (code == OK && endpoints_add(ret, member_text(response, "endpoints"), &why) != OK) {
@@ -156,6 +156,7 @@ static enum errc prepare_line(struct cli *cli, const char *account, struct buf *
     if (code != OK) {
         return code;
     }
+    invitation->follows_nodes = !arg_given(cli, "url");
     if (region != NULL && prefer_region(&invitation->endpoints, region) == 0) {
         return err_set(err, ERR_INVALID_PARAMETER,
                        "no endpoint is known for the region %s. Name one with --url %s=URL", region,

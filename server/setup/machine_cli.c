@@ -24,6 +24,7 @@
 #define AGENT_SERVICE    "redoubt-agent.service"
 
 enum {
+    INPUT_MAX = 4 * MACHINE_INVITATION_LINE,
     SYSTEMCTL_MS = 60 * 1000,
     /* The machine's own region may learn of the invitation a moment after the home region. */
     FIRST_SESSION_TRIES = 20,
@@ -51,14 +52,20 @@ static enum errc try_session(const struct enrolment *enrolment, struct err *err)
 /* --- machine enrol --- */
 
 static enum errc read_invitation(struct machine_invitation *ret, struct err *err) {
-    AUTO(secret_fini) struct secret line = {NULL, 0};
+    AUTO(secret_fini) struct secret text = {NULL, 0};
+    const bool is_typed = isatty(STDIN_FILENO) == 1;
 
-    if (isatty(STDIN_FILENO) == 1) {
+    if (is_typed) {
         print(stderr, "Paste the invitation: ");
     }
-    const enum errc code = text_line_read("-", MACHINE_INVITATION_LINE, &line, err);
+    const enum errc code = is_typed ? text_line_read("-", INPUT_MAX, &text, err)
+                                    : text_file_read("-", INPUT_MAX, &text, err);
 
-    return code == OK ? machine_invitation_read((const char *)line.data, ret, err) : code;
+    if (code != OK) {
+        return code;
+    }
+    text_plain(&text);
+    return machine_invitation_read((const char *)text.data, ret, err);
 }
 
 /* Other users may read the endpoints and the authorities, to use them with their own credentials.
@@ -75,7 +82,17 @@ static enum errc make_folder(const char *folder, struct err *err) {
                          folder, strerrordesc_np(errno));
 }
 
-/* A new invitation for the same machine replaces its identity, which was revoked for that. */
+static bool shares_endpoint(const struct enrolment *enrolment, const struct endpoints *endpoints) {
+    for (size_t i = 0; i < endpoints->n; i++) {
+        if (enrolment_find_endpoint(enrolment, endpoints->all[i].url, NULL) != ENDPOINTS_MAX) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A new invitation for the same machine replaces its identity, which was revoked for that. A
+ * namesake in another deployment is not the same machine. */
 static enum errc check_replacement(const struct cli *cli,
                                    const struct machine_invitation *invitation, struct err *err) {
     AUTO(enrolment_fini) struct enrolment former;
@@ -84,13 +101,14 @@ static enum errc check_replacement(const struct cli *cli,
     CHECK(machine_arn_read(invitation->arn, &name));
     if (enrolment_read(folder_of(cli), &former, NULL) != OK || arg_on(cli, "replace") ||
         (strcmp(former.name.account, name.account) == 0 &&
-         strcasecmp(former.name.name, name.name) == 0)) {
+         strcasecmp(former.name.name, name.name) == 0 &&
+         shares_endpoint(&former, &invitation->endpoints))) {
         return OK;
     }
     return err_set(err, ERR_RESOURCE_EXISTS,
-                   "this machine is enrolled as %s already. To give up that identity, add "
+                   "this machine is enrolled as %s at %s already. To give up that identity, add "
                    "--replace. To have both, choose another folder with --dir",
-                   former.name.name);
+                   former.name.name, former.endpoints->all[0].url);
 }
 
 static enum errc find_first_key(const char *path, struct secret *ret, struct err *err) {
@@ -139,8 +157,16 @@ static enum errc install_identity(const char *folder, struct machine_invitation 
     code = code == OK ? find_first_key(pending, &key, err) : code;
     code = code == OK ? request_certificate(invitation, &key, &response, err) : code;
     if (code == OK) {
-        code = machine_settings_write(folder, invitation->arn, member_text(response, "roleArn"),
-                                      &invitation->endpoints, &invitation->authorities, err);
+        code = machine_authorities_write(folder, &invitation->authorities, err);
+    }
+    if (code == OK) {
+        code =
+            machine_settings_write(&(struct enrolment){.folder = folder,
+                                                       .arn = invitation->arn,
+                                                       .role_arn = member_text(response, "roleArn"),
+                                                       .endpoints = &invitation->endpoints,
+                                                       .follows_nodes = invitation->follows_nodes},
+                                   err);
     }
     if (code == OK) {
         code = machine_identity_write(folder, member_text(response, "certificate"), &key, err);
@@ -320,9 +346,12 @@ static enum errc run_renew(struct cli *cli, struct err *err) {
     enum errc code = read_identity(cli, &enrolment, err);
     char expires[ISO_TIME];
 
-    if (code != OK ||
-        (arg_on(cli, "if-due") && world_wall_ms(world_system()) < enrolment_due_ms(&enrolment))) {
+    if (code != OK) {
         return code;
+    }
+    if (arg_on(cli, "if-due") && world_wall_ms(world_system()) < enrolment_due_ms(&enrolment)) {
+        machine_repeat_report(&enrolment, 0, NULL);
+        return OK;
     }
     code = machine_renew(&enrolment, err);
     if (code == OK) {

@@ -7,7 +7,10 @@
 #define BASE64URL "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 
 enum {
+    FLAGS = 1,
+    FLAG_FOLLOWS_NODES = 1,
     CHECKSUM = 4,
+    PIECES_MAX = 512,
     /* This leaves room in the line for the prefix and the shell's command around it. */
     PAYLOAD_MAX = (MACHINE_INVITATION_LINE - 128) / 4 * 3,
     AUTHORITIES_MAX = 2 * MACHINE_INVITATION_LINE,
@@ -47,6 +50,7 @@ enum errc machine_invitation_write(const struct machine_invitation *invitation, 
 
     buf_init(&payload, PAYLOAD_MAX);
     buf_append(&payload, invitation->ticket, sizeof(invitation->ticket));
+    buf_append_u8(&payload, invitation->follows_nodes ? FLAG_FOLLOWS_NODES : 0);
     buf_append(&payload, invitation->arn, strlen(invitation->arn) + 1);
     for (size_t i = 0; i < invitation->endpoints.n; i++) {
         const struct endpoint *endpoint = &invitation->endpoints.all[i];
@@ -83,28 +87,53 @@ static const char *take_text(const uint8_t **at, const uint8_t *end) {
     return zero != NULL ? (const char *)text : NULL;
 }
 
-static bool read_payload(const uint8_t *data, size_t len, struct machine_invitation *ret) {
+static bool has_checksum(const uint8_t *data, size_t len) {
     uint8_t digest[DIGEST_SIZE];
-    struct machine_name name;
 
-    if (len < MACHINE_TICKET + CHECKSUM) {
+    if (len < MACHINE_TICKET + FLAGS + CHECKSUM) {
         return false;
     }
-    const uint8_t *at = data + MACHINE_TICKET, *end = data + len - CHECKSUM;
+    digest_sha256(data, len - CHECKSUM, digest);
+    return digest_equal(digest, data + len - CHECKSUM, CHECKSUM);
+}
+
+/* The caller has verified the checksum. */
+static bool read_payload(const uint8_t *data, size_t len, struct machine_invitation *ret) {
+    const uint8_t *at = data + MACHINE_TICKET + FLAGS, *end = data + len - CHECKSUM;
     const char *arn = take_text(&at, end);
     const char *endpoints = take_text(&at, end);
+    struct machine_name name;
 
-    digest_sha256(data, len - CHECKSUM, digest);
     memcpy(ret->ticket, data, MACHINE_TICKET);
+    ret->follows_nodes = (data[MACHINE_TICKET] & FLAG_FOLLOWS_NODES) != 0;
     (void)snprintf(ret->arn, sizeof(ret->arn), "%s", arn != NULL ? arn : "");
-    return digest_equal(digest, end, CHECKSUM) && arn != NULL && endpoints != NULL &&
-           machine_arn_read(arn, &name) && endpoints_add(&ret->endpoints, endpoints, NULL) == OK &&
+    return arn != NULL && endpoints != NULL && machine_arn_read(arn, &name) &&
+           endpoints_add(&ret->endpoints, endpoints, NULL) == OK &&
            pki_bundle_to_pem(at, (size_t)(end - at), &ret->authorities);
 }
 
-enum errc machine_invitation_read(const char *line, struct machine_invitation *ret,
+/* Mail programs and terminals wrap long lines, and other words may follow the invitation. The
+ * pieces are therefore joined until the checksum is right. `payload` has room for a whole line. */
+static bool join_pieces(const char *at, uint8_t *payload, size_t *ret_len) {
+    AUTO(buf_fini) struct buf joined;
+    size_t n = strspn(at, BASE64URL);
+
+    buf_init(&joined, PAYLOAD_MAX / 3 * 4);
+    for (unsigned i = 0; n > 0 && i < PIECES_MAX; i++, n = strspn(at, BASE64URL)) {
+        buf_append(&joined, at, n);
+        if (!joined.failed &&
+            base64url_decode((const char *)joined.data, joined.len, payload, ret_len) &&
+            has_checksum(payload, *ret_len)) {
+            return true;
+        }
+        at += n + strspn(at + n, " \t\r\n");
+    }
+    return false;
+}
+
+enum errc machine_invitation_read(const char *text, struct machine_invitation *ret,
                                   struct err *err) {
-    const char *at = strstr(line, MACHINE_INVITATION_PREFIX);
+    const char *at = strstr(text, MACHINE_INVITATION_PREFIX);
     AUTO(secret_fini) struct secret payload = {NULL, 0};
     size_t len = 0;
 
@@ -113,13 +142,11 @@ enum errc machine_invitation_read(const char *line, struct machine_invitation *r
                        "the input has no machine's invitation. An administrator can create one "
                        "with `redoubt machine invite`");
     }
-    at += strlen(MACHINE_INVITATION_PREFIX);
-    const size_t n = strspn(at, BASE64URL);
-
-    if (!secret_init(&payload, n + 2)) {
+    if (!secret_init(&payload, MACHINE_INVITATION_LINE)) {
         return err_default(err, ERR_NO_MEMORY);
     }
-    return base64url_decode(at, n, payload.data, &len) && len <= PAYLOAD_MAX &&
+    at += strlen(MACHINE_INVITATION_PREFIX);
+    return join_pieces(at + strspn(at, " \t\r\n"), payload.data, &len) &&
                    read_payload(payload.data, len, ret)
                ? OK
                : err_set(err, ERR_INVALID_PARAMETER,

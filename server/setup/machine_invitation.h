@@ -1,6 +1,6 @@
 /* A machine's invitation is the line that an operator pastes on the machine:
  *
- *   redoubt-machine1-BASE64URL(TICKET ARN NUL ENDPOINTS NUL AUTHORITIES CHECKSUM)
+ *   redoubt-machine1-BASE64URL(TICKET FLAGS ARN NUL ENDPOINTS NUL AUTHORITIES CHECKSUM)
  *
  * The servers store only the digest of the ticket. The line has the authorities themselves, in DER,
  * instead of a fingerprint as a node's invitation has: a machine reaches only the API, which may be
@@ -19,6 +19,7 @@ struct machine_invitation {
     uint8_t ticket[MACHINE_TICKET];
     char arn[MACHINE_ARN_MAX + 1];
     struct endpoints endpoints;
+    bool follows_nodes;     /* the endpoints are those of the nodes, and renewals update them */
     struct buf authorities; /* PEM text; empty selects the system's authorities */
 };
 
@@ -31,9 +32,9 @@ void machine_invitation_release(struct machine_invitation **invitation);
  * than MACHINE_INVITATION_LINE, and ERR_VALIDATION if the authorities are not certificates. */
 MUSTCHECK enum errc machine_invitation_write(const struct machine_invitation *invitation,
                                              struct buf *out, struct err *err);
-/* Finds an invitation anywhere in `line`, and fills the empty *ret. The message of
- * ERR_INVALID_PARAMETER never quotes the line, because the line is secret. */
-MUSTCHECK enum errc machine_invitation_read(const char *line, struct machine_invitation *ret,
+/* Finds an invitation anywhere in `text`, and fills the empty *ret. White space may interrupt the
+ * invitation. The message of ERR_INVALID_PARAMETER never quotes the text, which is secret. */
+MUSTCHECK enum errc machine_invitation_read(const char *text, struct machine_invitation *ret,
                                             struct err *err);
 
 #endif

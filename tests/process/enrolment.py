@@ -22,7 +22,7 @@ def invite(env, name, *options, role="web"):
 def parts_of(invitation):
     """Returns the ticket, the ARN, the endpoints, and the authorities in DER."""
     payload = base64.urlsafe_b64decode(invitation.removeprefix(PREFIX) + "==")
-    arn, endpoints, authorities = payload[16:-4].split(b"\0", 2)
+    arn, endpoints, authorities = payload[17:-4].split(b"\0", 2)
     return payload[:16], arn.decode(), endpoints.decode().split(","), authorities
 
 
@@ -62,6 +62,9 @@ class Host:
 
     def settings(self):
         return json.loads((self.folder / "machine.json").read_text())
+
+    def set_endpoints(self, *entries):
+        (self.folder / "machine.json").write_text(json.dumps({**self.settings(), "endpoints": entries}))
 
     def post(self, path, certificate=None, **members):
         """Signs with a client that shares no code with the server. Returns the status, and the message or the whole response."""

@@ -11,8 +11,9 @@ import tempfile
 
 import pytest
 
-from app_commands import refusal, without
+from app_commands import refusal, run, without
 from cluster import BINARY, WAIT_SECONDS, Cluster, eventually, wait_in_sync
+from enrolment import Host, invite
 
 EAST, WEST = "us-east-1", "eu-west-1"
 REFUSED = object()
@@ -209,6 +210,48 @@ def test_two_values_within_one_start_cause_a_restart(agent, api):
     before = agent.restarts("web.service")
     agent.start()
     eventually(lambda: agent.restarts("web.service") > before)
+
+
+@pytest.mark.tier_all
+def test_a_restart_is_repeated_for_a_unit_that_was_still_starting(agent, api):
+    """Some versions of systemd ignore try-restart while a unit is activating."""
+    api.create_secret(Name="slow", SecretString='{"password": "1", "empty": ""}')
+    agent.load("web.service", "slow#password", "slow#empty")
+    state = agent.folder / "web.service"
+    (agent.folder / "next").write_text(state.read_text().replace("=active", "=activating"))
+    (agent.folder / "next").rename(state)
+    api.put_secret_value(SecretId="slow", SecretString='{"password": "2", "empty": ""}')
+    eventually(lambda: agent.restarts("web.service") >= 2)
+    assert agent.load("web.service", "slow#password", "slow#empty") == [b"2", b""]
+
+
+@pytest.mark.tier_all
+def test_the_agent_follows_its_machine_through_new_endpoints_and_a_revocation(tmp_path):
+    with Cluster([EAST, WEST]) as cluster:
+        east = cluster.start().client(EAST)
+        east.create_secret(Name="both", SecretString="1", AddReplicaRegions=[{"Region": WEST}])
+        wait_in_sync(east, "both", [WEST])
+        admin = {**without(os.environ, "AWS_"), "REDOUBT_CONFIG": str(cluster.config(EAST))}
+        host = Host(tmp_path).enrol(invite(admin, "web1", "--secret", "both"))
+        agent = Agent(host.env, "--timeout", "10s")
+        agent.env["REDOUBT_MACHINE_DIR"] = str(host.folder)
+        with agent:
+            assert agent.load("web.service", "both") == [b"1"]
+            run(admin, "machine", "revoke", "web1")
+            east.put_secret_value(SecretId="both", SecretString="2")
+            assert agent.load("other.service", "both") == [REFUSED]
+            agent.logs("The machine was revoked")
+            assert agent.restarts("web.service") == 0
+            host.enrol(invite(admin, "web1"))
+            eventually(lambda: agent.restarts("web.service"), 90)
+
+            host.set_endpoints(f"{EAST}={cluster.endpoint(EAST)}")
+            assert agent.load("other.service", "both") == [b"2"]
+            eventually(lambda: host.run("machine", "renew") and len(host.settings()["endpoints"]) == 2)
+            eventually(lambda: subprocess.run([BINARY, "machine", "status"], env=host.env, capture_output=True).returncode == 0)
+            wait_in_sync(east, "both", [WEST])
+            cluster.kill(EAST)
+            assert agent.load("other.service", "both") == [b"2"]
 
 
 def test_changes_during_the_agents_absence_are_noticed(agent, api):

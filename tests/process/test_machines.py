@@ -4,7 +4,10 @@ import concurrent.futures
 import datetime
 import itertools
 import json
+import resource
 import shutil
+import subprocess
+import textwrap
 
 import botocore.exceptions
 import pytest
@@ -18,6 +21,7 @@ from pytest_redoubt import Redoubt
 
 EAST, WEST = "us-east-1", "eu-west-1"
 NUMBERS = itertools.count()
+MACHINES = {"ArnLike": {"aws:SourceArn": "arn:*:rolesanywhere:*:*:machine/*"}}
 
 
 def new_key():
@@ -131,6 +135,18 @@ def test_an_invitation_works_once(site, tmp_path):
     assert first.run("secret", "get", "app/db") == "password"
 
 
+def test_only_one_of_several_simultaneous_enrolments_succeeds(site):
+    invitation = invite(site.env, "contested")
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        answers = list(pool.map(lambda key: site.enrol_directly(invitation, key), [public_key(new_key()) for _ in range(8)]))
+    assert sorted(status for status, _ in answers) == [200] + [403] * 7
+
+
+def test_an_invitation_survives_a_mail(site, tmp_path):
+    wrapped = "\r\n  ".join(textwrap.wrap(invite(site.env, "mailed"), 41, break_on_hyphens=False))
+    assert Host(tmp_path).enrol(f"Hello,\r\n\r\n  {wrapped}\r\n\r\nRegards\r\n").settings()["arn"].endswith("/mailed")
+
+
 def test_an_enrolment_whose_response_was_lost_is_repeated_with_the_same_key(site, tmp_path):
     invitation, host, lost = invite(site.env, "repeated"), Host(tmp_path), Certificate("CN=unused")
     assert site.enrol_directly(invitation, public_key(lost.key))[0] == 200
@@ -161,6 +177,9 @@ def test_another_identity_is_replaced_only_on_request(site, tmp_path):
     host, invitation = site.enrolled(tmp_path), invite(site.env, "successor")
     assert "--replace" in host.refusal("machine", "enrol", data=invitation.encode())
     assert host.enrol(invitation, "--replace").settings()["arn"].endswith("/successor")
+    host.set_endpoints(f"{EAST}=http://127.0.0.1:1")  # the machine has this name in another deployment
+    run(site.env, "machine", "revoke", "successor")
+    assert "--replace" in host.refusal("machine", "enrol", data=invite(site.env, "successor").encode())
 
 
 def test_foreign_certificates_and_roles_are_refused(site, tmp_path):
@@ -170,7 +189,8 @@ def test_foreign_certificates_and_roles_are_refused(site, tmp_path):
     forged = Certificate(f"CN={host.name}", Certificate(";".join(part.rfc4514_string() for part in issuer), is_ca=True))
     assert forged.x509.issuer == issuer
     for certificate in (other.identity(), forged):
-        for path, members in [("/sessions", {}), ("/machines/renew", {"publicKey": public_key(new_key())}), ("/machines/report", {})]:
+        for path, members in [("/sessions", {}), ("/machines/renew", {"publicKey": public_key(new_key())}), ("/machines/report", {}),
+                              ("/machines/endpoints", {})]:
             status, message = host.post(path, certificate, **members)
             assert status == 403 and message.startswith("Untrusted signing certificate")
     unknown = host.settings()["arn"] + "x"
@@ -189,7 +209,7 @@ def test_the_trust_policy_decides(site, tmp_path):
     assert "does not trust machines" in refusal(site.env, "machine", "invite", "a", "--role", "lambda", "--secret", "app/db")
     assert site.iam.list_role_policies(RoleName="lambda")["PolicyNames"] == []
     assert "no role named" in refusal(site.env, "machine", "invite", "a", "--role", "missing")
-    site.iam.create_role(RoleName="picky", AssumeRolePolicyDocument=trust_policy())
+    site.iam.create_role(RoleName="picky", AssumeRolePolicyDocument=trust_policy(MACHINES))
     host = site.enrolled(tmp_path, role="picky")
     for name, status in [(host.name, 201), ("another", 403)]:
         condition = {"StringEquals": {"aws:PrincipalTag/x509Subject/CN": name}, "ArnEquals": {"aws:SourceArn": host.settings()["arn"]}}
@@ -198,6 +218,17 @@ def test_the_trust_policy_decides(site, tmp_path):
     site.iam.delete_role(RoleName="picky")
     site.iam.create_role(RoleName="picky", AssumeRolePolicyDocument=trust_policy())
     assert "has been deleted" in host.refusal("machine", "credentials") and site.row(host.name)["state"] == "role deleted"
+
+
+def test_a_role_for_the_certificates_of_a_ca_admits_no_machine(site, tmp_path):
+    by_name = trust_policy({"StringEquals": {"aws:PrincipalTag/x509Subject/CN": "payments"}})
+    site.iam.create_role(RoleName="certified", AssumeRolePolicyDocument=by_name)
+    assert "does not trust machines" in refusal(site.env, "machine", "invite", "payments", "--role", "certified", "--secret", "app/db")
+    assert site.iam.list_role_policies(RoleName="certified")["PolicyNames"] == []
+    site.iam.update_assume_role_policy(RoleName="certified", PolicyDocument=trust_policy(MACHINES))
+    host = Host(tmp_path).enrol(invite(site.env, "payments", role="certified"))
+    site.iam.update_assume_role_policy(RoleName="certified", PolicyDocument=by_name)
+    assert "does not trust machines" in host.refusal("machine", "credentials")
 
 
 def test_inviting_gives_no_more_than_iam(site):
@@ -216,7 +247,7 @@ def test_inviting_gives_no_more_than_iam(site):
     assert site.row("passed") is None
     site.instance.wait()
     western = {**may_pass, "AWS_REGION": WEST, "AWS_DEFAULT_REGION": WEST}
-    site.iam.create_role(RoleName="not-yet-in-the-west", AssumeRolePolicyDocument=trust_policy())
+    site.iam.create_role(RoleName="not-yet-in-the-west", AssumeRolePolicyDocument=trust_policy(MACHINES))
     assert "iam:PassRole" in refusal(western, "machine", "invite", "passed", "--role", "not-yet-in-the-west")
     assert parts_of(invite(western, "passed"))[2][0].startswith(WEST)
 
@@ -261,6 +292,35 @@ def test_renewal_and_sessions_need_no_home(site, tmp_path):
     finally:
         site.instance.start(EAST)
     assert host.post("/sessions")[0] == 201
+
+
+def test_a_renewal_updates_the_endpoints(site, tmp_path):
+    host = site.enrolled(tmp_path / "host", "--region", WEST)
+    west, east = host.settings()["endpoints"]
+    retired = f"{WEST}=http://127.0.0.1:1"
+    host.set_endpoints(retired, west, "ap-south-1=http://127.0.0.1:1")
+    site.instance.wait()
+    subprocess.run([BINARY, "machine", "renew"], env=host.env, umask=0o077, check=True)  # the agent has this umask
+    assert host.settings()["endpoints"] == [west, east] and (host.folder / "machine.json").stat().st_mode & 0o777 == 0o644
+    first, alias = "ap-south-1=http://127.0.0.1:1", east.replace("127.0.0.1", "localhost")
+    host.set_endpoints(first, alias)
+    host.run("machine", "renew")
+    assert host.settings()["endpoints"] == [first, alias, east, west], "the first region and the endpoint that works must stay"
+    fixed = site.enrolled(tmp_path / "fixed", "--url", east)
+    fixed.run("machine", "renew")
+    assert fixed.settings()["endpoints"] == [east]
+
+
+def test_a_failed_or_simultaneous_renewal_leaves_an_identity(site, tmp_path):
+    host = site.enrolled(tmp_path)
+    before = host.identity().serial
+    full = subprocess.run([BINARY, "machine", "renew"], env=host.env, capture_output=True,
+                          preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100)))
+    assert full.returncode != 0 and host.identity().serial == before
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(lambda verb: host.run("machine", verb), ["renew", "credentials"] * 3))
+    assert host.identity().serial != before and host.post("/sessions")[0] == 201
+    assert not list(host.folder.glob("*.new"))
 
 
 def test_damaged_files_and_bad_arguments_are_named(site, tmp_path):

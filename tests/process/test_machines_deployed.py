@@ -3,6 +3,7 @@ import datetime
 import json
 import os
 import subprocess
+import time
 
 import pytest
 
@@ -10,6 +11,7 @@ from administrator import records
 from app_commands import refusal, run, without
 from backups import backup, burn, configure, wait_safe
 from certificates import Certificate
+from clock import Clock
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 from enrolment import Host, invite, parts_of, public_key
 from machine import lacks
@@ -45,13 +47,15 @@ def test_a_follower_of_another_region_invites_and_revokes(regions, tmp_path):
     assert all(entry.startswith(WEST) for entry in endpoints[:3])
     host = Host(tmp_path).enrol(invitation)
     eventually(lambda: works_everywhere(host))
+    host.set_endpoints(endpoints[0])
     host.run("machine", "renew")
+    assert sorted(host.settings()["endpoints"]) == sorted(endpoints)
     assert host.run("secret", "get", "app/db") == "password"
     run(admin, "machine", "revoke", "web1")
     eventually(lambda: "ok" not in host.run("machine", "status", status=3).split())
 
     done = {record["eventName"]: record for record in records(regions) if "errorCode" not in record}
-    for event in ("EnrolMachine", "RenewMachineCertificate", "CreateSession"):
+    for event in ("EnrolMachine", "RenewMachineCertificate", "ListMachineEndpoints", "CreateSession"):
         identity = done[event]["userIdentity"]
         assert (identity["type"], identity["userName"], identity["accountId"]) == ("X509Certificate", "CN=web1", ACCOUNT)
         assert done[event]["sourceIPAddress"] == "127.0.0.1"
@@ -78,6 +82,22 @@ def test_missing_nodes_are_named_and_a_lost_home_stops_only_administration(regio
     assert EAST in refusal(admin, "machine", "revoke", "web1")
     regions.start(EAST)
     assert late.enrol(invitation).run("secret", "get", "app/db") == "password"
+
+
+def test_a_renewal_without_the_home_keeps_its_endpoints_and_is_reported_later(tmp_path):
+    with Cluster([EAST, WEST]) as cluster:
+        admin = at_socket(cluster.start(), EAST)
+        host = Host(tmp_path).enrol(invite(admin, "web1", "--secret", "app/db", "--lifetime", "30s"))
+        enrolled, endpoints = time.time(), host.settings()["endpoints"]
+        eventually(lambda: works_everywhere(host))
+        cluster.kill(EAST)
+        eventually(lambda: time.time() > enrolled + 4)  # the home ignores a renewal within a tenth of the lifetime
+        host.run("machine", "renew")
+        assert host.settings()["endpoints"] == endpoints and (host.folder / "unreported").exists()
+        cluster.start(EAST)
+        host.run("machine", "renew", "--if-due")
+        row, = json.loads(run(admin, "machine", "list", "--json").stdout)["machines"]
+        assert row["renewed_ms"] - row["enrolled_ms"] >= 3000 and not (host.folder / "unreported").exists()
 
 
 def test_a_new_root_key_keeps_the_machines(tmp_path):
@@ -154,6 +174,14 @@ def test_commands_renew_a_certificate_that_is_due(encrypted, tmp_path):
     assert public_key(host.identity().key) != public_key(first.key)
     rows = json.loads(run(encrypted.environment(), "machine", "list", "--json").stdout)["machines"]
     assert [row["renewed_ms"] - row["enrolled_ms"] >= 9000 for row in rows if row["name"] == "brief"] == [True]
+
+
+def test_a_wrong_clock_is_not_taken_for_an_expired_certificate(encrypted, tmp_path):
+    host = Host(tmp_path).enrol(invite(encrypted.environment(), "fast", "--secret", "app/db", "--lifetime", "1h"))
+    clock = Clock(tmp_path)
+    clock.move(7200)
+    message = refusal({**host.env, **clock.environment()}, "machine", "credentials")
+    assert "Signature" in message and "Revoke" not in message
 
 
 def test_the_aws_cli_and_the_signing_helper_use_the_identity(encrypted, tmp_path):
