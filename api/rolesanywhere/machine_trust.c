@@ -41,7 +41,8 @@ enum errc machine_trust(struct op_context *context, struct iam_change *change, c
     if (*ret == NULL || !pki_is_issued_by(certificate, &authority)) {
         (void)err_set(context->err, ERR_ACCESS_DENIED,
                       PKI_UNTRUSTED ". The machine was revoked, or the certificate is not its own. "
-                                    "To enrol it again, run `redoubt machine invite`.");
+                                    "If it has just enrolled, try again in a few seconds. "
+                                    "Otherwise run `redoubt machine invite` to enrol it again.");
         return ERR_ACCESS_DENIED;
     }
     context->certificate_account = (*ret)->machine->account;
