@@ -249,7 +249,7 @@ def test_requests_go_on_during_reloads(two):
 RATES = {"describe": "DescribeSecret", "get_value": "GetSecretValue", "batch_get_value": "BatchGetSecretValue", "list": "ListSecrets",
          "list_versions": "ListSecretVersionIds", "create": "CreateSecret", "delete": "DeleteSecret", "restore": "RestoreSecret",
          "random_password": "GetRandomPassword", "policy": "GetResourcePolicy", "write": "PutSecretValue", "rotate": "RotateSecret",
-         "tag": "TagResource"}
+         "tag": "TagResource", "watch": "WatchSecrets"}
 OTHER_RATES = ["identity", "signin", "iam", "kms", "parameter", "certificate_session", "roles_anywhere", "administration"]
 
 
