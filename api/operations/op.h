@@ -318,7 +318,7 @@ struct op {
      * permissions itself. */
     bool is_watch;
     struct op_rest rest;   /* only with a service that speaks REST-JSON */
-    struct op_admin admin; /* only with the service AWS_REDOUBT */
+    struct op_admin admin; /* only for operations that run as tasks */
     /* Whoever may call this administrative operation can become the root of any account. The caller
      * also needs `iam:*` on every resource (api/access/admin_access.h). */
     bool equals_root;
