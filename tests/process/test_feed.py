@@ -484,7 +484,8 @@ def test_a_failover_loses_no_change_and_reports_a_discarded_one():
         assert member.poll()["app/new"] == "Value"
         redoubt.heal()
         redoubt.start(US)
-        eventually(lambda: [redoubt.client(US).get_secret_value(SecretId=name)["SecretString"] for name in ("app/lost", "app/new")] == ["1", "2"])
+        returned = redoubt.client(US, retries=10)  # It answers ServiceUnavailable until it has caught up.
+        eventually(lambda: [returned.get_secret_value(SecretId=name)["SecretString"] for name in ("app/lost", "app/new")] == ["1", "2"])
         assert former.poll() == {"app/lost": "Value", "app/new": "Value"}
 
 

@@ -455,12 +455,13 @@ class Service:
         """Returns how many of the running process's queries the database has answered."""
         return self.machine.run(f"sudo journalctl --output=cat _SYSTEMD_INVOCATION_ID={self.invocation()}").count("(1 row)")
 
-    def password(self):
-        return self.machine.attempt("sudo cat '/run/credentials/app.service/app~db#password'").stdout
+    def new_password(self):
+        """Returns None while the service has a known password, or restarts."""
+        read = self.machine.attempt("sudo cat '/run/credentials/app.service/app~db#password'")
+        return read.stdout if read.returncode == 0 and read.stdout not in self.passwords else None
 
     def wait_for_new_password(self):
-        eventually(lambda: len(self.password()) == 32 and self.password() not in self.passwords, 30, 0.1, "a new password")
-        self.passwords.append(self.password())
+        self.passwords.append(eventually(self.new_password, 30, 0.1, "a new password"))
         self.wait_for_answers()
 
     def wait_for_answers(self):
