@@ -58,6 +58,22 @@ enum errc task_pause(struct task *task, unsigned ms, task_fn *then) {
     return OK;
 }
 
+/* The table of operations links tasks that call other nodes. No test of this driver runs them. */
+const struct node_status *task_status(struct task *task) {
+    fail();
+    return NULL;
+}
+
+struct peer_call *task_call_new(struct task *task, const struct task_call *spec) {
+    fail();
+    return NULL;
+}
+
+enum errc task_call_all(struct task *task, struct peer_call **calls, size_t n, task_fn *then) {
+    fail();
+    return ERR_UNAVAILABLE;
+}
+
 static void driver_free_result(void *result) {
     command_result_free(result);
 }
