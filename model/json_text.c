@@ -268,6 +268,19 @@ size_t json_text_cut(const char *text, size_t max) {
     return len;
 }
 
+bool json_text_is(const json_t *value, const char *text) {
+    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
+}
+
+bool json_text_is_listed(const json_t *list, const char *text) {
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        if (json_text_is(json_array_get(list, i), text)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void json_text_release(json_t **json) {
     json_decref(*json);
 }

@@ -17,6 +17,11 @@
 /* *ret is an object, owned (json_decref). No bytes at all are {}. ERR_SERIALIZATION. */
 MUSTCHECK enum errc json_text_parse(const uint8_t *text, size_t len, json_t **ret, struct err *err);
 
+/* Returns true if `value` is this string. Accepts a NULL `value`. */
+bool json_text_is(const json_t *value, const char *text);
+/* Returns true if `list` is an array that has this string. Accepts a NULL `list`. */
+bool json_text_is_listed(const json_t *list, const char *text);
+
 /* For AUTO(). */
 void json_text_release(json_t **json);
 /* Append it, with the library's flags. False: no memory, or no room. */

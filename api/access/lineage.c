@@ -108,21 +108,15 @@ enum errc lineage_begin(struct op_context *context, Redoubt__Session *session, i
 
 enum errc lineage_bind_machine(struct op_context *context, const Redoubt__DirectoryEntry *machine,
                                Redoubt__Session *session) {
-    Redoubt__Lineage *lineage = arena_alloc(context->arena, sizeof(*lineage));
+    const enum errc code = lineage_begin(context, session, context->now_ms);
     struct directory_name name;
 
-    if (lineage == NULL) {
-        return op_no_memory(context);
+    if (code != OK) {
+        return code;
     }
     CHECK(directory_name_of(&name, machine));
-    redoubt__lineage__init(lineage);
-    lineage->has_person = lineage->has_began_ms = true;
-    lineage->identity = session->entry_id;
-    lineage->person = lineage_person(first_person(session));
-    lineage->began_ms = context->now_ms;
-    lineage->machine = arena_strdup(context->arena, name.text);
-    lineage->machine_id = machine->machine->id;
-    session->lineage = lineage;
+    session->lineage->machine = arena_strdup(context->arena, name.text);
+    session->lineage->machine_id = machine->machine->id;
     return op_done(context);
 }
 

@@ -122,15 +122,11 @@ const json_t *sign_in_claim(const json_t *claims, const char *name) {
     return json_object_get(claims, name);
 }
 
-static bool is_text(const json_t *value, const char *text) {
-    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
-}
-
 /* Some providers write booleans as strings. */
 static bool is_email_verified(const json_t *claims) {
     const json_t *verified = json_object_get(claims, "email_verified");
 
-    return json_is_true(verified) || is_text(verified, "true");
+    return json_is_true(verified) || json_text_is(verified, "true");
 }
 
 /* People can often enter any address at their provider, so an address that the provider marks as
@@ -143,12 +139,8 @@ static bool is_unverified_email(const json_t *claims, const char *name) {
 /* --- Roles --- */
 
 static bool is_member(const json_t *groups, const char *group) {
-    for (size_t i = 0; i < json_array_size(groups); i++) {
-        if (is_text(json_array_get(groups, i), group)) {
-            return true;
-        }
-    }
-    return is_text(groups, group) || strcmp(group, EVERYBODY) == 0;
+    return json_text_is_listed(groups, group) || json_text_is(groups, group) ||
+           strcmp(group, EVERYBODY) == 0;
 }
 
 static enum errc refuse(const char *claim, const json_t *claims, struct err *err) {

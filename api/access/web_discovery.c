@@ -1,6 +1,7 @@
 #include "api/access/web_discovery.h"
 
 #include "model/json_guard.h"
+#include "model/json_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -33,22 +34,12 @@ static const char *url_of(const json_t *json, const char *member) {
     return url;
 }
 
-static bool lists(const json_t *list, const char *word) {
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *text = json_string_value(json_array_get(list, i));
-        if (text != NULL && strcmp(text, word) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Dex and Kanidm send groups only for the scope "groups", and other providers refuse that scope. */
 static void choose_scopes(const json_t *supported, struct web_endpoints *ret) {
     (void)snprintf(ret->scopes, sizeof(ret->scopes), "openid%s%s%s",
-                   supported == NULL || lists(supported, "profile") ? " profile" : "",
-                   supported == NULL || lists(supported, "email") ? " email" : "",
-                   lists(supported, "groups") ? " groups" : "");
+                   supported == NULL || json_text_is_listed(supported, "profile") ? " profile" : "",
+                   supported == NULL || json_text_is_listed(supported, "email") ? " email" : "",
+                   json_text_is_listed(supported, "groups") ? " groups" : "");
 }
 
 static enum errc read_document(const json_t *json, const char *issuer, struct web_endpoints *ret,
@@ -80,8 +71,8 @@ static enum errc read_document(const json_t *json, const char *issuer, struct we
         (void)snprintf(rows[i].url, WEB_PLACE_MAX + 1, "%s", url != NULL ? url : "");
     }
     choose_scopes(json_object_get(json, "scopes_supported"), ret);
-    ret->posts_secret =
-        lists(methods, "client_secret_post") && !lists(methods, "client_secret_basic");
+    ret->posts_secret = json_text_is_listed(methods, "client_secret_post") &&
+                        !json_text_is_listed(methods, "client_secret_basic");
     ret->names_issuer =
         json_is_true(json_object_get(json, "authorization_response_iss_parameter_supported"));
     return OK;

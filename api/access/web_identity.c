@@ -8,6 +8,7 @@
 #include "crypto/digest.h"
 #include "crypto/key_file.h"
 #include "model/json_guard.h"
+#include "model/json_text.h"
 #include "net/web_fetch.h"
 
 #include <inttypes.h>
@@ -637,28 +638,22 @@ enum errc web_identity_check(struct web_providers *providers, const struct view 
     return code;
 }
 
-static bool is_text(const json_t *value, const char *text) {
-    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
-}
-
 /* The checks of OpenID Connect Core 3.1.3.7, which are stricter about "aud" than AWS's. */
 static enum errc check_console_claims(const struct web_provider *provider, const json_t *claims,
                                       const char *nonce, int64_t now_s, struct err *err) {
     const char *client = provider->console.client_id;
     const json_t *audiences = json_object_get(claims, "aud");
     const json_t *party = json_object_get(claims, "azp");
-    bool is_listed = is_text(audiences, client);
+    const bool is_listed =
+        json_text_is(audiences, client) || json_text_is_listed(audiences, client);
 
-    for (size_t i = 0; i < json_array_size(audiences); i++) {
-        is_listed = is_listed || is_text(json_array_get(audiences, i), client);
-    }
-    if (!is_text(json_object_get(claims, "iss"), provider->issuer)) {
+    if (!json_text_is(json_object_get(claims, "iss"), provider->issuer)) {
         return invalid(err, "It names another issuer");
     }
-    if (!is_listed || (json_string_length(party) > 0 && !is_text(party, client))) {
+    if (!is_listed || (json_string_length(party) > 0 && !json_text_is(party, client))) {
         return invalid(err, "It was issued to another client");
     }
-    if (!is_text(json_object_get(claims, "nonce"), nonce)) {
+    if (!json_text_is(json_object_get(claims, "nonce"), nonce)) {
         return invalid(err, "Its nonce belongs to another sign-in");
     }
     return check_subject_and_times(claims, now_s, err);

@@ -2,7 +2,6 @@
  * identities. Each node knows only its own URL, so the first node asks the other nodes of its
  * region, and one node of every other region, which asks the nodes of that region.
  * ListMachineEndpoints gives an enrolled machine the same list. */
-#include "api/access/certificate_caller.h"
 #include "api/admin/admin.h"
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/node_id.h"
@@ -131,15 +130,10 @@ const struct op op_admin_list_endpoints = {
 #define IN(X) X(STR, arn, "machineArn", F_REQ, 1, MACHINE_ARN_MAX, &sts_text_rule)
 OP_IN(IN)
 
-static enum errc admit_machine(struct op_context *context, const void *in_any, void *out) {
-    const struct in *in = in_any;
-    const struct pki_chain *chain = NULL;
+static enum errc admit_machine(struct op_context *context, const void *in, void *out) {
     Redoubt__DirectoryEntry *entry = NULL;
 
-    context->target = in->arn;
-    const enum errc code = certificate_caller_authenticate(context, &chain);
-
-    return code == OK ? machine_trust(context, NULL, in->arn, chain->leaf, &entry) : code;
+    return machine_authenticate(context, NULL, ((const struct in *)in)->arn, &entry);
 }
 
 /* This task is not an administrative operation, so it also works while those are switched off. */

@@ -44,9 +44,9 @@ static enum errc write_text(const struct buf *bytes, char out[FEED_CURSOR_TEXT])
     struct buf text;
 
     buf_init(&text, FEED_CURSOR_TEXT);
-    base64_encode(&text, bytes->data, bytes->len);
+    base64url_encode(&text, bytes->data, bytes->len);
     for (size_t i = 0; i < text.len; i++) {
-        out[i] = (char)(text.data[i] == '+' ? '-' : text.data[i] == '/' ? '_' : text.data[i]);
+        out[i] = (char)text.data[i];
     }
     out[text.len] = '\0';
     const bool is_whole = text.len == FEED_CURSOR_TEXT - 1;

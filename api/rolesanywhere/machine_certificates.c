@@ -4,7 +4,6 @@
  * EnrolMachine uses up the invitation, so it runs in the home of the identities. A renewal writes
  * nothing, and works in every region while the home is lost. The machine reports a renewal
  * separately, so that the list of machines can show it. */
-#include "api/access/certificate_caller.h"
 #include "api/rolesanywhere/machine_trust.h"
 #include "base/iso_time.h"
 #include "crypto/pki/pki_issue.h"
@@ -167,20 +166,11 @@ const struct op op_rolesanywhere_enrol_machine = {
 
 /* --- RenewMachineCertificate --- */
 
-static enum errc authenticate(struct op_context *context, struct iam_change *change,
-                              const struct in *in, Redoubt__DirectoryEntry **ret) {
-    const struct pki_chain *chain = NULL;
-
-    context->target = in->arn;
-    const enum errc code = certificate_caller_authenticate(context, &chain);
-
-    return code == OK ? machine_trust(context, change, in->arn, chain->leaf, ret) : code;
-}
-
 static enum errc renew(struct op_context *context, const void *in, void *out) {
     const struct pki_certificate *issued = NULL;
     Redoubt__DirectoryEntry *entry = NULL;
-    const enum errc code = authenticate(context, NULL, in, &entry);
+    const enum errc code =
+        machine_authenticate(context, NULL, ((const struct in *)in)->arn, &entry);
 
     return code == OK ? issue(context, entry, in, out, &issued) : code;
 }
@@ -204,7 +194,8 @@ static enum errc report(struct op_context *context, const void *in, struct op_co
     if (change == NULL) {
         return op_no_memory(context);
     }
-    const enum errc code = authenticate(context, change, in, &entry);
+    const enum errc code =
+        machine_authenticate(context, change, ((const struct in *)in)->arn, &entry);
 
     if (code != OK) {
         return code;

@@ -1,5 +1,6 @@
 #include "api/rolesanywhere/machine_trust.h"
 
+#include "api/access/certificate_caller.h"
 #include "crypto/pki/pki_issue.h"
 #include "crypto/pki/pki_trust.h"
 #include "model/partition.h"
@@ -26,8 +27,9 @@ enum errc machine_entry_read(struct op_context *context, struct iam_change *chan
     return iam_read(context, change, DIRECTORY_MACHINE, name->name, ret);
 }
 
-enum errc machine_trust(struct op_context *context, struct iam_change *change, const char *arn,
-                        const struct pki_certificate *certificate, Redoubt__DirectoryEntry **ret) {
+static enum errc machine_trust(struct op_context *context, struct iam_change *change,
+                               const char *arn, const struct pki_certificate *certificate,
+                               Redoubt__DirectoryEntry **ret) {
     AUTO(secret_fini) struct secret authority = {NULL, 0};
     enum errc code = machine_entry_read(context, change, arn, ret);
 
@@ -49,6 +51,16 @@ enum errc machine_trust(struct op_context *context, struct iam_change *change, c
     return OK;
 }
 
+enum errc machine_authenticate(struct op_context *context, struct iam_change *change,
+                               const char *arn, Redoubt__DirectoryEntry **ret) {
+    const struct pki_chain *chain = NULL;
+
+    context->target = arn;
+    const enum errc code = certificate_caller_authenticate(context, &chain);
+
+    return code == OK ? machine_trust(context, change, arn, chain->leaf, ret) : code;
+}
+
 const char *machine_arn_of(struct op_context *context, const Redoubt__Machine *machine) {
     char arn[MACHINE_ARN_MAX + 1];
 
@@ -56,36 +68,38 @@ const char *machine_arn_of(struct op_context *context, const Redoubt__Machine *m
     return arena_strdup(context->arena, arn);
 }
 
-enum errc machine_role_read(struct op_context *context, const Redoubt__Machine *machine,
-                            const Redoubt__Role **ret) {
+/* Fails if the machine's role was deleted, even if another role has its name now. */
+static enum errc find_role(struct op_context *context, const Redoubt__Machine *machine,
+                           const Redoubt__Role **ret, const char **ret_arn) {
     Redoubt__DirectoryEntry *entry = NULL;
 
     context->account = machine->account;
     const enum errc code = iam_read(context, NULL, DIRECTORY_ROLE, machine->role, &entry);
 
-    *ret = entry != NULL && strcmp(entry->role->id, machine->role_id) == 0 ? entry->role : NULL;
-    return code;
-}
-
-enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
-                           const char **ret) {
-    const Redoubt__Role *role = NULL;
-    const enum errc code = machine_role_read(context, machine, &role);
-
     if (code != OK) {
         return code;
     }
-    if (role == NULL) {
+    if (entry == NULL || strcmp(entry->role->id, machine->role_id) != 0) {
         (void)err_set(context->err, ERR_ACCESS_DENIED,
                       "The role %s, for which the machine %s was invited, has been deleted. Revoke "
                       "the machine, and invite it again.",
                       machine->role, machine->name);
         return ERR_ACCESS_DENIED;
     }
-    *ret =
+    const Redoubt__Role *role = entry->role;
+
+    *ret = role;
+    *ret_arn =
         arena_printf(context->arena, "arn:%s:iam::%s:role%s%s",
                      partition_of_region(machine->region), role->account, role->path, role->name);
     return op_done(context);
+}
+
+enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
+                           const char **ret) {
+    const Redoubt__Role *role = NULL;
+
+    return find_role(context, machine, &role, ret);
 }
 
 /* A policy that was written for the certificates of a CA relies on that CA to vouch for their
@@ -112,10 +126,8 @@ enum errc machine_admit(struct op_context *context, const char *arn, const char 
     const char *own_role = NULL;
     enum errc code = machine_trust(context, NULL, arn, certificate, &entry);
 
-    code = code == OK ? machine_role_arn(context, entry->machine, &own_role) : code;
-    code = code == OK ? machine_role_read(context, entry->machine, &role) : code;
-    code = code == OK && role != NULL ? machine_role_check(role, ERR_ACCESS_DENIED, context->err)
-                                      : code;
+    code = code == OK ? find_role(context, entry->machine, &role, &own_role) : code;
+    code = code == OK ? machine_role_check(role, ERR_ACCESS_DENIED, context->err) : code;
     if (code != OK) {
         return code;
     }

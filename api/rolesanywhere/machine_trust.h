@@ -14,18 +14,14 @@
  * entry. `change` may be NULL. Fails with ERR_VALIDATION if the text is not a machine's ARN. */
 MUSTCHECK enum errc machine_entry_read(struct op_context *context, struct iam_change *change,
                                        const char *arn, Redoubt__DirectoryEntry **ret);
-/* Works like machine_entry_read, and verifies that the machine's authority has issued the
- * certificate, which certificate_caller_authenticate has returned. A missing machine and a foreign
- * certificate give the same ERR_ACCESS_DENIED. */
-MUSTCHECK enum errc machine_trust(struct op_context *context, struct iam_change *change,
-                                  const char *arn, const struct pki_certificate *certificate,
-                                  Redoubt__DirectoryEntry **ret);
+/* Authenticates a request that a machine has signed with its certificate, and reads the machine's
+ * entry as machine_entry_read does. A missing machine and a foreign certificate give the same
+ * ERR_ACCESS_DENIED. */
+MUSTCHECK enum errc machine_authenticate(struct op_context *context, struct iam_change *change,
+                                         const char *arn, Redoubt__DirectoryEntry **ret);
 
 /* Returns the ARN with the stored region and spelling, or NULL if memory runs out. */
 const char *machine_arn_of(struct op_context *context, const Redoubt__Machine *machine);
-/* *ret is NULL if the machine's role was deleted, even if another role has its name now. */
-MUSTCHECK enum errc machine_role_read(struct op_context *context, const Redoubt__Machine *machine,
-                                      const Redoubt__Role **ret);
 /* Finds the ARN of the machine's role. Fails with ERR_ACCESS_DENIED if the role was deleted. */
 MUSTCHECK enum errc machine_role_arn(struct op_context *context, const Redoubt__Machine *machine,
                                      const char **ret);

@@ -1,9 +1,9 @@
 #include "server/app/secret_watch.h"
 
+#include "base/pause.h"
 #include "base/world.h"
 #include "server/app/secret_poll.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -269,12 +269,9 @@ static enum errc run_round(struct secret_watch *watch, struct secret_watch_event
 
 /* Returns false if the watch was cancelled. */
 static bool await_round(const struct secret_watch *watch) {
-    for (uint64_t at_ms = now_ms(); at_ms < watch->next_round_ms && !is_cancelled(watch);
-         at_ms = now_ms()) {
-        const uint64_t left_ms = watch->next_round_ms - at_ms;
+    const uint64_t at_ms = now_ms();
 
-        (void)poll(NULL, 0, left_ms < LIMIT_CANCEL_LOOK_MS ? (int)left_ms : LIMIT_CANCEL_LOOK_MS);
-    }
+    pause_for(watch->next_round_ms > at_ms ? watch->next_round_ms - at_ms : 0, watch->is_cancelled);
     return !is_cancelled(watch);
 }
 
