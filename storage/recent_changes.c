@@ -16,7 +16,8 @@ static void row_prefix(struct key *out) {
     out->len = 1;
 }
 
-/* The rows form a ring, so that none has to be deleted. */
+/* Keys repeat after RECENT_ENTRIES log entries. A new row thus overwrites the oldest one, and no
+ * row has to be deleted. */
 static void row_key(struct key *out, uint64_t index) {
     row_prefix(out);
     put_be64(out->data + out->len, index % RECENT_ENTRIES);

@@ -34,8 +34,9 @@ struct recent_change {
     size_t removed_len;
 };
 
-/* Returns the name, suffix, key, tags and policy that a secret had before RECENT_REMOVED. They
- * decide who may learn of the removal. The caller owns *ret. */
+/* For a change of the kind RECENT_REMOVED, returns the secret's last name, ARN suffix, KMS key,
+ * tags and policy. The feed needs them to decide who may learn of the removal. The caller owns
+ * *ret. */
 MUSTCHECK enum errc recent_change_removed(const struct recent_change *change,
                                           Redoubt__Secret **ret);
 

@@ -3,8 +3,8 @@
  * directory opens it, and none can be asked for a list.
  *
  * A token is the base64 of: version (1 byte), number of the session key (4, little endian),
- * ciphertext (crypto/gcm.h), bound to the access key's id. The version is 2 for a login, and
- * otherwise 1. Worker threads. */
+ * ciphertext (crypto/gcm.h), bound to the access key's id. The version is 2 for a login and
+ * for a session that began with an enrolled machine, and otherwise 1. Worker threads. */
 #ifndef API_ACCESS_SESSION_H
 #define API_ACCESS_SESSION_H
 

@@ -43,8 +43,8 @@ MUSTCHECK enum errc web_provider_read(const json_t *json, const char *path,
 void web_provider_fini(struct web_provider *provider);
 
 bool web_place_is_url(const char *place);
-/* Appends a JSON object that tells the console's page how people sign in at this provider. Appends
- * nothing and returns false if they cannot. `before` precedes the object. */
+/* Appends the separator `before`, and a JSON object with the provider's sign-in settings for the
+ * console. If the provider is not set up for the console, appends nothing and returns false. */
 bool web_provider_write(const struct web_provider *provider, const char *before, struct buf *out);
 
 /* These functions read a file anew for each use, so that it can be replaced. The text in *ret ends

@@ -272,7 +272,8 @@ bool deliveries_find_reserved(struct deliveries *deliveries,
 
 /* --- following --- */
 
-/* Adds the ids of the secrets that the unit follows to the keys of `ids`. */
+/* Collects the ids of the secrets whose changes restart this unit. The object `ids` serves as a
+ * set. */
 static void collect_followed(const struct deliveries *deliveries, const json_t *unit, json_t *ids) {
     struct secret_reference reference;
     const json_t *credential;

@@ -288,7 +288,8 @@ enum errc run_source_follow(struct run_source *source, int *ret_fd, struct err *
     if (code != OK) {
         return code;
     }
-    /* A long --timeout would let one unavailable secret hold up the changes of the others. */
+    /* --timeout applies only to the start. Secrets are read one after another, so a long wait for
+     * one of them would delay the updates of all others. */
     app_client_set_timeout(source->client, 0);
     /* From now on the terminal belongs to the program. */
     credential_fetch_allow_prompts(false);

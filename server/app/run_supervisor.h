@@ -1,5 +1,6 @@
-/* Stays beside the program of `redoubt run --file` or `--watch`: forwards signals, applies changes
- * of secrets, collects orphans as the first process of a container, and ends as the program ends.
+/* With --file or --watch, `redoubt run` stays as the program's parent. It forwards signals, applies
+ * changes of secrets, and exits with the program's status. As process 1 of a container, it also
+ * reaps orphaned processes.
  *
  * On a terminal the program shares our process group, so that Ctrl-C, job control and pipelines
  * work as they do without us. Elsewhere it has its own group, so that a signal for our group

@@ -35,7 +35,7 @@ MUSTCHECK enum errc secret_watch_new(struct app_client *client,
                                      struct secret_watch **ret, struct err *err);
 /* Accepts NULL. */
 void secret_watch_free(struct secret_watch *watch);
-/* Frees *watch, for AUTO(). */
+/* Frees *watch and sets it to NULL. This is the cleanup function for AUTO(). */
 void secret_watch_release(struct secret_watch **watch);
 
 struct secret_watch_change {

@@ -87,8 +87,8 @@ static const char *usual_authority(const struct cli *cli, struct aws_profile *pr
                : NULL;
 }
 
-/* The first endpoint with TLS decides. If the system's authorities vouch for it, as they may for a
- * proxy, no authority is pinned. */
+/* Chooses the CA certificates that the invitation carries, by connecting to the first HTTPS
+ * endpoint. Without --ca, the invitation carries none if the system's CAs trust that endpoint. */
 static enum errc find_authorities(struct cli *cli, struct machine_invitation *invitation,
                                   struct err *err) {
     const struct endpoints *endpoints = &invitation->endpoints;
