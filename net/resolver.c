@@ -272,8 +272,15 @@ enum errc resolver_wait(const char *host, unsigned patience_ms, const atomic_boo
     }
     CHECK(read_host(host, bare));
     CHECK(pthread_mutex_lock(&resolver.lock) == 0);
-    while ((code = ask(bare, patience_ms, ret, err)) == ERR_BUSY) {
+    for (;;) {
         const uint64_t now = now_ms();
+
+        /* The lookup may have begun later than this wait. At the deadline, the last known addresses
+         * must be returned all the same. */
+        code = ask(bare, now < end_ms ? patience_ms : 0, ret, err);
+        if (code != ERR_BUSY) {
+            break;
+        }
         if (now >= end_ms || resolver.is_stopping ||
             (is_cancelled != NULL && atomic_load(is_cancelled))) {
             code = err_set(err, ERR_UNAVAILABLE, "%s", silence);

@@ -132,6 +132,31 @@ static void test_last_addresses_outlive_the_name_server(void **state) {
     atomic_store(&is_name_server_silent, false);
 }
 
+static void *postpone_lookup(void *arg) {
+    struct name *name = arg;
+
+    (void)usleep(PATIENCE_MS / 3 * 1000);
+    CHECK(pthread_mutex_lock(&resolver.lock) == 0);
+    name->begun_ms = now_ms();
+    CHECK(pthread_mutex_unlock(&resolver.lock) == 0);
+    return NULL;
+}
+
+static void test_a_wait_that_ends_before_its_lookup_has_the_last_addresses(void **state) {
+    pthread_t thread;
+
+    need_names();
+    assert_string_equal(wait_for("here.late.test"), "127.0.0.1");
+    atomic_store(&is_name_server_silent, true);
+    make_older("here.late.test", LIMIT_RESOLVER_RECENT_MS);
+    assert_int_equal(pthread_create(&thread, NULL, postpone_lookup, entry_of("here.late.test")), 0);
+    const char *found = wait_for("here.late.test");
+
+    atomic_store(&is_name_server_silent, false);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_string_equal(found, "127.0.0.1");
+}
+
 /* A name that moved, and one that is gone. */
 static void test_addresses_are_looked_up_again(void **state) {
     struct name *name;
@@ -260,6 +285,7 @@ int main(void) {
         cmocka_unit_test(test_addresses_need_no_name_server),
         cmocka_unit_test(test_port),
         cmocka_unit_test(test_last_addresses_outlive_the_name_server),
+        cmocka_unit_test(test_a_wait_that_ends_before_its_lookup_has_the_last_addresses),
         cmocka_unit_test(test_addresses_are_looked_up_again),
         cmocka_unit_test(test_a_name_in_doubt_is_looked_up_at_once),
         cmocka_unit_test(test_waiting_can_be_cancelled),
