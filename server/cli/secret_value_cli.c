@@ -33,12 +33,12 @@ static enum errc show_on_terminal(const struct secret *text, struct err *err) {
     const char *const begin = (const char *)text->data;
     AUTO(buf_fini) struct buf shown;
 
+    buf_init(&shown, SHOWN_MAX);
     if (!secret_is_text(text)) {
         return err_set(err, ERR_INVALID_REQUEST,
                        "the value is binary, and is not shown on a terminal. Redirect the output, "
                        "or use --json for base64");
     }
-    buf_init(&shown, SHOWN_MAX);
     for (const char *at = begin; *at != '\0';) {
         const size_t len = strcspn(at, "\n\t"), blank = strspn(at + len, "\n\t");
 

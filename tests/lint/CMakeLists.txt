@@ -1,5 +1,5 @@
 # Rules that scripts check. They do not depend on the build, so they run in the release build alone.
-foreach(rule includes purity banned timing sizes references secrets libraft test_rules)
+foreach(rule includes purity banned timing cleanups sizes references secrets libraft test_rules)
   suite_test(lint/${rule} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py ${rule} RELEASE quick COST ${SUITE_FIRST})
 endforeach()
 suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py format RELEASE quick COST ${SUITE_FIRST} PACKAGES clang-format-14)

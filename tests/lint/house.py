@@ -5,6 +5,7 @@
     house.py purity     the state machine and the domain see no clock, no random source, no environment
     house.py banned     functions that are not used here, each with what is used instead
     house.py timing      what proves something is compared in constant time
+    house.py cleanups    a variable with AUTO() is initialized before its scope can end
     house.py sizes      functions of at most 100 lines, files of at most 800
     house.py format     clang-format
     house.py references  links between documents, and sections that sources cite, lead somewhere
@@ -202,6 +203,16 @@ def check_timing():
                 name = re.sub(r"(\.|->)(data|bytes|text|at)\b|\[[^]]*\]|[\s()]", "", argument)
                 if PROOF.search(name):
                     yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {name}: use digest_equal"
+
+
+def check_cleanups():
+    """A cleanup function runs on every exit from the scope, so its variable must be initialized before the first exit."""
+    for path in sources():
+        text = strip(read(path))
+        for match in re.finditer(r"AUTO\(\w+\)\s+[^;=(]*?(\w+);", text):
+            before_use = re.split(rf"\b{match[1]}\b", text[match.end():], maxsplit=1)[0].rpartition(";")[0]
+            if re.search(r"\b(return|continue|break|goto)\b", before_use):
+                yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match[1]}: initialize it before the scope can end"
 
 
 def check_sizes():
