@@ -45,6 +45,8 @@ list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nod
 list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
 list(APPEND ALL machines_deployed signing_helper)
 list(APPEND ALL agent_systemd)
+set(CLIENTS tools_go tools_java tools_python tools_rust)
+list(APPEND ALL portable ${CLIENTS})
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -53,7 +55,7 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
     database_mariadb database_postgres group_rotation sandbox surface throttle tls_clients tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups
-    guarantees soak tools_vault upgrade)
+    guarantees soak tools_vault upgrade portable ${CLIENTS})
 # These files start very many processes, which is slow under the sanitizers. They run with them in the tier all, and without them before that.
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers compare group_majority_commands identity_home kit_clock kit_holds kit_seed
@@ -90,6 +92,9 @@ needs(mount audit authorities proxies backup_targets databases full_disk monitor
 needs("mount;e2fsprogs" backup_target_faults)
 needs(iproute2 cut_off dev_moves helm history history_regions manual_tools packages tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault)
 needs(g++ tools_sdks)
+needs(iproute2 ${CLIENTS})
+needs("maven;default-jdk-headless;postgresql" tools_java)
+needs("python3-pip;python3-venv" tools_python)
 needs(python3-pip tools_keys)
 needs("python3-pip;python3-venv;maven;default-jdk-headless" kit_downloads)
 needs(nginx-light history_groups)
@@ -144,7 +149,7 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what MATCHES "^(packages|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
+  if(what MATCHES "^(packages|portable|tools_go|tools_rust|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}

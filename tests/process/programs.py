@@ -76,7 +76,7 @@ def cached(name: str, file: str, install: Callable[[pathlib.Path], None]) -> pat
     if (folder / file).exists() and not half.exists():
         return folder / file
     cache.mkdir(parents=True, exist_ok=True)
-    with open(cache / "lock", "w", encoding="ascii") as lock:
+    with open(cache / f"{name}.lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # tests that run side by side share the folder
         if half.exists() or not (folder / file).exists():
             half.touch()

@@ -1,19 +1,12 @@
 """OpenTofu manages the secrets of a failover group: its plan stays empty when the primary moves, and `destroy` works."""
 import json
-import subprocess
 
-from cluster import BINARY, REGIONS, wait_in_sync
+from cluster import REGIONS, wait_in_sync
 from test_tools_tofu import EMPTY, Tofu
-from tools import Place, find_tool
+from tools import GroupPlace, find_tool
 
 A, B, C = REGIONS
 REPLICAS = {"none": [B, C], "some": [B], "all": [B, C]}
-
-
-def redoubt(place, region, *words):
-    done = subprocess.run([BINARY, *words, "--config", str(place.folder / region / "redoubt.conf")], text=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=120)
-    assert done.returncode == 0, done.stdout
 
 
 def managed(tofu):
@@ -22,20 +15,19 @@ def managed(tofu):
 
 def test_the_plan_stays_empty_when_the_primary_moves():
     program = find_tool("OpenTofu", "tofu", "opentofu", "terraform-provider-aws")
-    with Place(regions=REGIONS) as place:
-        redoubt(place, A, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+    with GroupPlace() as place:
         tofu = Tofu(program, place, "", "tofu_groups")
         tofu.run("apply", "-auto-approve")
         for name, regions in REPLICAS.items():
             wait_in_sync(place.client(A), f"app/{name}", regions)
         tofu.run("plan", "-detailed-exitcode", status=EMPTY)
 
-        redoubt(place, A, "switchover", "--to", B, "--group", "apps")
+        place.switch_over(B)
         tofu.run("plan", "-detailed-exitcode", status=EMPTY)
 
-        redoubt(place, A, "switchover", "--to", A, "--group", "apps")
+        place.switch_over(A)
         place.fault("kill", A)
-        redoubt(place, C, "failover", "--to", C, "--group", "apps", "--accept-data-loss")
+        place.redoubt(C, "failover", "--to", C, "--group", "apps", "--accept-data-loss")
         # The provider still signs for region A, as it would behind a load balancer.
         survivor = {name: place.endpoint(C) for name in place.env() if name.startswith("AWS_ENDPOINT_URL")}
         tofu.run("plan", "-detailed-exitcode", status=EMPTY, **survivor)

@@ -10,7 +10,7 @@ import os
 import pathlib
 import subprocess
 
-from cluster import REGIONS
+from cluster import BINARY, REGIONS
 from dev import Dev
 from machine import lacks
 from programs import find_program
@@ -59,3 +59,25 @@ class Place(Dev):
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=SECONDS)
         assert done.returncode == status, f"{command}: {done.returncode}\n{done.stdout[-12000:]}"
         return done.stdout
+
+
+class GroupPlace(Place):
+    """Three regions, and the failover group `apps` for the prefix app/. Clients keep the first region's name and endpoint wherever the primary is."""
+
+    def __init__(self, *options):
+        super().__init__(*options, regions=REGIONS)
+
+    def __enter__(self):
+        super().__enter__()
+        try:
+            self.redoubt(REGIONS[0], "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+        except BaseException:
+            self.kill()
+            raise
+        return self
+
+    def redoubt(self, region, *words):
+        return self.run(BINARY, *words, "--config", self.folder / region / "redoubt.conf")
+
+    def switch_over(self, to=REGIONS[1]):
+        self.redoubt(REGIONS[0], "switchover", "--to", to, "--group", "apps")
