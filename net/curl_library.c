@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "base/wipe.h"
 #include "base/world.h"
+#include "crypto/tls/system_authorities.h"
 #include "crypto/tls/tls.h"
 
 #include <arpa/inet.h>
@@ -23,6 +24,22 @@ static void set_up(void) {
 CURLcode curl_library_setup(void) {
     CHECK(pthread_once(&once, set_up) == 0);
     return once_code;
+}
+
+bool curl_library_reset(CURL *easy) {
+    curl_easy_reset(easy);
+    /* The libcurl of the portable builds knows only Debian's path. */
+    return curl_easy_setopt(easy, CURLOPT_CAINFO, tls_system_authorities()) == CURLE_OK;
+}
+
+CURL *curl_library_new_handle(void) {
+    CURL *easy = curl_library_setup() == CURLE_OK ? curl_easy_init() : NULL;
+
+    if (easy != NULL && !curl_library_reset(easy)) {
+        curl_easy_cleanup(easy);
+        return NULL;
+    }
+    return easy;
 }
 
 bool curl_library_set_up_call(CURL *easy, const char *url) {

@@ -12,12 +12,16 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* Call this before creating a handle. It makes libcurl wipe the memory that it frees, because
- * tokens and secrets pass through its buffers. Only the first call does any work. */
+/* Call this before any other use of libcurl. It makes libcurl wipe the memory that it frees,
+ * because tokens and secrets pass through its buffers. Only the first call does any work. */
 MUSTCHECK CURLcode curl_library_setup(void);
+/* Returns an owned handle that trusts the system's CAs, or NULL without memory. */
+MUSTCHECK CURL *curl_library_new_handle(void);
+/* Gives a handle the options of a new handle. Returns false without memory. */
+MUSTCHECK bool curl_library_reset(CURL *easy);
 /* Applies the settings for every call to an outside server: only http and https, TLS 1.2 or later
- * with the system's CAs, no redirects, and no proxy except the proxy in struct curl_wait. Returns
- * false if libcurl refuses the URL or an option. */
+ * with a verified certificate, no redirects, and no proxy except the proxy in struct curl_wait.
+ * Returns false if libcurl refuses the URL or an option. */
 MUSTCHECK bool curl_library_set_up_call(CURL *easy, const char *url);
 
 /* Makes the handle append the response body to `out`. The call fails if the body does not fit. */

@@ -368,7 +368,7 @@ enum errc http_call(const struct http_call *call, struct http_answer *ret, struc
         calling.proxy = call->proxy != NULL ? call->proxy : proxy_for(call->url);
     }
     calling.is_refused = is_refused_before_proxy(&calling);
-    easy = curl_library_setup() == CURLE_OK ? curl_easy_init() : NULL;
+    easy = curl_library_new_handle();
     headers = make_headers(call->headers);
     code = easy != NULL && headers != NULL && set_up(easy, &calling, headers) &&
                    set_tls(easy, &calling, &url, headers)

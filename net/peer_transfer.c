@@ -161,7 +161,7 @@ struct transfer *transfer_new(struct link_faults *faults) {
         return NULL;
     }
     transfer->faults = faults;
-    transfer->easy = curl_easy_init();
+    transfer->easy = curl_library_new_handle();
     if (transfer->easy == NULL || !transfer_set_security(transfer->easy) ||
         !transfer_set_protocol(transfer->easy) || !transfer_set_callbacks(transfer) ||
         (faults != NULL && !transfer_set_faults(transfer))) {

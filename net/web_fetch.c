@@ -114,7 +114,7 @@ static enum errc perform(CURL *easy, const struct web_place *place, bool only_lo
  * certificate is not trusted. */
 static enum errc get(const struct web_place *place, const struct buf *anchor,
                      const atomic_bool *is_cancelled, struct buf *out, struct err *err) {
-    CURL *easy = curl_easy_init();
+    CURL *easy = curl_library_new_handle();
     long status = 0;
     enum errc code;
 
@@ -178,7 +178,7 @@ static bool find_listed(const struct web_place *place, const struct curl_certinf
  * thumbprint in the server's chain. The real request is then verified against that certificate. */
 static enum errc find_anchor(const struct web_place *place, const atomic_bool *is_cancelled,
                              struct buf *ret, struct err *err) {
-    CURL *easy = curl_easy_init();
+    CURL *easy = curl_library_new_handle();
     struct curl_certinfo *chain = NULL;
     enum errc code;
 

@@ -53,7 +53,7 @@ static enum errc set_up(struct s3_client *client, const struct target_options *o
     client->is_cancelled = options->is_cancelled;
     client->credentials = strdup(options->credentials != NULL ? options->credentials : "");
     if (curl_library_setup() == CURLE_OK) {
-        client->easy = curl_easy_init();
+        client->easy = curl_library_new_handle();
         client->connections = curl_multi_init();
     }
     if (client->credentials == NULL || client->easy == NULL || client->connections == NULL) {
@@ -191,8 +191,7 @@ static CURLcode perform(struct attempt *attempt, const struct aws_key *key) {
     if (!write_url(client, attempt->call, url, &path)) {
         return CURLE_URL_MALFORMAT;
     }
-    curl_easy_reset(client->easy);
-    if (set_headers(attempt, path, key)) {
+    if (curl_library_reset(client->easy) && set_headers(attempt, path, key)) {
         if (attempt->call->query[0] != '\0') {
             (void)snprintf(url + strlen(url), URL - strlen(url), "?%s", attempt->call->query);
         }

@@ -103,7 +103,7 @@ enum errc join_call_run(struct join_call *call, struct err *err) {
     enum errc errc;
 
     buf_init(&call->answer, JOIN_ANSWER_MAX);
-    easy = curl_library_setup() == CURLE_OK ? curl_easy_init() : NULL;
+    easy = curl_library_new_handle();
     if (easy == NULL) {
         return err_default(err, ERR_NO_MEMORY);
     }

@@ -8,6 +8,7 @@
 #define ROTATION_DATABASE_DATABASE_H
 
 #include "base/errc.h"
+#include "crypto/tls/system_authorities.h"
 #include "rotation/database/database_secret.h"
 
 #include <stdatomic.h>
@@ -54,7 +55,7 @@ MUSTCHECK enum errc database_ask(const struct database_task *task, unsigned time
                                  struct err *err);
 /* Returns `ca`, or the system's file of authorities if `ca` is NULL or empty. */
 static inline const char *database_authorities(const char *ca) {
-    return ca != NULL && ca[0] != '\0' ? ca : "/etc/ssl/certs/ca-certificates.crt";
+    return ca != NULL && ca[0] != '\0' ? ca : tls_system_authorities();
 }
 
 /* The name of the subcommand, and what it does: returns the exit status. */

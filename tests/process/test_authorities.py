@@ -104,3 +104,15 @@ def test_only_the_given_authorities_are_trusted(server, config, tmp_path, caller
 @pytest.mark.parametrize("caller", [endpoint, bucket])
 def test_an_empty_file_trusts_nobody(server, config, tmp_path, caller):
     check(server, config, tmp_path, caller, "empty", False)
+
+
+@pytest.mark.parametrize("caller", [endpoint, import_vault, bucket])
+@pytest.mark.parametrize("path", ["pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "ssl/ca-bundle.pem"], ids=["RHEL", "SUSE"])
+def test_the_authorities_of_other_systems_are_found(server, config, tmp_path, monkeypatch, caller, path):
+    etc = tmp_path / "etc"
+    (etc / path).parent.mkdir(parents=True)
+    shutil.copy(server.files["its own"], etc / path)
+    shutil.copy("/etc/hosts", etc)
+    monkeypatch.setattr(server, "begin", with_mounts(f"mount --bind {shlex.quote(str(etc))} /etc"))
+    check(server, config, tmp_path, caller, "none", True)
+    check(server, config, tmp_path, caller, "another", False)
