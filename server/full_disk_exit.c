@@ -1,13 +1,13 @@
 #include "server/full_disk_exit.h"
 
 #include "base/log.h"
+#include "base/self.h"
 #include "base/world.h"
 #include "storage/engine/full_disk.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -30,8 +30,7 @@ static void end_server(const struct err *err) {
 }
 
 static void restart_server(const struct err *err) {
-    const char *program =
-        (const char *)getauxval(AT_EXECFN); /* NOLINT(performance-no-int-to-ptr) */
+    const char *program = self_started_program();
     const uint64_t ran_ms = world_mono_ms(world_system()) - started_ms;
 
     LOG_ERROR("server.disk_full", F_STR("error", err->message), F_STR("action", "restart"));

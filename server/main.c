@@ -3,6 +3,7 @@
 
 #include "base/folder.h"
 #include "base/print.h"
+#include "base/self.h"
 #include "crypto/tls/tls.h"
 #include "net/aws/credential_fetch.h"
 #include "net/proxy.h"
@@ -48,7 +49,7 @@ static void harden(bool runs_program) {
  * holds secrets for long executes itself again. If that fails, the process continues without. */
 static void bind_libraries_now(char **argv) {
     static const char variable[] = "LD_BIND_NOW", ours[] = "redoubt";
-    const char *value = getenv(variable), *self = (const char *)getauxval(AT_EXECFN);
+    const char *value = getenv(variable), *self = self_started_program();
 
     if (value != NULL && value[0] != '\0' && strcmp(value, ours) != 0) {
         return;
@@ -99,6 +100,7 @@ static void reserve_closed_streams(void) {
 int main(int argc, char **argv) {
     int status;
 
+    self_init();
     if (serves_secrets(argc, argv)) {
         bind_libraries_now(argv);
     }

@@ -19,6 +19,7 @@
 #include "base/folder.h"
 #include "base/log.h"
 #include "base/open_files.h"
+#include "base/self.h"
 #include "base/shifted_world.h"
 #include "base/world.h"
 #include "cluster/raft/installer.h"
@@ -500,7 +501,7 @@ static enum errc make_backup_manager(struct parts *parts, struct err *err) {
         .uses_worker = true,
         .root_keys = service->manager,
         .recovery_key = given(config->backup_recovery_key),
-        .program = "/proc/self/exe",
+        .program = self_running_program(),
         .interval_ms = (uint64_t)config->backup_interval * 1000,
         .keep_ms = (uint64_t)config->backup_keep_days * 24 * 60 * 60 * 1000,
         .log_interval_ms = (uint64_t)config->backup_log_interval_ms,

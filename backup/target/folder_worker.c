@@ -2,6 +2,7 @@
 
 #include "base/child.h"
 #include "base/limits.h"
+#include "base/self.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -156,7 +157,7 @@ static enum errc transfer(struct folder_worker *worker, short events, void *data
 static enum errc start_child(struct folder_worker *worker, struct err *err) {
     const char *const arguments[] = {FOLDER_WORKER, worker->path, NULL};
     const struct child_run run = {
-        .path = "/proc/self/exe", .arguments = arguments, .is_part_of_server = true};
+        .path = self_running_program(), .arguments = arguments, .is_part_of_server = true};
     struct err why;
     const enum errc code = child_service_start(&run, &worker->child, &why);
 

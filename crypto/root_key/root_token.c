@@ -99,9 +99,11 @@ static enum errc load(const char *path, CK_FUNCTION_LIST **ret, struct err *err)
     CK_C_GetFunctionList list = NULL;
     CK_RV code;
 
-    if (module != NULL) {
-        *(void **)&list = dlsym(module, "C_GetFunctionList");
+    if (module == NULL) {
+        return err_set(err, ERR_IO, "%s is not a PKCS#11 module that this program can load: %s",
+                       path, dlerror());
     }
+    *(void **)&list = dlsym(module, "C_GetFunctionList");
     if (list == NULL) {
         return err_set(err, ERR_IO, "%s is not a PKCS#11 module", path);
     }

@@ -2,6 +2,7 @@
 
 #include "base/child.h"
 #include "base/limits.h"
+#include "base/self.h"
 #include "rotation/database/database_wire.h"
 
 enum { ANSWER_MAX = 128 };
@@ -10,7 +11,7 @@ enum errc database_ask(const struct database_task *task, unsigned timeout_ms,
                        const atomic_bool *is_cancelled, struct database_answer *ret,
                        struct err *err) {
     static const char *const arguments[] = {DATABASE_CHILD, NULL};
-    struct child_run run = {.path = "/proc/self/exe",
+    struct child_run run = {.path = self_running_program(),
                             .arguments = arguments,
                             .output_max = ANSWER_MAX,
                             .timeout_ms = timeout_ms,

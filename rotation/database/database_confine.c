@@ -1,6 +1,7 @@
 #include "rotation/database/database_confine.h"
 
 #include "base/check.h"
+#include "base/self.h"
 
 #include <fcntl.h>
 #include <linux/landlock.h>
@@ -70,6 +71,9 @@ void database_confine(const char *ca) {
         allow(rules, readable[i]);
     }
     allow(rules, ca);
+    if (self_bundled_libraries() != NULL) {
+        allow(rules, self_bundled_libraries());
+    }
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0) {
         (void)syscall(SYS_landlock_restrict_self, rules, 0);
     }

@@ -1,6 +1,7 @@
 /* Connects to MySQL and MariaDB, both through MariaDB's client library. mysql_password.c and
  * mysql_clone.c have the statements that change accounts. An account is a user name and a host. */
 #include "base/buf.h"
+#include "base/self.h"
 #include "rotation/database/mysql_clone.h"
 #include "rotation/database/mysql_password.h"
 #include "rotation/database/mysql_session.h"
@@ -118,6 +119,7 @@ static bool set_options(const struct database_task *task, const struct database_
                         bool tls, MYSQL *connection) {
     const unsigned wait_s = DATABASE_WAIT_S, tcp = MYSQL_PROTOCOL_TCP, no_files = 0;
     const my_bool yes = 1, verified = login->tls == DATABASE_TLS_VERIFIED;
+    const char *plugins = self_bundled_libraries();
 
     return my.mysql_optionsv(connection, MYSQL_OPT_CONNECT_TIMEOUT, &wait_s) == 0 &&
            my.mysql_optionsv(connection, MYSQL_OPT_READ_TIMEOUT, &wait_s) == 0 &&
@@ -127,6 +129,7 @@ static bool set_options(const struct database_task *task, const struct database_
            my.mysql_optionsv(connection, MYSQL_OPT_CAN_HANDLE_EXPIRED_PASSWORDS, &yes) == 0 &&
            my.mysql_optionsv(connection, MYSQL_SET_CHARSET_NAME, "utf8mb4") == 0 &&
            my.mysql_optionsv(connection, MARIADB_OPT_RESTRICTED_AUTH, METHODS) == 0 &&
+           (plugins == NULL || my.mysql_optionsv(connection, MYSQL_PLUGIN_DIR, plugins) == 0) &&
            (!tls || my.mysql_optionsv(connection, MYSQL_OPT_SSL_ENFORCE, &yes) == 0) &&
            (!verified ||
             (my.mysql_optionsv(connection, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes) == 0 &&

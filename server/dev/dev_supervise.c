@@ -3,6 +3,7 @@
 #include "server/dev/dev_internal.h"
 
 #include "base/print.h"
+#include "base/self.h"
 #include "server/dev/test/test_mode.h"
 
 #include <errno.h>
@@ -42,7 +43,7 @@ static _Noreturn void become(char *const arguments[], const int *fds, size_t n, 
     for (size_t i = 0; i < n; i++) {
         (void)dup2(copies[i], first + (int)i);
     }
-    (void)execv("/proc/self/exe", arguments);
+    (void)execv(self_running_program(), arguments);
     (void)!write(STDERR_FILENO, failed, sizeof(failed) - 1);
     _exit(EXIT_FAILURE);
 }

@@ -159,6 +159,15 @@ def find_unguarded_json():
                 yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)[:-1]}: use model/json_guard"
 
 
+def find_own_program():
+    """In the portable archive, the kernel takes the loader for the program."""
+    for path in sources():
+        if not path.startswith(("tests/", "base/self.", "packaging/")):
+            for number, line in enumerate(read(path).split("\n"), 1):
+                if re.search(r'"/proc/self/exe"|\bAT_EXECFN\b', line):
+                    yield f"{path}:{number}: use base/self.h to find the program"
+
+
 def find_own_authorities():
     """A CA file that is given to libcurl directly adds to the system's authorities instead of replacing them."""
     for path in sources():
@@ -166,10 +175,13 @@ def find_own_authorities():
             text = strip(read(path))
             for match in re.finditer(r"\bCURLOPT_CA(?:INFO|PATH)\w*", text):
                 yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)}: use curl_library_trust_only"
+            for match in re.finditer(r"\bcurl_easy_init\b", text if not path.startswith(("tests/", "bench/")) else ""):
+                yield f"{path}:{text.count(chr(10), 0, match.start()) + 1}: {match.group(0)}: use curl_library_new_handle"
 
 
 def check_banned():
     yield from find_own_authorities()
+    yield from find_own_program()
     yield from find_direct_printing()
     yield from find_unguarded_json()
     pattern = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")

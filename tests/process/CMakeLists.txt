@@ -50,7 +50,7 @@ list(APPEND ALL portable ${CLIENTS})
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
-set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_moments backup_page backup_secrets budget canary clients crash databases dev dev_faults
+set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_moments backup_page backup_secrets budget build_scripts canary clients crash databases dev dev_faults
     dev_moves dev_nodes directory faults_page helm help history_groups history_kept history_machines history_members history_regions identities_regions import_vault
     install js kit_cli kit_downloads kit_guide kit_python link_faults listing lost_regions manual_nodes manual_pages manual_regions manual_tools monitoring packages partitions quotas readme
     replication_status root_key root_key_away rotation_databases rotation_faults rotation_page roundtrip runbooks runbooks_machines runbooks_quorum
@@ -99,11 +99,13 @@ needs(python3-pip tools_keys)
 needs("python3-pip;python3-venv;maven;default-jdk-headless" kit_downloads)
 needs(nginx-light history_groups)
 needs("iproute2;golang-go;ca-certificates" soak)
-needs("build-essential;debhelper;lintian;mmdebstrap;systemd;systemd-container;skopeo;umoci;curl;jq" packages)
+needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
+needs("lintian;curl;jq" packages)
+needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=400 history_groups=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
+set(COSTS packages=900 portable=800 tools_rust=300 tools_go=300 history_groups=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
     history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
     backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
     budget=50 cloud_lag=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
@@ -149,7 +151,9 @@ foreach(source ${PROCESS_SOURCES})
   if("${COSTS};" MATCHES "(^|;)${what}=([0-9]+);")
     set(cost ${CMAKE_MATCH_2})
   endif()
-  if(what MATCHES "^(packages|portable|tools_go|tools_rust|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
+  if(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
+    list(APPEND more TIMEOUT 5400)
+  elseif(what MATCHES "^(tools_go|tools_rust|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}

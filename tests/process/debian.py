@@ -54,12 +54,14 @@ def run(*command, **more):
     return done.stdout
 
 
-def minimal_installation():
-    """Of this machine's release, from where this machine has it: Debian's required packages, systemd, sudo, and a user who may use it."""
+def minimal_installation(release=None):
+    """Returns a folder with Debian's required packages, systemd, sudo, and a user who may use it. The packages come from this machine's sources.
+    `release` is a codename, and defaults to this machine's."""
     codename = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    release = release or codename
 
     def sources():
-        return run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) main", "Created-By: Packages", "Origin: Debian",
+        return run("apt-get", "indextargets", "--format", f"deb $(REPO_URI) {release} main", "Created-By: Packages", "Origin: Debian",
                    f"Codename: {codename}", "Component: main").splitlines()
 
     def install(folder):
@@ -67,12 +69,12 @@ def minimal_installation():
             programs.run("apt-get", "update")
         if not sources():
             raise LookupError(f"the package sources have no Debian {codename}")
-        programs.run("unshare", "--mount", "mmdebstrap", "--variant=minbase", "--include=systemd-sysv,sudo", codename, folder, sources()[0])
+        programs.run("unshare", "--mount", "mmdebstrap", "--variant=minbase", "--include=systemd-sysv,sudo", release, folder, sources()[0])
         programs.run("chroot", folder, "useradd", "--create-home", USER)
         (folder / "etc/sudoers.d" / USER).write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
         (folder / "etc/apt/apt.conf.d/90unattended").write_text('APT::Get::Assume-Yes "true";\nDpkg::Use-Pty "false";\n')
     try:
-        return programs.cached(f"debian-{codename}", "usr", install).parent
+        return programs.cached(f"debian-{release}", "usr", install).parent
     except LookupError as error:
         return lacks(f"a minimal Debian: {error}")
 
@@ -179,14 +181,14 @@ class Machines(dict):
     """By their names, which they all can resolve. `package` lies in the user's home. apt can install it, and the packages `others`.
     `package` may be None; see Machine.install_build."""
 
-    def __init__(self, names, package, *others):
+    def __init__(self, names, package, *others, release=None):
         if os.geteuid() != 0:
             lacks("root's rights, to run containers")
         super().__init__()
         in_memory = shutil.disk_usage(MEMORY).free > ROOM  # apt writes tens of thousands of files
         self.network, self.folder = None, pathlib.Path(tempfile.mkdtemp(prefix="redoubt-debian-", dir=MEMORY if in_memory else None))
         try:
-            self.start(names, self.fetch(minimal_installation(), package, others))
+            self.start(names, self.fetch(minimal_installation(release), package, others))
         except BaseException:
             self.__exit__()
             raise

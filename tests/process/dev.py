@@ -26,14 +26,14 @@ class Dev:
         self.temporary = None if folder else tempfile.TemporaryDirectory(prefix="redoubt-dev-")
         self.folder = pathlib.Path(folder or pathlib.Path(self.temporary.name) / "data")
         self.port = free_base_port(len(self.regions), nodes)
-        self.process = None
+        self.program, self.process = [BINARY], None
         self.log = self.folder.parent / "dev.log"
 
     def start(self, wait=True, options=()):
         assert self.process is None
         (self.folder / "env").unlink(missing_ok=True)  # of a dev that was killed
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([BINARY, "dev", "--data", str(self.folder), "--port", str(self.port), "--nodes", str(self.nodes),
+            self.process = subprocess.Popen([*self.program, "dev", "--data", str(self.folder), "--port", str(self.port), "--nodes", str(self.nodes),
                                              "--regions", ",".join(self.regions), *options],
                                             start_new_session=True, stdout=log, stderr=log)
         if wait:
@@ -81,7 +81,7 @@ class Dev:
 
     def ask(self, *arguments):
         """`redoubt fault …`: (exit status, what it printed)."""
-        done = subprocess.run([BINARY, "fault", *arguments, "--data", str(self.folder)], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([*self.program, "fault", *arguments, "--data", str(self.folder)], capture_output=True, text=True, timeout=60)
         return done.returncode, (done.stdout + done.stderr).strip()
 
     def fault(self, *arguments):

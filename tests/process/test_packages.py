@@ -1,10 +1,9 @@
 """What `packaging/build` makes of a fresh clone of the last commit: the package and the image, each on bare Debian machines (debian.py), by
-their pages. One build serves all. REDOUBT_BUILT names a checkout where that has run already."""
+their pages."""
 import concurrent.futures
 import contextlib
 import itertools
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -21,6 +20,7 @@ import page
 from cluster import REGIONS, Cluster, eventually, wait_in_sync
 from debian import USER, Machines, run
 from manual import sections
+from packaged import built_checkout, one
 from timing import assert_duration, within
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -33,11 +33,6 @@ ENGINE = {"nodocker": "",
           "storage.conf": '[storage]\ndriver = "vfs"\nrunroot = "/run/containers/storage"\ngraphroot = "/var/lib/containers/storage"\n',
           "containers.conf": '[engine]\ncgroup_manager = "cgroupfs"\n[containers]\ncgroups = "disabled"\nkeyring = false\n'
                              'default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]\n'}
-
-
-def one(folder, pattern):
-    [path] = folder.glob(pattern)
-    return path
 
 
 def at_once(function, machines):
@@ -73,15 +68,8 @@ class Reader(contextlib.AbstractContextManager):
 
 
 @pytest.fixture(scope="module")
-def built(tmp_path_factory):
-    if "REDOUBT_BUILT" in os.environ:
-        yield pathlib.Path(os.environ["REDOUBT_BUILT"])
-        return
-    folder = tmp_path_factory.mktemp("built")
-    run("git", "clone", "--quiet", "--depth=1", ROOT.as_uri(), "redoubt", cwd=folder)
-    run("redoubt/packaging/build", cwd=folder, timeout=1500)
-    yield folder / "redoubt"
-    shutil.rmtree(folder)
+def built():
+    return built_checkout()
 
 
 @pytest.fixture(scope="module")
