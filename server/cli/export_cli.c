@@ -32,6 +32,7 @@ struct export_job {
     struct plain_output plain;
     struct buf text; /* plaintext that has not been printed yet */
     uint64_t n_exported, n_unchanged, n_failed;
+    char account[LIMIT_ACCOUNT + 1]; /* the owner of the secrets; "" until a secret is read */
 };
 
 static enum errc open_source(struct export_job *job, struct err *err) {
@@ -152,6 +153,9 @@ static enum errc put(struct export_job *job, struct moved_secret *secret, struct
                                .result = COPY_WRITTEN};
     enum errc code = OK;
 
+    if (job->account[0] == '\0') {
+        memcpy(job->account, secret->account, sizeof(job->account));
+    }
     if (job->is_plain) {
         code = put_plain(job, secret, err);
     } else if (secret->problem[0] == '\0') {
@@ -235,6 +239,15 @@ static enum errc run_all(struct export_job *job, struct err *err) {
     return code;
 }
 
+/* The counts cover only what ListSecrets returned. Without this note, an operator could take
+ * "0 failed" for a complete copy of the region. */
+static void print_scope(const struct export_job *job) {
+    print(stderr,
+          "redoubt: This export covers only %s%s. It leaves out versions without a label, and "
+          "secrets that are scheduled for deletion.\n",
+          job->account[0] != '\0' ? "account " : "the account of the access key", job->account);
+}
+
 static enum errc run_export(struct cli *cli, struct err *err) {
     struct export_job job = {.cli = cli, .is_plain = arg_given(cli, "as")};
     enum errc code = job.is_plain ? plain_check_output(err) : OK;
@@ -249,6 +262,9 @@ static enum errc run_export(struct cli *cli, struct err *err) {
     }
     if (code == OK) {
         code = run_all(&job, err);
+    }
+    if (code == OK && !job.is_plain) {
+        print_scope(&job);
     }
     if (code == OK && cli->is_json) {
         out_member(cli, "exported", json_integer((json_int_t)job.n_exported));

@@ -64,6 +64,27 @@ def test_a_deny_holds_at_the_destination_before_a_value_arrives(place):
     assert json.loads(send(place, "carried/*", "--json").stdout) == {"exported": 0, "unchanged": 2, "failed": 0}
 
 
+def test_an_export_says_what_it_leaves_out(place, tmp_path):
+    place.here.create_secret(Name="scope/kept", SecretString="first")
+    labelled = {place.here.put_secret_value(SecretId="scope/kept", SecretString=value)["VersionId"] for value in ("second", "third")}
+    place.here.create_secret(Name="scope/deleted", SecretString="value")
+    place.here.delete_secret(SecretId="scope/deleted")
+    note = "redoubt: This export covers only {}. It leaves out versions without a label, and secrets that are scheduled for deletion.\n"
+
+    done = send(place, "scope/*")
+    assert (done.stdout, done.stderr) == ("1 exported, 0 unchanged, 0 failed\n", note.format(f"account {ACCOUNT}"))
+    versions = place.there.list_secret_version_ids(SecretId="scope/kept", IncludeDeprecated=True)["Versions"]
+    assert {version["VersionId"] for version in versions} == labelled
+
+    passphrase = tmp_path / "passphrase"
+    passphrase.touch(0o600)
+    passphrase.write_text("a passphrase that is long enough\n")
+    done = export(place, "scope/*", "--out", tmp_path / "sealed", "--passphrase", passphrase, "--json")
+    assert json.loads(done.stdout)["exported"] == 1 and done.stderr == note.format(f"account {ACCOUNT}")
+    assert send(place, "scope/absent").stderr == note.format("the account of the access key")
+    assert export(place, "scope/*", "--as", "plain-json").stderr == ""
+
+
 def test_a_copy_that_lacks_the_policy_is_not_the_same(place):
     policy = create_guarded(place.here, "earlier", Resource="*")
     assert "earlier: Its resource policy is left out." in send(place, "earlier", "--without-policies").stderr
