@@ -35,7 +35,7 @@ def console_libraries(bundle: Bundle) -> list[Component]:
 
 
 def describe(bundle: Bundle) -> str:
-    """The same build gives the same text, so the serial number is derived from the contents."""
+    """The serial number is derived from the contents, so that a repeated build gives the same text."""
     release, debian = bundle.release, platform.freedesktop_os_release()["VERSION_ID"]
     libraries = [debian_library(package, debian) for package in bundle.packages()] + console_libraries(bundle)
     facts = {"redoubt:architecture": bundle.architecture, "redoubt:commit": release.commit}

@@ -9,7 +9,7 @@ import pytest
 
 from backups import backup, burn, configure, make_recovery_key, wait_safe
 from cluster import Cluster, eventually
-from releases import PREVIOUS, release_binary
+from releases import release_binary
 
 REGION = "us-east-1"
 KINDS = {"segment": "log/*/*", "rows": "state/*/rows-*", "key": "keys/*"}
@@ -90,7 +90,7 @@ def test_the_previous_release_ignores_what_verify_has_saved(lost, tmp_path):
     next((target / REGION).glob("state/*/digests-*")).write_bytes(b"")  # no restore reads this page
     assert "digests-" in backup(lost, REGION, "verify", "--from", target, fails=True)
     assert (target / REGION / "checked").exists()
-    listed = subprocess.run([release_binary(PREVIOUS), "backup", "list", "--from", target, "--config", lost.config(REGION)], capture_output=True,
+    listed = subprocess.run([release_binary("0.2.0"), "backup", "list", "--from", target, "--config", lost.config(REGION)], capture_output=True,
                             timeout=60, check=True)
     assert b"every moment" in listed.stdout
 

@@ -6,7 +6,7 @@ import pytest
 
 from cluster import Cluster, eventually
 from pytest_redoubt import Redoubt
-from releases import PREVIOUS, release_binary
+from releases import release_binary
 
 EAST, WEST = "us-east-1", "eu-west-1"
 NEVER = {"ServiceName": "N/A", "Region": "N/A"}
@@ -106,7 +106,7 @@ def test_a_use_at_a_follower_outlives_the_leader_and_the_follower():
 @pytest.mark.tier_all
 def test_a_region_of_a_former_release_is_unheard_and_keeps_working():
     with Cluster([EAST, WEST]) as cluster:
-        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        cluster.binaries[WEST] = release_binary("0.2.0")
         iam = cluster.start().client(EAST, service="iam", retries=3)
         key = new_key(iam, "app")
         sts = cluster.client(WEST, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])

@@ -22,7 +22,7 @@ from cluster import ACCOUNT, BINARY, Cluster, eventually
 from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, aws_cli, log_in, post, send
 from npm import installed_client
 from pytest_redoubt import Redoubt
-from releases import PREVIOUS, release_binary
+from releases import release_binary
 from test_sessions import ISSUER, PROVIDER, Provider, allow, trust
 from tools import find_tool
 
@@ -299,7 +299,7 @@ def test_logins_and_sign_outs_need_no_home(place):
 @pytest.mark.tier_all
 def test_a_region_of_a_former_release_refuses_logins_and_keeps_working():
     with Cluster([EAST, WEST]) as cluster:
-        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        cluster.binaries[WEST] = release_binary("0.2.0")
         east, west = cluster.start().endpoint(EAST), cluster.endpoint(WEST)
         iam = cluster.client(EAST, service="iam", retries=3)
         iam.create_user(UserName="alice")

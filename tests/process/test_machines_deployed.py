@@ -16,7 +16,7 @@ from cluster import ACCOUNT, BINARY, Cluster, eventually
 from enrolment import Host, invite, parts_of, public_key
 from machine import lacks
 from pytest_redoubt import Redoubt
-from releases import PREVIOUS, release_binary
+from releases import release_binary
 from signing_helper import find_signing_helper
 
 EAST, WEST = "us-east-1", "eu-west-1"  # EAST is the home of the identities
@@ -137,7 +137,7 @@ def test_a_restore_brings_machines_back_and_names_the_revoked(tmp_path):
 
 def test_no_machine_is_invited_beside_a_former_release():
     with Cluster([EAST, WEST]) as cluster:
-        cluster.binaries[WEST] = release_binary(PREVIOUS)
+        cluster.binaries[WEST] = release_binary("0.2.0")
         admin = at_socket(cluster.start(), EAST)
         key = cluster.client(EAST, service="iam", retries=3).create_access_key()["AccessKey"]
         western = cluster.client(WEST, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])

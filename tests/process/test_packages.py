@@ -1,5 +1,4 @@
-"""What `packaging/build` makes of a fresh clone of the last commit: the package and the image, each on bare Debian machines (debian.py), by
-their pages."""
+"""The native package and its image run on bare Debian machines (debian.py), as their pages describe."""
 import concurrent.futures
 import contextlib
 import itertools
