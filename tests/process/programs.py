@@ -12,7 +12,7 @@ INSTALL_SECONDS = 600
 # The versions of conda-forge's packages. AWS's CLI and SDKs, and the languages that run them, are deliberately the newest.
 VERSIONS = {"ansible": "13.4.0", "bubblewrap": "0.11.1", "etcd": "3.4.16", "kubernetes-client": "1.34.3", "kubernetes-helm": "3.19.0",
             "kubernetes-server": "1.34.3", "moto": "5.1.22", "opentofu": "1.11.5", "seaweedfs": "4.18", "terraform-provider-aws": "6.46.0",
-            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "vault": "2.0.1"}
+            "actionlint": "1.7.12", "docker-compose": "5.5.1", "go-sops": "3.13.1", "rust": "1.96.0", "vault": "2.0.1"}
 
 
 def find_program(name: str, package: str, *others: str) -> pathlib.Path:
@@ -69,9 +69,13 @@ def run(*command: str | pathlib.Path, cwd: pathlib.Path | None = None) -> None:
         raise LookupError(f"{command[0]} cannot install it: {str(getattr(error, 'stdout', None) or error)[-2000:]}") from error
 
 
+def cache_folder() -> pathlib.Path:
+    return pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "redoubt-tests"
+
+
 def cached(name: str, file: str, install: Callable[[pathlib.Path], None]) -> pathlib.Path:
     """The file in the folder of that name, which `install` fills where it is not there yet, in its own place: its path may be in scripts."""
-    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "redoubt-tests"
+    cache = cache_folder()
     folder, half = cache / name, cache / f"{name}.half"  # the latter is there while it is filled, and after one that was cut short
     if (folder / file).exists() and not half.exists():
         return folder / file
