@@ -45,7 +45,7 @@ def program(tmp_path_factory):
     with open(target.with_suffix(".lock"), "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         shutil.copytree(SOURCES, folder / "sources", copy_function=shutil.copy, ignore=shutil.ignore_patterns("target"))
-        # As the wrapper, clippy checks the program during the build. `cargo clippy` would check all dependencies again.
+        # The wrapper makes clippy check the program during the build. `cargo clippy` would check all dependencies again.
         build("cargo", "build", "--frozen", cwd=folder / "sources", PATH=path, CARGO_TARGET_DIR=str(target), RUSTC_WORKSPACE_WRAPPER="clippy-driver")
         return shutil.copy(target / "debug/redoubt-clients", folder)
 
