@@ -34,6 +34,17 @@ static enum errc find(struct op_context *context, const char *account, const str
     return OK;
 }
 
+/* The suffix of a secret that does not exist yet is unknown. A policy's pattern therefore matches
+ * this target only if the pattern leaves the suffix open. */
+static enum errc of_name(struct op_context *context, const char *name, struct op_target *ret) {
+    const char *arn = arena_printf(context->arena, "arn:%s:secretsmanager:%s:%s:secret:%s-??????",
+                                   partition_of_region(context->signed_region),
+                                   context->signed_region, context->caller->account, name);
+
+    *ret = (struct op_target){.arn = arn, .shown = name};
+    return arn == NULL ? op_no_memory(context) : OK;
+}
+
 static enum errc of_secret(struct op_context *context, const char *secret_id, bool only_labelled,
                            struct op_target *ret) {
     const char *account = context->caller->account;
@@ -54,6 +65,11 @@ static enum errc of_secret(struct op_context *context, const char *secret_id, bo
         ret->account = account;
     }
     rc = find(context, account, &id, only_labelled, &secret);
+    if (rc == OK && secret == NULL && !id.is_arn) {
+        /* A caller whose policy covers the name must get ResourceNotFoundException, because
+         * clients rely on that error to create the secret or to use a default. */
+        return of_name(context, secret_id, ret);
+    }
     if (rc != OK || secret == NULL) {
         return rc;
     }
@@ -95,17 +111,6 @@ bool access_target_has_version(const Redoubt__Secret *secret, const char *id) {
         }
     }
     return false;
-}
-
-/* A secret to be: its suffix is not known yet, so a pattern may leave room for any, and name none.
- */
-static enum errc of_name(struct op_context *context, const char *name, struct op_target *ret) {
-    const char *arn = arena_printf(context->arena, "arn:%s:secretsmanager:%s:%s:secret:%s-??????",
-                                   partition_of_region(context->signed_region),
-                                   context->signed_region, context->caller->account, name);
-
-    *ret = (struct op_target){.arn = arn, .shown = name};
-    return arn == NULL ? op_no_memory(context) : OK;
 }
 
 enum errc access_target_find(struct op_context *context, const struct op *op, const void *in,

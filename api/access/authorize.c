@@ -367,6 +367,9 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
         rc = authorize(context, &question);
     }
     if (op->resource == RESOURCE_SECRET) {
+        if (question.target.secret == NULL && question.target.shown != NULL) {
+            context->target = question.target.shown; /* audit events show the name as it was sent */
+        }
         rc = group_access_check(context, shape_text(op->in, in, F_SECRET_ID), &question.target, rc);
     }
     if (rc == OK) {

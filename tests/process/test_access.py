@@ -80,3 +80,19 @@ def test_the_secrets_own_policy(running, ann):
         "Effect": "Allow", "Principal": {"AWS": ANN}, "Action": "secretsmanager:GetSecretValue", "Resource": "*"}}))
     assert ann.get_secret_value(SecretId=arn)["SecretString"] == "lent"
     assert refused(ann.describe_secret, SecretId=arn)
+
+
+def test_a_missing_name_is_authorized_like_a_new_secret(running):
+    """Airflow and External Secrets treat only ResourceNotFoundException as absence, and their users' policies usually name a prefix."""
+    iam, prefix = client(running, "iam"), "arn:aws:secretsmanager:*:*:secret:"
+    statements = [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": [prefix + r for r in ("dev/*", "any-??????", "exact-AbCdEf")]},
+                  {"Effect": "Deny", "Action": "secretsmanager:*", "Resource": prefix + "dev/hidden/*"}]
+    iam.create_user(UserName="bob")
+    iam.put_user_policy(UserName="bob", PolicyName="dev", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": statements}))
+    bob = client(running, "secretsmanager", iam.create_access_key(UserName="bob")["AccessKey"])
+    missing, denied = "ResourceNotFoundException", "AccessDeniedException"
+    for name, code in {"dev/none": missing, "any": missing, "exact": denied, "dev/hidden/none": denied, "other": denied}.items():
+        for call in bob.get_secret_value, bob.describe_secret, bob.restore_secret:
+            with pytest.raises(ClientError) as raised:
+                call(SecretId=name)
+            assert raised.value.response["Error"]["Code"] == code, name

@@ -188,7 +188,10 @@ def test_a_reader_learns_only_what_reading_would_show(site):
     assert watcher.poll() == {"r/db": "Value"}
     site.remove("r/db")
     assert watcher.poll() == {"r/db": "Deleted"}
-    assert refusal(watcher.poll).code == "AccessDeniedException"
+    # The reader's policy still covers the name, so GetSecretValue would show that the secret is missing, and later that it exists again.
+    assert watcher.poll() == {}
+    site.create("r/db")
+    assert watcher.poll() == {"r/db": "Value"}
 
 
 def test_a_reader_needs_the_secrets_key(site):

@@ -66,8 +66,9 @@ static void a_user_of_two_statements(void **state) {
         MAY_NOT(ANN, "GetSecretValue", " on resource: %s", NO_IDENTITY("GetSecretValue")), arn);
     bench_refused(bench, "GetSecretValue", ID("ops/db"), ERR_ACCESS_DENIED, sentence);
     bench_refused(
-        bench, "GetSecretValue", ID("team/none"), ERR_ACCESS_DENIED,
-        MAY_NOT(ANN, "GetSecretValue", " on resource: team/none", NO_IDENTITY("GetSecretValue")));
+        bench, "GetSecretValue", ID("ops/none"), ERR_ACCESS_DENIED,
+        MAY_NOT(ANN, "GetSecretValue", " on resource: ops/none", NO_IDENTITY("GetSecretValue")));
+    bench_refused(bench, "GetSecretValue", ID("team/none"), ERR_RESOURCE_NOT_FOUND, NOT_FOUND);
     bench_refused(bench, "GetRandomPassword", "{}", ERR_ACCESS_DENIED,
                   MAY_NOT(ANN, "GetRandomPassword", "", NO_IDENTITY("GetRandomPassword")));
     bench_refused(
@@ -75,7 +76,7 @@ static void a_user_of_two_statements(void **state) {
         MAY_NOT(ANN, "CreateSecret", " on resource: team/new", NO_IDENTITY("CreateSecret")));
     /* Who may everything learns what is not there. */
     ann(bench, ADMIN);
-    bench_refused(bench, "GetSecretValue", ID("team/none"), ERR_RESOURCE_NOT_FOUND, NOT_FOUND);
+    bench_refused(bench, "GetSecretValue", ID("ops/none"), ERR_RESOURCE_NOT_FOUND, NOT_FOUND);
     /* Who is gone may nothing. */
     become(bench, CALLER_USER, BENCH_ACCOUNT, "bob");
     bench_refused(bench, "ListSecrets", "{}", ERR_ACCESS_DENIED,
