@@ -98,7 +98,7 @@ def knows_periods(caller):
 def test_external_secrets(root, name):
     """ExternalSecret, of one secret and of those that are found by tag or path, and PushSecret."""
     mine = f"arn:aws:secretsmanager:{EAST}:{ACCOUNT}:secret:{name('eso')}/*"
-    operator = service_role(  # a name that nobody has is covered by "*" alone, and PushSecret asks for such
+    operator = service_role(
         root, name("eso"), allow(["secretsmanager:ListSecrets", "secretsmanager:BatchGetSecretValue", "secretsmanager:GetResourcePolicy",
                                   "secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret", "secretsmanager:ListSecretVersionIds"]),
         allow(["secretsmanager:CreateSecret", "secretsmanager:PutSecretValue", "secretsmanager:TagResource"], mine),
