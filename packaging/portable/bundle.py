@@ -69,6 +69,9 @@ class Bundle:
             copy = shutil.copyfile(library, prefix / LIBRARIES / ("ld.so" if is_loader else library.name))
             copy.chmod(0o755 if is_loader else 0o644)
         self.install_notices(prefix / NOTICES)
+        with open(prefix / "share/doc/redoubt/copyright", "a", encoding="utf-8") as notices:
+            notices.write("\n==== Bundled libraries\n\nThis portable build links libraft dynamically, like its other libraries. The folder\n"
+                          "bundled/ has the version and the notices of each library.\n")
 
     def install_notices(self, folder: pathlib.Path) -> None:
         for package in self.packages():
