@@ -187,6 +187,21 @@ class Scenario(Observer):
         for line in ("from-json --dry-run --json", "from-json --json", "from-json --dry-run", "absent --json"):
             self.command(f"backup restore-secret {line} --from earlier --config {{east}}")
 
+    def commands_of_0_3(self) -> None:
+        self.command("failover-group create apps --prefix app/ --regions us-east-1,eu-west-1 --json --config {east}")
+        self.command("secret put app/db --json --endpoint {east_url} --region us-east-1", text="value")
+        wait_in_sync(self.clients[EAST], "app/db", [WEST])
+        for line in lines("get app/db --json | get app/db | get absent | list app/ --json | show app/db --json | history app/db --json"):
+            self.command(f"secret {line} --endpoint {{east_url}} --region us-east-1")
+        for line in lines("""
+                failover-group list | failover-group show apps | failover-group show absent | failover-group test apps
+                failover-group conflicts apps | switchover --to eu-west-1 --dry-run | invitation list | overwritten list | machine list
+                resource-policy lockouts | access check user/ann secretsmanager:GetSecretValue app/db"""):
+            self.command(line + " --json --config {east}", is_read=True)
+        self.command("secret delete app/db --json --endpoint {east_url} --region us-east-1")
+        for line in ("switchover --to eu-west-1", "switchover --to us-east-1", "failover-group delete apps"):
+            self.command(line + " --json --config {east}")
+
     def promote(self, way: str) -> None:
         """EAST stays up, so the promotion is forced. Each way has its own secrets."""
         kept, deleted, returned = (f"{way}-{name}" for name in ("kept", "deleted", "returned"))
@@ -263,6 +278,7 @@ def run(expected: Surface) -> Surface:
         scenario.data_commands()
         for way in (*WAYS, "command"):
             scenario.promote(way)
+        scenario.commands_of_0_3()
         scenario.root_key_and_nodes()
         scenario.restore()
         return scenario.surface
