@@ -6,7 +6,7 @@ import shutil
 from programs import cached, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1"}  # the oldest first
+RELEASES = {"0.1.0": "2492df2", "0.2.0": "dc661de1", "0.3.0": "da625082"}  # the oldest first
 PREVIOUS = list(RELEASES)[-1]
 
 

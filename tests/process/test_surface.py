@@ -1,4 +1,4 @@
-"""Programs that were written against a former release keep working: today's program has everything that surface.py recorded of that release."""
+"""Programs that were written against a former release keep working: today's program has everything that surface.py recorded of the releases."""
 import re
 
 import pytest
@@ -7,7 +7,7 @@ import surface
 import surface_scenario
 from cluster import BINARY
 
-VERSION = "0.2.0"
+VERSIONS = ("0.2.0", "0.3.0")
 # Differences that were made on purpose, as (subject, fact, reason). The first two are regular expressions that must match completely.
 INTENDED = [
     ("signed AddRegion .*", ".*", "AddRegion is refused to signed requests (CHANGELOG.md, Security)."),
@@ -20,15 +20,14 @@ INTENDED = [
 
 
 @pytest.fixture(scope="module")
-def recorded():
-    return surface.load(VERSION)
-
-
-@pytest.fixture(scope="module")
-def expected(recorded):
+def expected():
     def is_intended(subject, fact):
         return any(re.fullmatch(subjects, subject) and re.fullmatch(facts, fact) for subjects, facts, _ in INTENDED)
-    return {subject: {fact for fact in facts if not is_intended(subject, fact)} for subject, facts in recorded.items()}
+    union = {}
+    for version in VERSIONS:
+        for subject, facts in surface.load(version).items():
+            union.setdefault(subject, set()).update(fact for fact in facts if not is_intended(subject, fact))
+    return union
 
 
 @pytest.fixture(scope="module")
