@@ -36,11 +36,6 @@ def policy(*statements):
 class ClientPlace(GroupPlace):
     """A failover group whose clients run with the rights of a role."""
 
-    def root_client(self, service):
-        env = self.env()
-        return create_client(service, region_name=FIRST, endpoint_url=self.endpoint(FIRST), aws_access_key_id=env["AWS_ACCESS_KEY_ID"],
-                             aws_secret_access_key=env["AWS_SECRET_ACCESS_KEY"])
-
     def create_role(self, *actions):
         """Creates ROLE, which may list all secrets and use these actions on app/*. Returns the access key of a user who may only assume ROLE."""
         iam = self.root_client("iam")
@@ -63,14 +58,6 @@ class ClientPlace(GroupPlace):
         eventually(lambda: knows_role(SECOND), every=0.2, what=f"the role in {SECOND}")
         return key["AccessKeyId"], key["SecretAccessKey"]
 
-    def move_primary(self):
-        """Switches over, and checks that the primary of app/db has moved."""
-        def primary(region):
-            return self.client(region).describe_secret(SecretId="app/db")["PrimaryRegion"]
-        assert primary(FIRST) == FIRST
-        self.switch_over(SECOND)
-        eventually(lambda: primary(FIRST) == primary(SECOND) == SECOND, what="the new primary of app/db")
-
     def run_through_switchover(self, *command, **variables):
         """Runs a program without the root's access key, so the variables or a profile must provide credentials."""
         env = {name: value for name, value in self.environment().items() if name not in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
@@ -80,7 +67,7 @@ class ClientPlace(GroupPlace):
             timeout.start()
             try:
                 assert process.stdout.readline() == "ready\n", "the program failed before the switchover"
-                self.move_primary()
+                self.switch_over()
                 assert (process.communicate("\n")[0], process.returncode) == ("ok\n", 0), "the program failed after the switchover"
             finally:
                 timeout.cancel()

@@ -10,7 +10,6 @@ import subprocess
 import tempfile
 
 from account_copies import policy
-from cluster import REGIONS, create_client, eventually
 from tools import SECONDS
 
 
@@ -50,12 +49,6 @@ def living_client(place, *command, **variables):
                 print(f"--- log of the client\n{log.read()[-12000:]}")
 
 
-def iam_client(place):
-    env = place.env()
-    return create_client("iam", region_name=REGIONS[0], endpoint_url=place.endpoint(REGIONS[0]), aws_access_key_id=env["AWS_ACCESS_KEY_ID"],
-                         aws_secret_access_key=env["AWS_SECRET_ACCESS_KEY"])
-
-
 def allow_on_group(*actions):
     """Returns a policy that allows these actions of Secrets Manager on the secrets of the failover group."""
     return policy({"Effect": "Allow", "Action": [f"secretsmanager:{action}" for action in actions],
@@ -64,20 +57,8 @@ def allow_on_group(*actions):
 
 def create_user(place, document):
     """Creates a user who has only this policy, and returns the environment variables with the user's access key."""
-    iam = iam_client(place)
+    iam = place.root_client("iam")
     iam.create_user(UserName="application")
     iam.put_user_policy(UserName="application", PolicyName="own", PolicyDocument=document)
     key = iam.create_access_key(UserName="application")["AccessKey"]
     return {"AWS_ACCESS_KEY_ID": key["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": key["SecretAccessKey"]}
-
-
-def move_primary(place):
-    """Switches the group over to its second region, and checks that both the former and the new primary report the move."""
-    def primaries(region):
-        members = json.loads(place.redoubt(region, "failover-group", "show", "apps", "--json"))["members"]
-        return [member["region"] for member in members if member["state"] == "primary"]
-
-    former, new = REGIONS[:2]
-    assert primaries(former) == [former]
-    place.switch_over(new)
-    eventually(lambda: primaries(former) == primaries(new) == [new], every=0.1, what=f"{new} is the primary")

@@ -98,7 +98,7 @@ def test_sops(program, place):
     sops("encrypt", "--in-place", "--kms", arn, "--encryption-context", "service:app", file)
     assert sops("decrypt", file) == "password: hunter2\n"
 
-    place.move_primary()
+    place.switch_over()
     assert sops("decrypt", file) == "password: hunter2\n"
     sops("set", file, '["password"]', '"hunter3"')
     sops("rotate", "--in-place", file)  # KMS encrypts a new data key.
@@ -121,6 +121,6 @@ def test_gomplate(program, place):
     client.create_secret(Name="app/login", SecretString='{"user": "admin"}')
     client.create_secret(Name="app/binary", SecretBinary=b"\x00\x01\xfe\xff")
     check("before")
-    place.move_primary()
+    place.switch_over()
     client.put_secret_value(SecretId="app/db", SecretString="after")
     check("after")

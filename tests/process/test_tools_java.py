@@ -12,7 +12,7 @@ import pytest
 import databases
 from account_copies import allow, may, policy
 from cluster import REGIONS, eventually
-from living_client import allow_on_group, create_user, iam_client, living_client, move_primary
+from living_client import allow_on_group, create_user, living_client
 from machine import lacks
 from programs import INSTALL_SECONDS
 from tools import HERE, GroupPlace, Place
@@ -69,7 +69,7 @@ def test_sdk_secrets(place, java):
         assert sdk("created", arn) == pytest.approx(place.client(EAST).describe_secret(SecretId=arn)["CreatedDate"].timestamp() * 1000, abs=1)
         check_pages_and_errors()
 
-        move_primary(place)
+        place.switch_over()
         check_pages_and_errors()
         second = sdk("put", arn, "second")
         assert sdk("get", arn) == sdk("get-async", arn) == place.client(WEST).get_secret_value(SecretId=names[0])["SecretString"] == "second"
@@ -87,7 +87,7 @@ def test_sdk_keys_and_binary_secrets(place, java):
         assert place.client(EAST).describe_secret(SecretId="own/key")["KmsKeyId"] == key
         sdk("create-binary", "app/before", ALL_BYTES.hex(), "alias/aws/secretsmanager")
 
-        move_primary(place)
+        place.switch_over()
         assert sdk("decrypt", ciphertext, "test") == ALL_BYTES.hex()
         assert sdk.error("decrypt", ciphertext, "another purpose") == "InvalidCiphertextException"
         assert sdk.error("encrypt", "alias/missing", "00", "test") == "NotFoundException"
@@ -99,7 +99,7 @@ def test_sdk_keys_and_binary_secrets(place, java):
 def test_sdk_role_session(place, java):
     """The user may only assume the role. The session that began before the switchover can write after it."""
     place.client(EAST).create_secret(Name="app/key", SecretString="first")
-    user, iam = create_user(place, policy(may("sts:AssumeRole"))), iam_client(place)
+    user, iam = create_user(place, policy(may("sts:AssumeRole"))), place.root_client("iam")
     trust = policy({"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"AWS": iam.get_user(UserName="application")["User"]["Arn"]}})
     role = iam.create_role(RoleName="writer", AssumeRolePolicyDocument=trust)["Role"]["Arn"]
     iam.put_role_policy(RoleName="writer", PolicyName="own", PolicyDocument=allow_on_group("GetSecretValue", "PutSecretValue"))
@@ -109,7 +109,7 @@ def test_sdk_role_session(place, java):
         assert sdk("assume", role).endswith(":assumed-role/writer/java")
         assert sdk("get", "app/key") == "first"
 
-        move_primary(place)
+        place.switch_over()
         sdk("put", "app/key", "second")
         assert sdk("get", "app/key") == place.client(WEST).get_secret_value(SecretId="app/key")["SecretString"] == "second"
         assert sdk.error("delete", "app/key") == "SecretsManagerException"
@@ -137,7 +137,7 @@ def test_caching_library(place, java):
         assert cache("get-binary", "app/binary") == ALL_BYTES.hex()
         assert cache.error("get", "app/missing") == "ResourceNotFoundException"
 
-        move_primary(place)
+        place.switch_over()
         client.put_secret_value(SecretId="app/key", SecretString="second")
         eventually(lambda: cache("get-expiring", "app/key") == "second", every=0.1, what="the cache's entry expires")
         assert cache("get", "app/key") == TEXT
@@ -158,7 +158,7 @@ def test_spring_cloud_aws(place, java):
         assert application("property", "token") == TEXT
         assert application("bound-password") == "first"
 
-        move_primary(place)
+        place.switch_over()
         client.put_secret_value(SecretId="app/database", SecretString=json.dumps({"username": "app", "password": "second"}))
         eventually(lambda: application("bound-password") == "second", every=0.2, what="the application reloads the secret")
 
@@ -191,7 +191,7 @@ def test_jdbc_driver_through_rotations(place, java, strategy, users):
         assert postgres.can_log_in("app", "first") == (strategy == "alternating-users")
         check_logins()
 
-        move_primary(place)
+        place.switch_over()
         after = rotate()
         assert [before["username"], after["username"]] == users
         assert not postgres.can_log_in("app", "first") and not postgres.can_log_in("app", before["password"])

@@ -8,7 +8,7 @@ import pytest
 
 import programs
 from cluster import REGIONS, eventually
-from living_client import allow_on_group, create_user, living_client, move_primary
+from living_client import allow_on_group, create_user, living_client
 from machine import lacks
 from tools import HERE, GroupPlace
 
@@ -48,7 +48,7 @@ def test_caching_library(installed, place):
         assert cache("get-binary", "app/binary") == ALL_BYTES.hex()
         assert cache.error("get", "app/missing") == "ResourceNotFoundException"
 
-        move_primary(place)
+        place.switch_over()
         client.put_secret_value(SecretId="app/key", SecretString="second")
         eventually(lambda: cache("get-expiring", "app/key") == "second", every=0.1, what="the cache's entry expires")
         assert cache("get", "app/key") == first
@@ -86,7 +86,7 @@ def test_airflow(installed, place):
     assert database.stat().st_size > 0
     check_task_sees("first")
 
-    move_primary(place)
+    place.switch_over()
     for name, text in secrets("second").items():
         client.put_secret_value(SecretId=name, SecretString=text)
     check_task_sees("second")

@@ -6,11 +6,12 @@
 """
 import ctypes
 import functools
+import json
 import os
 import pathlib
 import subprocess
 
-from cluster import BINARY, REGIONS
+from cluster import BINARY, REGIONS, create_client, eventually
 from dev import Dev
 from machine import lacks
 from programs import find_program
@@ -53,6 +54,11 @@ class Place(Dev):
         return {"PATH": os.environ["PATH"], "HOME": str(self.home), "LANG": "C.UTF-8", "AWS_EC2_METADATA_DISABLED": "true", "HTTP_PROXY": nowhere,
                 "HTTPS_PROXY": nowhere, "NO_PROXY": "127.0.0.1,localhost", **self.env(), **more}
 
+    def root_client(self, service):
+        env, region = self.env(), self.regions[0]
+        return create_client(service, region_name=region, endpoint_url=self.endpoint(region), aws_access_key_id=env["AWS_ACCESS_KEY_ID"],
+                             aws_secret_access_key=env["AWS_SECRET_ACCESS_KEY"])
+
     def run(self, *command, status=0, cwd=None, **more):
         """What it prints. `more`: variables of its environment."""
         done = subprocess.run([str(word) for word in command], cwd=cwd or self.home, env=self.environment(**more), stdin=subprocess.DEVNULL,
@@ -80,4 +86,12 @@ class GroupPlace(Place):
         return self.run(BINARY, *words, "--config", self.folder / region / "redoubt.conf")
 
     def switch_over(self, to=REGIONS[1]):
+        """Returns when both the former and the new primary report the move."""
+        def primaries(region):
+            members = json.loads(self.redoubt(region, "failover-group", "show", "apps", "--json"))["members"]
+            return [member["region"] for member in members if member["state"] == "primary"]
+
+        [former] = primaries(REGIONS[0])
+        assert former != to
         self.redoubt(REGIONS[0], "switchover", "--to", to, "--group", "apps")
+        eventually(lambda: primaries(former) == primaries(to) == [to], every=0.1, what=f"{to} is the primary")
