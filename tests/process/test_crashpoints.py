@@ -21,7 +21,7 @@ import cluster as harness
 from backups import burn, configure, make_recovery_key, wait_safe
 from clock import Clock
 from cluster import Cluster, eventually, wait_in_sync
-from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, members, wait_voter
+from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, members, status, wait_voter
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CRASH_BINARY = os.environ.get("REDOUBT_CRASH_BINARY") or str(pathlib.Path(harness.BINARY).with_name("redoubt_crash"))
@@ -288,22 +288,38 @@ def test_votes(three):
     assert_same_on(three, three.nodes_of(REGION))
 
 
+def strand_entries(cluster):
+    """Kills the followers, and gives the leader entries that it cannot commit. Returns the leader and the followers.
+
+    On a busy machine, the leader may step down before a write reaches it. The followers are then started again, and the result is None."""
+    leader = cluster.wait_leader(REGION)
+    others = [n for n in cluster.nodes_of(REGION) if n != leader]
+    lost = cluster.client(REGION, via=leader, read_timeout=1)
+    before = status(cluster, leader)["last"]
+    for node in others:
+        cluster.kill(node)
+
+    def write_in_vain(number):
+        time.sleep(0.03 * number)  # each write gets an entry of its own
+        with pytest.raises((*NO_ANSWER, botocore.exceptions.ClientError)):
+            lost.create_secret(Name=f"never-{number}", SecretString="never")
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        list(pool.map(write_in_vain, range(6)))
+    after = status(cluster, leader)
+    if after["last"] > max(before, after["commit"]):
+        return leader, others
+    # The restart drops the requests that still wait for a leader.
+    cluster.kill(leader)
+    cluster.start(leader, *others)
+    return None
+
+
 def test_stale_tail(three):
     """The log's end was never committed, and gives way to what was."""
     client = Client(three, f"{REGION}/0")
     assert client.write()
     assert_same_on(three, three.nodes_of(REGION))
-    leader = three.wait_leader(REGION)
-    others = [n for n in three.nodes_of(REGION) if n != leader]
-    for node in others:
-        three.kill(node)
-    lost = three.client(REGION, via=leader, read_timeout=1)
-    def write_in_vain(number):
-        time.sleep(0.03 * number)  # entries of their own, before it knows that nobody is there
-        with pytest.raises((*NO_ANSWER, botocore.exceptions.ClientError)):
-            lost.create_secret(Name=f"never-{number}", SecretString="never")
-    with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        list(pool.map(write_in_vain, range(6)))
+    leader, others = eventually(lambda: strand_entries(three), 3 * PATIENCE, what="entries that only the leader has")
     three.kill(leader)
     three.start(*others, wait=False)
     three.wait_leader(REGION)
