@@ -389,6 +389,20 @@ class Cluster:
         return env
 
 
+def wait_for_lower_level(cluster, home, former):
+    """Waits until the home of the identities has learned that the region `former` runs release 0.2.0. Until then, the home accepts entries that
+    this release does not know."""
+    anywhere = cluster.client(home, service="rolesanywhere")
+
+    def is_refused():
+        try:
+            anywhere.delete_profile(profileId=anywhere.create_profile(name="probe", roleArns=[])["profile"]["profileId"])
+        except anywhere.exceptions.ClientError as error:
+            return f"Region {former} is at level" in str(error)
+        return False
+    eventually(is_refused, every=0.5, what=f"{home} knows the level of {former}")
+
+
 def statuses(client, name):
     """{region: (status, message)} of a primary."""
     answer = client.describe_secret(SecretId=name)

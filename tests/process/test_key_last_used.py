@@ -4,7 +4,7 @@ import datetime
 import botocore.exceptions
 import pytest
 
-from cluster import Cluster, eventually
+from cluster import Cluster, eventually, wait_for_lower_level
 from pytest_redoubt import Redoubt
 from releases import release_binary
 
@@ -112,7 +112,5 @@ def test_a_region_of_a_former_release_is_unheard_and_keeps_working():
         sts = cluster.client(WEST, service="sts", access_key=key["AccessKeyId"], secret_key=key["SecretAccessKey"])
         eventually(lambda: code_of(sts.get_caller_identity) is None, what="the copy of the key")
         eventually(lambda: WEST in last_used(cluster.client(EAST, service="iam"), key).get("refusal", ""), every=0.5, what="the refusal")
-        anywhere = cluster.client(EAST, service="rolesanywhere")
-        with pytest.raises(botocore.exceptions.ClientError, match=f"Region {WEST} is at level"):
-            anywhere.create_profile(name="app", roleArns=[])
+        wait_for_lower_level(cluster, EAST, WEST)  # a profile of Roles Anywhere is refused
         assert code_of(sts.get_caller_identity) is None

@@ -18,7 +18,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from administrator import records
-from cluster import ACCOUNT, BINARY, Cluster, eventually
+from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_for_lower_level
 from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, aws_cli, log_in, post, send
 from npm import installed_client
 from pytest_redoubt import Redoubt
@@ -307,6 +307,7 @@ def test_a_region_of_a_former_release_refuses_logins_and_keeps_working():
         key = iam.create_access_key(UserName="alice")["AccessKey"]
         session = eventually(lambda: client(east, "sts", key).get_session_token()["Credentials"], what="a session key")
         eventually(lambda: state_of(west, session, WEST) == "ok", what="the user and the session key in the former region")
+        wait_for_lower_level(cluster, EAST, WEST)
         # The former region would refuse every request of a user who has a policy that it does not know.
         with pytest.raises(ClientError, match=f"Region {WEST} is at level"):
             cluster.client(EAST, service="iam").attach_user_policy(UserName="alice", PolicyArn=LOGIN_POLICY)

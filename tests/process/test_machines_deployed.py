@@ -12,7 +12,7 @@ from app_commands import refusal, run, without
 from backups import backup, burn, configure, wait_safe
 from certificates import Certificate
 from clock import Clock
-from cluster import ACCOUNT, BINARY, Cluster, eventually
+from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_for_lower_level
 from enrolment import Host, invite, parts_of, public_key
 from machine import lacks
 from pytest_redoubt import Redoubt
@@ -148,6 +148,7 @@ def test_no_machine_is_invited_beside_a_former_release():
             except western.exceptions.ClientError:
                 return None
         eventually(has_copy)
+        wait_for_lower_level(cluster, EAST, WEST)
         assert f"Region {WEST} is at level" in refusal(admin, "machine", "invite", "web1", "--role", "web", "--secret", "app/db")
 
 
