@@ -30,7 +30,7 @@ pkg_check_modules(POSTGRES REQUIRED libpq)
 pkg_check_modules(MARIADB REQUIRED libmariadb)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
-pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core libevent_extra libevent_openssl libevent_pthreads)
+pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22.1 raft<0.22.2) # docs/reference/libraft.md says why there is an upper bound

@@ -14,6 +14,7 @@
 #include "api/request_regions.h"
 #include "api/request_state.h"
 #include "api/request_watch.h"
+#include "base/metrics.h"
 #include "base/shifted_world.h"
 #include "net/test_controls.h"
 #include "replication/directory_news.h"
@@ -110,6 +111,12 @@ enum step_result step_route(struct request *request) {
      * gives up its leadership, so a forwarding node should look for the next leader. */
     if (request->service->trail != NULL && !trail_is_working(request->service->trail)) {
         return request_fail(request, request->from == FROM_NODE ? ERR_NOT_LEADER : ERR_UNRECORDED);
+    }
+    /* The refusal comes before the signature and the encryption, which are most of its cost. */
+    if (request->op->class == OP_WRITE && request->task == NULL &&
+        node_is_overloaded(request->service->node)) {
+        metric_add(METRIC_PROPOSALS_REFUSED, 1);
+        return request_fail(request, ERR_BUSY);
     }
     return request_next(request, AT_AUTHENTICATE);
 }

@@ -204,12 +204,18 @@ enum {
     /* Of these, per worker, of clients without a certificate at the peers' listener: nodes that
        want to join are few, and the others shall find room. */
     LIMIT_HTTP_ANONYMOUS = 32,
-    LIMIT_QUERY_PARAMS = 256, /* of a signed request: sorting them stays cheap */
-    LIMIT_FORM_PARAMS = 1024, /* of query and form body; 200 tags of two parameters fit */
+    LIMIT_TLS_TICKET_S = 2 * 60 * 60, /* how long a ticket can resume a client's session */
+    LIMIT_QUERY_PARAMS = 256,         /* of a signed request: sorting them stays cheap */
+    LIMIT_FORM_PARAMS = 1024,         /* of query and form body; 200 tags of two parameters fit */
     LIMIT_HTTP_HEAD_MS = 10 * 1000,
     LIMIT_HTTP_BODY_MS = 30 * 1000,
     LIMIT_HTTP_IDLE_MS = 120 * 1000,
     LIMIT_HTTP_WRITE_MS = 30 * 1000,
+    /* A request that has waited so long for a busy worker is refused. A refusal costs half as much
+       as a read, so a shorter time would lower the throughput of an overloaded node. */
+    LIMIT_HTTP_QUEUE_MS = 1000,
+    LIMIT_HTTP_HELLOS = 4096,    /* TLS handshakes that wait for one worker: some seconds of work */
+    LIMIT_HTTP_HELLOS_US = 5000, /* the time after which a turn begins no further handshake */
     /* A refused client may still be sending: so long and so much is read and dropped, so that our
        answer is not lost to a reset. */
     LIMIT_HTTP_LINGER_MS = 1000,
@@ -309,7 +315,9 @@ enum {
     LIMIT_COMPARE_DECODE = 1024 * 1024, /* an answer full of the longest names, twice */
 
     /* Consensus. */
-    LIMIT_PROPOSALS = 4096, /* waiting for the Raft thread */
+    /* Commands that wait for the Raft thread. Clients' writes are also refused while so many wait
+       to be applied: they fill 8 log entries, which take far less than LIMIT_REQUEST_MS. */
+    LIMIT_PROPOSALS = 4096,
     LIMIT_PROPOSAL_BYTES =
         256 * 1024 * 1024,            /* of all commands that are queued or not applied yet */
     LIMIT_COMMAND = 66 * 1024 * 1024, /* one command: an inbound batch at its largest */
@@ -473,7 +481,8 @@ enum {
     LIMIT_AUDIT_EVENTS = 3 * 1024 * 1024,
     LIMIT_AUDIT_MEMBER = 64 * 1024,
     LIMIT_AUDIT_AGENT = 512, /* of a User-Agent; those of the SDKs have some 200 bytes */
-    /* Records that end a worker's turn: more would save little, and the first answer waits. */
+    /* Requests that begin in one turn of a worker, and share its write of audit records: more would
+       save little, and the first answer waits. */
     LIMIT_HTTP_ASIDE = 64,
     LIMIT_AUDIT_ENTRIES = 16384, /* calls that wait for the writer */
     /* Records that are written and signed together: soft, one call's may be more; and the most. */

@@ -242,6 +242,7 @@ static enum errc open_listeners(struct parts *parts, struct err *err) {
           .tls = parts->certificates.api,
           .body_max = LIMIT_HTTP_BODY,
           .connections_max = connections.api,
+          .sheds_load = true,
           .handler = parts->service.test != NULL ? test_listener_handle : api_listener_handle,
           .arg = &parts->service}},
         {"[peer] listen: ",

@@ -11,8 +11,9 @@ endif()
 
 # These unit tests start threads of the product, so they also run under ThreadSanitizer. The list leaves out the tests that such a slow build
 # fails: the timing of calls to other nodes, the order of rotations, and a checkpoint under load.
-set(WITH_THREADS api/http/http_aside api/http/http_limits api/http/http_server api/http/http_stop api/http/http_tls api/throttle audit/trail
-    backup/manager/backup_manager backup/target/carriers base/child base/metrics base/threads net/http_call net/peer_regions net/resolver cluster/raft/silent_names cluster/raft/group
+set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limits api/http/http_server api/http/http_stop api/http/http_tls
+    api/throttle audit/trail backup/manager/backup_manager backup/target/carriers base/child base/metrics base/threads net/http_call net/peer_regions
+    net/resolver cluster/raft/silent_names cluster/raft/group
     cluster/raft/installer cluster/raft/node cluster/raft/standing cluster/raft/transport/transport_names cluster/root_key/root_key_manager
     crypto/keyring crypto/sigv4/credentials replication/backlog replication/shipper rotation/event_hook rotation/functions server/cli/node_cli
     server/jobs storage/engine/hot_records transfer/vault/vault_source)

@@ -29,9 +29,7 @@ void worker_aside(struct worker *worker, struct message *item, worker_aside_fn *
     item->next = NULL;
     *aside->last = item;
     aside->last = &item->next;
-    if (++aside->n >= LIMIT_HTTP_ASIDE) {
-        CHECK(event_base_loopbreak(worker->base) == 0);
-    }
+    aside->n++;
 }
 
 static struct aside take_aside(struct worker *worker) {

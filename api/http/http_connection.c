@@ -8,8 +8,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <event2/buffer.h>
-#include <event2/bufferevent_ssl.h>
 #include <netinet/tcp.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -44,20 +42,20 @@ static void connection_set_deadline(struct connection *connection, int64_t ms) {
 
 /* --- states: the one mover --- */
 
-/* Reading goes on while an exchange is under way, so that a client that leaves is noticed. What it
- * pipelines meanwhile is bounded here and not by the stream's watermark: with that libevent stops
- * in the middle of a TLS record, and does not look at the rest before another one comes. */
-static void connection_hold_input(struct connection *connection) {
-    if (evbuffer_get_length(bufferevent_get_input(connection->stream)) >= LIMIT_HTTP_HEAD) {
-        connection->is_input_held = true;
-        (void)bufferevent_disable(connection->stream, EV_READ);
-    }
-}
+/* Reading goes on while a request waits or is handled, so that a client that leaves is noticed. It
+ * pauses while the input is full, which bounds what a client can pipeline. */
+static void connection_watch_input(struct connection *connection) {
+    const bool is_wanted = connection->state != CONNECTION_CLOSED && !connection->half_closed &&
+                           http_socket_unread(&connection->socket) < LIMIT_HTTP_HEAD;
 
-static void connection_release_input(struct connection *connection) {
-    if (connection->is_input_held) {
-        connection->is_input_held = false;
-        (void)bufferevent_enable(connection->stream, EV_READ);
+    if (is_wanted == connection->is_watched) {
+        return;
+    }
+    connection->is_watched = is_wanted;
+    if (!is_wanted) {
+        (void)event_del(&connection->readable);
+    } else if (event_add(&connection->readable, NULL) != 0) {
+        connection_close(connection);
     }
 }
 
@@ -77,12 +75,9 @@ static void connection_move(struct connection *connection, enum connection_state
         break;
     case CONNECTION_LINGERING:
         connection_set_deadline(connection, LIMIT_HTTP_LINGER_MS);
-        connection_release_input(connection);
         break;
     case CONNECTION_READING: /* connection_rest sets the deadline */
-        connection_release_input(connection);
-        break;
-    case CONNECTION_BUSY: /* the handler's matter */
+    case CONNECTION_BUSY:    /* the handler's matter */
     case CONNECTION_CLOSED:
         break;
     }
@@ -120,12 +115,10 @@ static void load_drop(struct worker *worker) {
     (void)atomic_fetch_sub_explicit(&worker->load, 1, memory_order_relaxed);
 }
 
-static void connection_continue(struct connection *connection) {
-    if (!connection->continued) {
-        connection->continued = true;
-        LIST_INSERT_HEAD(&connection->worker->continued, connection, continue_link);
-        worker_wake_sweep(connection->worker);
-    }
+/* Leaves the request in the input to a later turn. The client has no deadline meanwhile. */
+static void connection_postpone(struct connection *connection) {
+    connection_move(connection, CONNECTION_READING);
+    admission_queue_request(connection);
 }
 
 void connection_close(struct connection *connection) {
@@ -140,12 +133,9 @@ void connection_close(struct connection *connection) {
         connection->exchange = NULL;
     }
     (void)evtimer_del(&connection->timer);
-    bufferevent_setcb(connection->stream, NULL, NULL, NULL, NULL);
-    (void)bufferevent_disable(connection->stream, EV_READ | EV_WRITE);
-    if (connection->continued) {
-        connection->continued = false;
-        LIST_REMOVE(connection, continue_link);
-    }
+    (void)event_del(&connection->readable);
+    (void)event_del(&connection->writable);
+    admission_leave(connection);
     LIST_REMOVE(connection, link);
     LIST_INSERT_HEAD(&worker->closed, connection, link);
     worker->n_connections[connection->listener_index]--;
@@ -158,13 +148,13 @@ void connection_close(struct connection *connection) {
 void connection_free(struct connection *connection) {
     CHECK(connection->state == CONNECTION_CLOSED && !connection->running);
     worker_count_bodies(connection->worker, connection->listener_index, 0, connection->body_bytes);
-    bufferevent_free(connection->stream);
+    http_socket_fini(&connection->socket);
     http_parser_free(connection->parser);
     free(connection);
 }
 
 void connection_close_if_idle(struct connection *connection) {
-    bool idle = connection->state == CONNECTION_READING && !connection->continued &&
+    bool idle = connection->state == CONNECTION_READING && connection->queue == NULL &&
                 !connection->in_body && http_parser_is_idle(connection->parser);
 
     if (idle || connection->state == CONNECTION_HANDSHAKE) {
@@ -174,46 +164,34 @@ void connection_close_if_idle(struct connection *connection) {
 
 /* --- writing --- */
 
-/* Straight to the socket as long as nothing waits before it; the rest, and all of TLS, through the
- * stream's buffer. False when the client is gone. */
-static bool connection_send(struct connection *connection, struct iovec pieces[2]) {
-    struct evbuffer *output = bufferevent_get_output(connection->stream);
-    size_t sent = 0;
+/* Waits until the socket can take the rest of the output, if there is any. */
+static bool connection_watch_output(struct connection *connection) {
+    return !http_socket_has_output(&connection->socket) ||
+           event_add(&connection->writable, NULL) == 0;
+}
 
-    if (connection->listener->options.tls == NULL && evbuffer_get_length(output) == 0) {
-        struct msghdr message = {.msg_iov = pieces, .msg_iovlen = 2};
-        ssize_t n = sendmsg(connection->fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-        if (n < 0 && errno != EAGAIN && errno != EINTR) {
-            return false;
-        }
-        sent = n > 0 ? (size_t)n : 0;
-    }
-    for (size_t i = 0; i < 2; i++) {
-        size_t skip = sent < pieces[i].iov_len ? sent : pieces[i].iov_len;
-        sent -= skip;
-        if (skip < pieces[i].iov_len &&
-            bufferevent_write(connection->stream, (const char *)pieces[i].iov_base + skip,
-                              pieces[i].iov_len - skip) != 0) {
-            return false;
-        }
-    }
-    return true;
+/* Returns false if the client is gone. */
+static bool connection_send(struct connection *connection, struct iovec pieces[2]) {
+    return http_socket_send(&connection->socket, pieces) && connection_watch_output(connection);
+}
+
+static void connection_drop_input(struct connection *connection) {
+    http_socket_consume(&connection->socket, http_socket_unread(&connection->socket));
+    connection_watch_input(connection);
 }
 
 /* The client may still be sending. To close now would make its kernel drop our answer together with
  * the reset, so what it sends is read and dropped for a moment. */
 static void connection_linger(struct connection *connection) {
-    struct evbuffer *input = bufferevent_get_input(connection->stream);
-
     if (connection->half_closed) {
         connection_close(connection);
         return;
     }
     connection_move(connection, CONNECTION_LINGERING);
     if (connection->listener->options.tls == NULL) {
-        (void)shutdown(connection->fd, SHUT_WR);
+        (void)shutdown(connection->socket.fd, SHUT_WR);
     }
-    (void)evbuffer_drain(input, evbuffer_get_length(input));
+    connection_drop_input(connection);
 }
 
 /* The answer is on its way as far as we can see. */
@@ -224,8 +202,8 @@ static void connection_answered(struct connection *connection) {
         if (connection->running) {
             return; /* its loop goes on */
         }
-        if (evbuffer_get_length(bufferevent_get_input(connection->stream)) > 0) {
-            connection_continue(connection); /* not from here: our caller is a handler's code */
+        if (http_socket_unread(&connection->socket) > 0) {
+            connection_postpone(connection); /* not from here: our caller is a handler's code */
         } else {
             connection_rest(connection);
         }
@@ -244,7 +222,7 @@ void connection_answer(struct connection *connection, struct iovec pieces[2],
     connection->next = next;
     if (!connection_send(connection, pieces)) {
         connection_close(connection);
-    } else if (evbuffer_get_length(bufferevent_get_output(connection->stream)) > 0) {
+    } else if (http_socket_has_output(&connection->socket)) {
         connection_move(connection, CONNECTION_WRITING);
     } else {
         connection_answered(connection);
@@ -286,10 +264,21 @@ static void connection_head_done(struct connection *connection) {
 
     connection->in_body = true;
     if (http_parser_request(connection->parser)->expect_continue &&
-        evbuffer_get_length(bufferevent_get_input(connection->stream)) == 0 &&
-        !connection_send(connection, pieces)) {
+        http_socket_unread(&connection->socket) == 0 && !connection_send(connection, pieces)) {
         connection_close(connection);
     }
+}
+
+/* The connection stays open, because a new handshake would add to the load. */
+static void connection_shed(struct connection *connection) {
+    static const char page[] = HTTP_PAGE("this node is overloaded; try again");
+
+    connection->is_overdue = false;
+    metric_add_at(METRIC_HTTP_SHED, connection->listener->options.label, 1);
+    exchange_reply(connection->exchange, &(struct http_response){.status = 503,
+                                                                 .content_type = "text/html",
+                                                                 .body = (const uint8_t *)page,
+                                                                 .body_len = sizeof(page) - 1});
 }
 
 static void connection_dispatch(struct connection *connection) {
@@ -302,7 +291,12 @@ static void connection_dispatch(struct connection *connection) {
         return;
     }
     connection_move(connection, CONNECTION_BUSY);
-    options->handler(connection->exchange, options->arg);
+    if (connection->is_overdue) {
+        connection_shed(connection);
+    } else {
+        connection->worker->admission.n_begun++;
+        options->handler(connection->exchange, options->arg);
+    }
 }
 
 /* What the body has grown to; false and the answer is given when that is too much for the worker.
@@ -326,18 +320,18 @@ static bool connection_count_body(struct connection *connection) {
 
 /* One piece of input; false when there is none. */
 static bool connection_step(struct connection *connection) {
-    struct evbuffer *input = bufferevent_get_input(connection->stream);
-    struct evbuffer_iovec piece;
+    struct http_socket *socket = &connection->socket;
     enum http_parse_status status;
     const char *reason;
     size_t used = 0;
     int code;
 
-    if (evbuffer_peek(input, -1, NULL, &piece, 1) < 1 || piece.iov_len == 0) {
+    if (http_socket_unread(socket) == 0) {
         return false;
     }
-    status = http_parser_feed(connection->parser, piece.iov_base, piece.iov_len, &used);
-    CHECK(evbuffer_drain(input, used) == 0);
+    status = http_parser_feed(connection->parser, http_socket_input(socket),
+                              http_socket_unread(socket), &used);
+    http_socket_consume(socket, used);
     if (status != HTTP_BAD && !connection_count_body(connection)) {
         return true;
     }
@@ -359,7 +353,7 @@ static bool connection_step(struct connection *connection) {
 }
 
 /* Handlers run below this and may answer at once: then the loop takes the next pipelined request,
- * without recursion. The input is bounded (connection_hold_input), so the loop is, too. */
+ * without recursion. The input is bounded (connection_watch_input), so the loop is, too. */
 void connection_run(struct connection *connection) {
     if (connection->running) {
         return;
@@ -371,34 +365,24 @@ void connection_run(struct connection *connection) {
     if (connection->state == CONNECTION_READING) {
         connection_rest(connection);
     }
+    connection_watch_input(connection);
 }
 
-static void connection_on_read(struct bufferevent *stream, void *arg) {
-    struct connection *connection = arg;
-    struct evbuffer *input = bufferevent_get_input(stream);
+/* Only the beginning of a request can have to wait. */
+static void connection_read_request(struct connection *connection) {
+    const bool is_new = !connection->in_body && http_parser_is_idle(connection->parser);
 
-    if (connection->state == CONNECTION_LINGERING) {
-        connection->lingered += evbuffer_get_length(input);
-        (void)evbuffer_drain(input, evbuffer_get_length(input));
-        if (connection->lingered > LIMIT_HTTP_LINGER_BYTES) {
-            connection_close(connection);
-        }
+    if (connection->queue != NULL || http_socket_unread(&connection->socket) == 0) {
         return;
     }
-    connection_run(connection);
-    if (connection->state == CONNECTION_BUSY || connection->state == CONNECTION_WRITING) {
-        connection_hold_input(connection);
+    if (is_new && !admission_has_room(connection)) {
+        connection_postpone(connection);
+    } else {
+        connection_run(connection);
     }
 }
 
-/* The output is empty. */
-static void connection_on_write(struct bufferevent *stream, void *arg) {
-    struct connection *connection = arg;
-
-    if (connection->state == CONNECTION_WRITING) {
-        connection_answered(connection);
-    }
-}
+/* --- the handshake --- */
 
 /* A client that showed nothing: few of them, for little. False when it has to go. */
 static bool connection_admit_anonymous(struct connection *connection,
@@ -422,7 +406,7 @@ static bool connection_admit_anonymous(struct connection *connection,
 
 static void connection_handshake_done(struct connection *connection) {
     const struct listener_options *options = &connection->listener->options;
-    const struct ssl_st *session = bufferevent_openssl_get_ssl(connection->stream);
+    const struct ssl_st *session = tls_stream_session(connection->socket.tls);
 
     /* Elsewhere a certificate makes nobody a region, whatever it says and whoever signed it. */
     if (options->need_peer_region) {
@@ -436,38 +420,111 @@ static void connection_handshake_done(struct connection *connection) {
         }
     }
     connection_move(connection, CONNECTION_READING);
-    connection_rest(connection);
+    if (http_socket_unread(&connection->socket) == 0) {
+        connection_rest(connection);
+    }
 }
 
 /* Why clients cannot get in is the first question after a change of versions or certificates. A
  * load balancer that only opens a connection sends nothing, and is no failure. */
-static void connection_note_handshake(struct connection *connection) {
-    const char *reason = tls_error_text(bufferevent_get_openssl_error(connection->stream));
-
-    if (reason != NULL && tls_has_input(bufferevent_openssl_get_ssl(connection->stream))) {
+static void connection_note_handshake(struct connection *connection, enum errc code,
+                                      const struct err *err) {
+    if (connection->socket.tls != NULL && (code == ERR_CRYPTO || code == ERR_UNAVAILABLE)) {
         metric_add_at(METRIC_HTTP_HANDSHAKES_FAILED, connection->listener->options.label, 1);
         LOG_DEBUG("http.handshake_failed", F_STR("remote", connection->remote),
-                  F_STR("reason", reason));
+                  F_STR("reason", code == ERR_CRYPTO ? err->message : "the client has left"));
     }
 }
 
-static void connection_on_event(struct bufferevent *stream, short what, void *arg) {
-    struct connection *connection = arg;
-    bool owed = connection->state == CONNECTION_BUSY || connection->state == CONNECTION_WRITING ||
-                connection->continued;
+/* Follows up on a step of the handshake, whose result is `code`. */
+static void connection_handshake_step(struct connection *connection, enum errc code,
+                                      const struct err *err) {
+    const struct http_socket *socket = &connection->socket;
 
-    if (connection->state == CONNECTION_HANDSHAKE && (what & BEV_EVENT_ERROR) != 0) {
-        connection_note_handshake(connection);
-    }
-    if ((what & BEV_EVENT_CONNECTED) != 0) {
+    if (!socket->awaits_hello && tls_stream_is_established(socket->tls)) {
         connection_handshake_done(connection);
-    } else if ((what & BEV_EVENT_EOF) != 0 && owed && connection->listener->options.tls == NULL) {
-        /* Perhaps it has only finished sending: what it asked before is still answered. (A TLS
-         * stream ends in both directions.) */
+    } else if (code != OK) {
+        connection_note_handshake(connection, code, err);
+    }
+}
+
+void connection_turn_away(struct connection *connection) {
+    metric_add_at(METRIC_HTTP_REFUSED, connection->listener->options.label, 1);
+    connection_close(connection);
+}
+
+/* --- events --- */
+
+/* A plain client may only have finished sending, so its earlier requests are still answered. A TLS
+ * stream ends in both directions. */
+static void connection_input_ended(struct connection *connection, enum errc code) {
+    const bool is_owed = connection->state == CONNECTION_BUSY ||
+                         connection->state == CONNECTION_WRITING || connection->queue != NULL;
+
+    if (code == ERR_UNAVAILABLE && is_owed && connection->listener->options.tls == NULL) {
         connection->half_closed = true;
         exchange_notify_ending(connection->exchange);
     } else {
         connection_close(connection);
+    }
+}
+
+/* Uses the socket's new input. `code` is the result of the call that has produced it. */
+static void connection_received(struct connection *connection, enum errc code,
+                                const struct err *err) {
+    if (!connection_watch_output(connection)) {
+        connection_close(connection);
+    }
+    if (connection->state == CONNECTION_HANDSHAKE) {
+        connection_handshake_step(connection, code, err);
+    }
+    if (connection->state == CONNECTION_READING) {
+        connection_read_request(connection);
+    } else if (connection->state == CONNECTION_LINGERING) {
+        connection->lingered += http_socket_unread(&connection->socket);
+        connection_drop_input(connection);
+        if (connection->lingered > LIMIT_HTTP_LINGER_BYTES) {
+            connection_close(connection);
+        }
+    }
+    if (code != OK) {
+        connection_input_ended(connection, code);
+    }
+    connection_watch_input(connection);
+}
+
+void connection_greet(struct connection *connection) {
+    struct err err;
+    const enum errc code =
+        http_socket_greet(&connection->socket, connection->listener->options.tls, &err);
+
+    connection_received(connection, code, &err);
+}
+
+static void connection_on_readable(evutil_socket_t fd, short what, void *arg) {
+    struct connection *connection = arg;
+    struct http_socket *socket = &connection->socket;
+    struct err err;
+    const enum errc code = http_socket_receive(socket, &err);
+
+    if (code != OK || !socket->awaits_hello || http_socket_unread(socket) == 0) {
+        connection_received(connection, code, &err);
+    } else if (connection->listener->options.sheds_load) {
+        admission_queue_hello(connection);
+        connection_watch_input(connection);
+    } else {
+        connection_greet(connection);
+    }
+}
+
+static void connection_on_writable(evutil_socket_t fd, short what, void *arg) {
+    struct connection *connection = arg;
+
+    if (!http_socket_flush(&connection->socket) || !connection_watch_output(connection)) {
+        connection_close(connection);
+    } else if (connection->state == CONNECTION_WRITING &&
+               !http_socket_has_output(&connection->socket)) {
+        connection_answered(connection);
     }
 }
 
@@ -521,28 +578,6 @@ static void remote_text(int fd, const struct sockaddr_storage *remote, char out[
     }
 }
 
-/* NULL without memory; the socket is then still the caller's. */
-static struct bufferevent *stream_new(struct worker *worker, const struct listener_options *options,
-                                      int fd) {
-    struct bufferevent *stream;
-    struct ssl_st *session;
-
-    if (options->tls == NULL) {
-        return bufferevent_socket_new(worker->base, fd, BEV_OPT_CLOSE_ON_FREE);
-    }
-    session = tls_accept(options->tls);
-    if (session == NULL) {
-        return NULL;
-    }
-    stream = bufferevent_openssl_socket_new(worker->base, fd, session, BUFFEREVENT_SSL_ACCEPTING,
-                                            BEV_OPT_CLOSE_ON_FREE);
-    if (stream != NULL) {
-        /* Lengths frame every message here, so a missing close_notify hides nothing. */
-        bufferevent_openssl_set_allow_dirty_shutdown(stream, 1);
-    }
-    return stream;
-}
-
 static void refuse_overload(struct worker *worker, const struct listener *listener, int fd) {
     static const char page[] = HTTP_PAGE("this node has too many open connections");
     int64_t now_s = now_ms() / 1000;
@@ -586,15 +621,11 @@ void connection_open(struct worker *worker, size_t listener_index, int fd,
     if (connection->parser == NULL) {
         goto fail;
     }
-    connection->stream = stream_new(worker, &listener->options, fd);
-    if (connection->stream == NULL) {
-        goto fail;
-    }
+    http_socket_init(&connection->socket, fd, listener->options.tls != NULL);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     connection->worker = worker;
     connection->listener = listener;
     connection->listener_index = listener_index;
-    connection->fd = fd;
     connection->armed_ms = DEADLINE_NONE;
     remote_text(fd, remote, connection->remote);
     CHECK(evtimer_assign(&connection->timer, worker->base, connection_on_timer, connection) == 0);
@@ -602,13 +633,14 @@ void connection_open(struct worker *worker, size_t listener_index, int fd,
     worker->n_connections[listener_index]++;
     metric_add_at(METRIC_HTTP_CONNECTIONS, listener->options.label, 1);
     metric_add_at(METRIC_HTTP_ACCEPTED, listener->options.label, 1);
-    bufferevent_setcb(connection->stream, connection_on_read, connection_on_write,
-                      connection_on_event, connection);
+    CHECK(event_assign(&connection->readable, worker->base, fd, EV_READ | EV_PERSIST,
+                       connection_on_readable, connection) == 0);
+    CHECK(event_assign(&connection->writable, worker->base, fd, EV_WRITE, connection_on_writable,
+                       connection) == 0);
     connection_move(connection,
                     listener->options.tls != NULL ? CONNECTION_HANDSHAKE : CONNECTION_READING);
-    if (bufferevent_enable(connection->stream, EV_READ | EV_WRITE) != 0) {
-        connection_close(connection);
-    } else if (connection->state == CONNECTION_READING) {
+    connection_watch_input(connection);
+    if (connection->state == CONNECTION_READING) {
         connection_rest(connection);
     }
     return;

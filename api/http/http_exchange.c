@@ -204,7 +204,8 @@ void exchange_abort(struct exchange *exchange) {
 
     worker_check_thread(exchange->worker);
     if (exchange->connection != NULL) {
-        (void)setsockopt(exchange->connection->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+        (void)setsockopt(exchange->connection->socket.fd, SOL_SOCKET, SO_LINGER, &reset,
+                         sizeof(reset));
         connection_close(exchange->connection);
     }
     exchange_release(exchange, HOLD_HANDLER);

@@ -7,10 +7,10 @@
 #define API_HTTP_HTTP_INTERNAL_H
 
 #include "api/http/http_server.h"
+#include "api/http/http_socket.h"
 #include "base/ticker.h"
 #include "net/resolver.h"
 
-#include <event2/bufferevent.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
 #include <netinet/in.h>
@@ -63,6 +63,19 @@ LIST_HEAD(exchange_list, exchange);
 LIST_HEAD(timer_list, worker_timer);
 LIST_HEAD(relay_list, relay);
 
+struct connection_queue {
+    TAILQ_HEAD(connection_tailq, connection) connections; /* oldest first */
+    size_t n;
+};
+
+/* The work that waits for a later turn of a worker (http_admission.c). */
+struct admission {
+    struct connection_queue requests;
+    struct connection_queue hellos;
+    size_t n_begun;        /* requests in this turn */
+    uint64_t postponed_us; /* when the last turn left hellos waiting; 0 if it left none */
+};
+
 /* What a turn has gathered for worker_aside. */
 struct aside {
     struct message *first, **last;
@@ -78,10 +91,11 @@ struct worker {
     _Atomic uint64_t absences; /* counts leaving the seat and coming back: odd while it is away */
     uint64_t absence_seen;     /* the stand-in's: at its last look */
     struct aside aside;
+    struct admission admission;
     struct event_base *base;
     struct mailbox *mailbox;
     struct event mailbox_event;
-    struct event sweep_event; /* the end of the turn: deferred continuing and freeing */
+    struct event sweep_event; /* the end of the turn: deferred freeing */
     struct event grace_event;
     struct acceptor *acceptors; /* owned */
     size_t n_acceptors;
@@ -89,9 +103,8 @@ struct worker {
     size_t n_anonymous[LISTENERS_MAX]; /* of the connections */
     size_t body_bytes[LISTENERS_MAX];  /* of requests that are being read or handled */
     _Atomic size_t load; /* connections, with those on their way here; read by all workers */
-    struct connection_list open;      /* by `link` */
-    struct connection_list closed;    /* by `link`; freed by the sweep */
-    struct connection_list continued; /* by `continue_link`; resumed by the sweep */
+    struct connection_list open;   /* by `link` */
+    struct connection_list closed; /* by `link`; freed by the sweep */
     struct exchange_list exchanges;
     struct timer_list timers;
     struct relay_list busy_relays;
@@ -127,12 +140,14 @@ enum connection_next { NEXT_REQUEST, NEXT_CLOSE, NEXT_LINGER };
 
 struct connection {
     LIST_ENTRY(connection) link;
-    LIST_ENTRY(connection) continue_link;
+    TAILQ_ENTRY(connection) queue_link;
+    struct connection_queue *queue; /* in which it waits, or NULL */
+    uint64_t queued_us;
     struct worker *worker;
     const struct listener *listener;
     size_t listener_index;
-    struct bufferevent *stream; /* owned; owns the socket and the TLS session */
-    int fd;                     /* the stream's */
+    struct http_socket socket;
+    struct event readable, writable;
     struct http_parser *parser; /* owned */
     struct exchange *exchange;  /* while BUSY */
     struct event timer;         /* armed lazily, see connection_set_deadline */
@@ -143,11 +158,11 @@ struct connection {
     enum connection_state state;
     enum reading_phase phase;
     enum connection_next next;
-    bool in_body;       /* the head of the request that is being read is complete */
-    bool running;       /* connection_run is on the stack */
-    bool continued;     /* on the worker's list */
-    bool half_closed;   /* the client will send no more */
-    bool is_input_held; /* enough of it waits already */
+    bool in_body;     /* the head of the request that is being read is complete */
+    bool running;     /* connection_run is on the stack */
+    bool is_overdue;  /* the request that is being read has waited too long */
+    bool half_closed; /* the client will send no more */
+    bool is_watched;  /* `readable` is added */
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;
@@ -190,6 +205,20 @@ bool aside_takes_task(const struct worker *worker, struct worker_task *task);
 /* The stand-in's ticker_fn; arg is the server. */
 uint64_t aside_watch(void *arg);
 
+/* --- http_admission.c --- */
+
+void admission_init(struct admission *admission);
+/* Returns true if the connection's next request may begin in this turn. */
+bool admission_has_room(const struct connection *connection);
+/* A later turn calls connection_run, or connection_greet. A queued connection keeps its place. */
+void admission_queue_request(struct connection *connection);
+void admission_queue_hello(struct connection *connection);
+/* Takes the connection out of its queue, if it is in one. */
+void admission_leave(struct connection *connection);
+/* Begins one turn's share of the queued work. */
+void admission_begin_turn(struct admission *admission);
+bool admission_is_empty(const struct admission *admission);
+
 /* --- http_connection.c --- */
 
 /* Takes the socket, which is counted in the worker's load already. */
@@ -197,8 +226,12 @@ void connection_open(struct worker *worker, size_t listener_index, int fd,
                      const struct sockaddr_storage *remote);
 /* Now; the memory goes with the sweep. No-op on a closed one. */
 void connection_close(struct connection *connection);
-/* The sweep's part: go on reading what is there. */
+/* Parses the input, and hands each complete request to the listener's handler. */
 void connection_run(struct connection *connection);
+/* Answers the client's TLS hello. */
+void connection_greet(struct connection *connection);
+/* Closes a connection whose hello the worker has no time for. */
+void connection_turn_away(struct connection *connection);
 /* Close unless a request is being read, handled or answered. */
 void connection_close_if_idle(struct connection *connection);
 /* Of a closed one. */

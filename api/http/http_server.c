@@ -2,7 +2,6 @@
 
 #include "base/local_socket.h"
 #include "base/open_files.h"
-#include "base/wipe.h"
 #include "net/listening.h"
 
 #include <errno.h>
@@ -14,19 +13,9 @@
 enum {
     WORKERS_MAX = 256,
     FILES_A_WORKER = 128,
-    BACKLOG = 1024,
+    BACKLOG = 16 * 1024, /* the kernel lowers it to net.core.somaxconn */
     HOST_MAX = 255,
 };
-
-static void global_init_once(void) {
-    /* Requests and answers pass through libevent's buffers: what they free is wiped. */
-    event_set_mem_functions(wipe_malloc, wipe_realloc, wipe_free);
-}
-
-static void global_init(void) {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    CHECK(pthread_once(&once, global_init_once) == 0);
-}
 
 /* One a core, but where few files may be open not so many that each has only a few connections. */
 static size_t default_workers(void) {
@@ -71,7 +60,6 @@ enum errc http_server_new(unsigned workers, struct http_server **ret, struct err
     size_t count = workers != 0 ? workers : default_workers();
     enum errc code;
 
-    global_init();
     count = count > WORKERS_MAX ? WORKERS_MAX : count;
     server = calloc(1, sizeof(*server));
     if (server == NULL) {
@@ -210,6 +198,7 @@ enum errc http_server_listen(struct http_server *server, const struct listener_o
     timeouts->body_ms = or_default(timeouts->body_ms, LIMIT_HTTP_BODY_MS);
     timeouts->idle_ms = or_default(timeouts->idle_ms, LIMIT_HTTP_IDLE_MS);
     timeouts->write_ms = or_default(timeouts->write_ms, LIMIT_HTTP_WRITE_MS);
+    timeouts->queue_ms = or_default(timeouts->queue_ms, LIMIT_HTTP_QUEUE_MS);
     code = address_is_local(options->address) ? listener_bind_local(listener, options->address, err)
                                               : listener_bind(listener, options->address, err);
     if (code != OK) {

@@ -230,11 +230,6 @@ static void worker_check_drained(struct worker *worker) {
 static void worker_sweep(struct worker *worker) {
     struct connection *connection;
 
-    while ((connection = LIST_FIRST(&worker->continued)) != NULL) {
-        LIST_REMOVE(connection, continue_link);
-        connection->continued = false;
-        connection_run(connection);
-    }
     while ((connection = LIST_FIRST(&worker->closed)) != NULL) {
         LIST_REMOVE(connection, link);
         connection_free(connection);
@@ -377,7 +372,10 @@ static bool worker_run_timer(struct worker *worker) {
 
 void worker_turn(struct worker *worker) {
     worker_of_thread = worker;
-    CHECK(event_base_loop(worker->base, EVLOOP_ONCE) >= 0);
+    admission_begin_turn(&worker->admission);
+    const bool is_idle = admission_is_empty(&worker->admission) && worker->aside.first == NULL;
+
+    CHECK(event_base_loop(worker->base, EVLOOP_ONCE | (is_idle ? 0 : EVLOOP_NONBLOCK)) >= 0);
 }
 
 /* Where several requests came together more are on their way, and share the work aside. */
@@ -417,7 +415,7 @@ enum errc worker_init(struct worker *worker, struct http_server *server, struct 
     CHECK(pthread_mutex_init(&worker->seat, NULL) == 0);
     LIST_INIT(&worker->open);
     LIST_INIT(&worker->closed);
-    LIST_INIT(&worker->continued);
+    admission_init(&worker->admission);
     LIST_INIT(&worker->exchanges);
     LIST_INIT(&worker->timers);
     LIST_INIT(&worker->busy_relays);

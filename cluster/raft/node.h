@@ -113,6 +113,8 @@ static inline void proposal_release(void *proposal) {
 /* Takes the proposal when it returns OK. ERR_BUSY: the queue is full; ERR_UNAVAILABLE: stopping.
  * Any thread. */
 MUSTCHECK enum errc node_propose(struct node *node, struct proposal *proposal);
+/* Returns true if so many commands wait that a client's write should be refused. Any thread. */
+bool node_is_overloaded(const struct node *node);
 
 /* OK when a read of the local state now is linearizable without asking anybody: this node is the
  * only voter, leads, and has applied an entry of its own term. ERR_UNAVAILABLE otherwise: use a

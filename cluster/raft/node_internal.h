@@ -138,7 +138,8 @@ struct node {
     struct mailbox *tickets_box;
     struct mailbox *changes_box;
     atomic_size_t queued_bytes;
-    atomic_bool ready; /* alone, leading, current: reads need no ticket */
+    atomic_int n_proposals; /* queued, or not applied yet */
+    atomic_bool ready;      /* alone, leading, current: reads need no ticket */
     atomic_bool leader;
     atomic_bool current_leader;
     atomic_uint_fast64_t leader_id; /* 0: none is known */

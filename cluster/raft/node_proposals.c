@@ -38,6 +38,15 @@ void proposal_free(struct proposal *proposal) {
     free(proposal);
 }
 
+static void count_proposals(struct node *node, int change) {
+    atomic_fetch_add_explicit(&node->n_proposals, change, memory_order_relaxed);
+    metric_add(METRIC_PROPOSALS, change);
+}
+
+bool node_is_overloaded(const struct node *node) {
+    return atomic_load_explicit(&node->n_proposals, memory_order_relaxed) >= LIMIT_PROPOSALS;
+}
+
 enum errc node_propose(struct node *node, struct proposal *proposal) {
     size_t len = proposal->command.len;
     enum errc code;
@@ -50,10 +59,10 @@ enum errc node_propose(struct node *node, struct proposal *proposal) {
         metric_add(METRIC_PROPOSALS_REFUSED, 1);
         return ERR_BUSY;
     }
-    metric_add(METRIC_PROPOSALS, 1);
+    count_proposals(node, 1);
     code = mailbox_push(node->proposals, &proposal->message);
     if (code != OK) {
-        metric_add(METRIC_PROPOSALS, -1);
+        count_proposals(node, -1);
         metric_add(METRIC_PROPOSALS_REFUSED, code == ERR_BUSY ? 1 : 0);
         atomic_fetch_sub(&node->queued_bytes, len);
     }
@@ -62,7 +71,7 @@ enum errc node_propose(struct node *node, struct proposal *proposal) {
 
 static void finish(struct node *node, struct proposal *proposal, enum errc code) {
     atomic_fetch_sub(&node->queued_bytes, proposal->command.len);
-    metric_add(METRIC_PROPOSALS, -1);
+    count_proposals(node, -1);
     proposal->code = code;
     proposal->done_cb(proposal);
 }

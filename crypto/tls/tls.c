@@ -38,9 +38,7 @@ void tls_global_init(void) {
     CHECK(pthread_once(&once, init) == 0);
 }
 
-/* What holds for every listener. Connections live long, so resumption would save little; without
- * tickets and a cache there is no ticket key to steal, and no session that outlives a revoked
- * certificate. */
+/* The settings of every context. Only allow_resumption turns tickets on. */
 static bool configure(SSL_CTX *ctx) {
     /* For TLS 1.2 only; what TLS 1.3 has is all like it. */
     static const char ciphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
@@ -160,11 +158,31 @@ static enum errc context_new(const SSL_METHOD *method, const struct tls_files *f
     return errc;
 }
 
+static int is_before_1_3(SSL *session, int is_forward_secure) {
+    (void)is_forward_secure;
+    return SSL_version(session) < TLS1_3_VERSION;
+}
+
+/* A resumed TLS 1.3 handshake has a new key exchange (psk_dhe_ke, RFC 8446, 4.2.9), and early data
+ * stays off. A stolen ticket key therefore decrypts no recorded traffic. A TLS 1.2 ticket would
+ * contain the session's master secret, so such clients get none. OpenSSL generates the ticket key
+ * for each context, and keeps it only in memory. */
+static void allow_resumption(SSL_CTX *ctx) {
+    (void)SSL_CTX_clear_options(ctx, SSL_OP_NO_TICKET | SSL_OP_ALLOW_NO_DHE_KEX);
+    SSL_CTX_set_not_resumable_session_callback(ctx, is_before_1_3);
+    (void)SSL_CTX_set_timeout(ctx, LIMIT_TLS_TICKET_S);
+    CHECK(SSL_CTX_set_num_tickets(ctx, 1) == 1);
+}
+
 enum errc tls_server_new(const struct tls_files *files, struct tls_context **ret, struct err *err) {
     enum errc errc = context_new(TLS_server_method(), files, ret, err);
 
     if (errc == OK) {
         SSL_CTX_set_alpn_select_cb((*ret)->ctx, choose_protocol, NULL);
+    }
+    /* A resumed session would skip the check of a client's certificate, which may have expired. */
+    if (errc == OK && files->ca_path == NULL) {
+        allow_resumption((*ret)->ctx);
     }
     return errc;
 }
@@ -230,7 +248,7 @@ enum errc tls_reload(struct tls_context *context, const struct tls_files *files,
     return OK;
 }
 
-struct ssl_st *tls_accept(struct tls_context *context) {
+SSL *tls_accept(struct tls_context *context) {
     SSL *session;
 
     CHECK(pthread_mutex_lock(&context->lock) == 0);
@@ -242,14 +260,6 @@ struct ssl_st *tls_accept(struct tls_context *context) {
     }
     SSL_set_accept_state(session);
     return session;
-}
-
-const char *tls_error_text(unsigned long error) {
-    return error == 0 ? NULL : ERR_reason_error_string(error);
-}
-
-bool tls_has_input(const struct ssl_st *session) {
-    return BIO_number_read(SSL_get_rbio(session)) > 0;
 }
 
 bool tls_context_name(const struct tls_context *context, struct tls_name *ret) {

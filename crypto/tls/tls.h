@@ -33,7 +33,8 @@ struct tls_files {
 MUSTCHECK enum errc tls_file_read(const char *path, struct buf *out, struct err *err);
 
 /* A server side for HTTP/1 (clients that ask for another protocol and not for it are refused), with
- * TLS 1.3. With a ca_path the client must show a certificate of it. Returns owned. */
+ * TLS 1.3. With a ca_path the client must show a certificate of it. Without a ca_path, clients of
+ * TLS 1.3 can resume sessions. Returns owned. */
 MUSTCHECK enum errc tls_server_new(const struct tls_files *files, struct tls_context **ret,
                                    struct err *err);
 /* The same, but a client may also show none (tls_peer_is_anonymous); one that it shows must be
@@ -42,20 +43,14 @@ MUSTCHECK enum errc tls_server_new(const struct tls_files *files, struct tls_con
 MUSTCHECK enum errc tls_server_new_open(const struct tls_files *files, struct tls_context **ret,
                                         struct err *err);
 /* Lets in clients with TLS 1.2 too, for ciphers with forward secrecy that authenticate what they
- * encrypt. Before the first tls_accept; a reload leaves it so. */
+ * encrypt. Before the first connection; a reload leaves it so. */
 void tls_allow_1_2(struct tls_context *context);
 void tls_context_free(struct tls_context *context);
-/* Reads the files of a server side anew: sessions that tls_accept makes from now on have them,
- * those before go on. On an error nothing has changed. From one thread, while others accept. */
+/* Reads the files of a server side anew: streams that are accepted from now on have them,
+ * those before go on, and earlier tickets no longer resume a session. On an error nothing has
+ * changed. From one thread, while others accept. */
 MUSTCHECK enum errc tls_reload(struct tls_context *context, const struct tls_files *files,
                                struct err *err);
-/* A session for an accepted connection; NULL without memory. Owned by the caller, or by the
- * bufferevent it is given to. */
-struct ssl_st *tls_accept(struct tls_context *context);
-/* What an error of OpenSSL's that libevent hands on means; NULL: it is none. */
-const char *tls_error_text(unsigned long error);
-/* The other side has sent something. Who only checks that a port is open does not. */
-bool tls_has_input(const struct ssl_st *session);
 /* The region in the peer's verified certificate; false when there is none. */
 MUSTCHECK bool tls_peer_region(const struct ssl_st *session, char *out, size_t out_size);
 /* The node in it; 0 when it names none. */
@@ -72,8 +67,8 @@ struct tls_name {
 /* ERR_INVALID_PARAMETER: it names no region. ERR_IO, ERR_CRYPTO. */
 MUSTCHECK enum errc tls_cert_name(const char *cert_path, struct tls_name *ret, struct err *err);
 
-/* --- a TLS 1.3 session without a socket: bytes in, bytes out. For the transport between nodes.
- * One thread at a time. --- */
+/* --- a TLS session without a socket: bytes in, bytes out. For the listeners and the transport
+ * between nodes. One thread at a time. --- */
 struct tls_stream;
 /* The most plaintext that is written between two tls_stream_send. */
 enum { TLS_STREAM_WRITE_MAX = 256 * 1024 };
@@ -89,22 +84,28 @@ struct tls_stream *tls_stream_accept(struct tls_context *context);
 struct tls_stream *tls_stream_connect(struct tls_context *context, const char *region,
                                       uint64_t node);
 void tls_stream_free(struct tls_stream *stream);
-/* Ciphertext from the socket. Borrowed until tls_stream_read has said that there is nothing now,
- * which has to come before the next one. ERR_CRYPTO: the stream is broken, with a reason in *err;
- * what is left to send is an alert for the other side. */
+/* Ciphertext from the socket. Borrowed until tls_stream_read has said that there is nothing now, or
+ * tls_stream_has_input is false, which has to come before the next one. ERR_CRYPTO: the stream is
+ * broken, with a reason in *err; what is left to send is an alert for the other side. */
 MUSTCHECK enum errc tls_stream_receive(struct tls_stream *stream, const uint8_t *data, size_t len,
                                        struct err *err);
+/* Returns false if tls_stream_read is certain to return nothing. */
+bool tls_stream_has_input(const struct tls_stream *stream);
 /* Plaintext that arrived, up to `size` bytes; *ret_len 0: nothing now. ERR_CRYPTO; ERR_UNAVAILABLE:
  * the other side closed. */
 MUSTCHECK enum errc tls_stream_read(struct tls_stream *stream, uint8_t *out, size_t size,
                                     size_t *ret_len, struct err *err);
-/* Encrypts all of it (after the handshake only). */
+/* Encrypts all of it. ERR_CRYPTO: the stream is broken, or in the middle of a handshake. */
 MUSTCHECK enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_t len,
                                      struct err *err);
 /* Ciphertext for the socket, appended to `out` (an empty one gets the stream's memory for its own).
  * ERR_NO_MEMORY, also when it does not fit: the stream is broken. */
 MUSTCHECK enum errc tls_stream_send(struct tls_stream *stream, struct buf *out);
 bool tls_stream_is_open(const struct tls_stream *stream); /* the handshake is done and verified */
+/* The handshake is done. The other side may have shown no certificate. */
+bool tls_stream_is_established(const struct tls_stream *stream);
+/* For the tls_peer_ functions. Borrowed. */
+const struct ssl_st *tls_stream_session(const struct tls_stream *stream);
 /* The other side's region and node, once open. False when its certificate names no region. */
 MUSTCHECK bool tls_stream_peer(const struct tls_stream *stream, struct tls_name *ret);
 

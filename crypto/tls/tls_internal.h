@@ -13,6 +13,9 @@ struct tls_context {
     SSL_CTX *ctx;         /* owned */
 };
 
+/* Returns a server's session with the context's current certificate, or NULL without memory. */
+SSL *tls_accept(struct tls_context *context);
+
 /* Hexadecimal digits of a node in a certificate's name. */
 enum { TLS_NODE_TEXT = 16 };
 

@@ -92,15 +92,17 @@ static BIO *bio_new(struct tls_stream *stream) {
 
 /* --- life --- */
 
-static struct tls_stream *stream_new(struct tls_context *context) {
+/* Takes `session`, which may be NULL. */
+static struct tls_stream *stream_new(SSL *session) {
     struct tls_stream *stream = calloc(1, sizeof(*stream));
     BIO *bio;
 
     if (stream == NULL) {
+        SSL_free(session);
         return NULL;
     }
     buf_init(&stream->out, OUT_MAX);
-    stream->ssl = SSL_new(context->ctx);
+    stream->ssl = session;
     bio = bio_new(stream);
     if (stream->ssl == NULL || bio == NULL) {
         (void)BIO_free(bio);
@@ -113,17 +115,12 @@ static struct tls_stream *stream_new(struct tls_context *context) {
 }
 
 struct tls_stream *tls_stream_accept(struct tls_context *context) {
-    struct tls_stream *stream = stream_new(context);
-
-    if (stream != NULL) {
-        SSL_set_accept_state(stream->ssl);
-    }
-    return stream;
+    return stream_new(tls_accept(context));
 }
 
 struct tls_stream *tls_stream_connect(struct tls_context *context, const char *region,
                                       uint64_t node) {
-    struct tls_stream *stream = stream_new(context);
+    struct tls_stream *stream = stream_new(SSL_new(context->ctx));
     char host[HOST_MAX];
 
     if (stream == NULL) {
@@ -190,6 +187,10 @@ enum errc tls_stream_receive(struct tls_stream *stream, const uint8_t *data, siz
     return ret == 1 ? OK : judge(stream, ret, err);
 }
 
+bool tls_stream_has_input(const struct tls_stream *stream) {
+    return stream->in_len > 0 || SSL_has_pending(stream->ssl) == 1;
+}
+
 enum errc tls_stream_read(struct tls_stream *stream, uint8_t *out, size_t size, size_t *ret_len,
                           struct err *err) {
     size_t len = 0;
@@ -210,12 +211,16 @@ enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_
     size_t written = 0;
     int ret;
 
-    CHECK(SSL_is_init_finished(stream->ssl) && len <= TLS_STREAM_WRITE_MAX);
+    CHECK(len <= TLS_STREAM_WRITE_MAX);
+    /* The other side can cause this at any time, by sending half of a KeyUpdate. */
+    if (!tls_stream_is_established(stream)) {
+        return err_set(err, ERR_CRYPTO, "TLS: a handshake message is incomplete");
+    }
     if (len == 0) {
         return OK;
     }
     ERR_clear_error();
-    if (++stream->writes == WRITES_PER_KEY) {
+    if (++stream->writes == WRITES_PER_KEY && SSL_version(stream->ssl) == TLS1_3_VERSION) {
         stream->writes = 0;
         if (SSL_key_update(stream->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) != 1) {
             return judge(stream, 0, err);
@@ -251,6 +256,14 @@ enum errc tls_stream_send(struct tls_stream *stream, struct buf *out) {
     }
     stream->out.len = 0; /* ciphertext: nothing to wipe */
     return out->failed ? ERR_NO_MEMORY : OK;
+}
+
+bool tls_stream_is_established(const struct tls_stream *stream) {
+    return SSL_is_init_finished(stream->ssl) == 1;
+}
+
+const struct ssl_st *tls_stream_session(const struct tls_stream *stream) {
+    return stream->ssl;
 }
 
 bool tls_stream_is_open(const struct tls_stream *stream) {

@@ -325,6 +325,17 @@ static void test_write_not_done(void **state) {
     answered(503, "ServiceUnavailable", UNAVAILABLE "The service is overloaded. Try again.\"}");
 }
 
+static void test_an_overloaded_log_refuses_only_writes(void **state) {
+    fake.is_overloaded = true;
+    ask("PutSecretValue");
+    assert_int_equal(fake.proposed, 0);
+    answered(503, "ServiceUnavailable", UNAVAILABLE "The service is overloaded. Try again.\"}");
+    (void)setup(state);
+    fake.is_overloaded = true;
+    ask("GetSecretValue");
+    assert_int_equal(exchange.status, 200);
+}
+
 /* It was committed: a reply that cannot be made is no failure of the write. */
 static void test_write_without_a_reply(void **state) {
     static const enum errc codes[] = {ERR_NO_MEMORY, ERR_SEALED, ERR_INTERNAL_SERVICE};
@@ -670,6 +681,7 @@ int main(void) {
         TEST(test_write),
         TEST(test_write_refused),
         TEST(test_write_not_done),
+        TEST(test_an_overloaded_log_refuses_only_writes),
         TEST(test_write_without_a_reply),
         TEST(test_prerequisites),
         TEST(test_outdated),

@@ -68,6 +68,7 @@ static struct {
     bool is_follower;
     bool is_new_leader; /* that has not applied what was acknowledged before it led */
     bool lacks_room;
+    bool is_overloaded;
     uint64_t leader;
     uint64_t age_ms;
     enum errc ask;
@@ -221,6 +222,9 @@ bool node_is_current_leader(const struct node *node) {
 }
 bool node_lacks_room(const struct node *node) {
     return fake.lacks_room;
+}
+bool node_is_overloaded(const struct node *node) {
+    return fake.is_overloaded;
 }
 uint64_t node_leader(const struct node *node) {
     return fake.leader;

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/metrics.h"
+#include "crypto/tls/tls_internal.h"
 
 #include <openssl/pem.h>
 #include <openssl/ssl.h>

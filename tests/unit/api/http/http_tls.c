@@ -1,61 +1,11 @@
 /* The HTTP listener over TLS: the peers' listener that wants to know the region of a certificate,
  * the API's that does not, and clients that speak something else. */
-#include "tests/unit/support/http_rig.h"
+#include "tests/unit/support/http_tls_rig.h"
 
-#include "crypto/tls/tls.h"
 #include "tests/unit/support/metric_value.h"
 #include "tests/unit/support/timing.h"
 
-#include <openssl/err.h>
-#include <openssl/ssl.h>
 #include <sys/stat.h>
-
-/* A deployment's authority, a certificate of a region, and the two server sides. */
-static struct {
-    char folder[64];
-    char ca_cert[96];
-    char ca_key[96];
-    char cert[96];
-    char key[96];
-    struct tls_context *peers;
-    struct tls_context *open;
-    struct tls_context *api;
-} pki;
-
-static int setup(void **state) {
-    struct err err = {.message = ""};
-    struct tls_files files;
-
-    tls_global_init();
-    (void)snprintf(pki.folder, sizeof(pki.folder), "/tmp/redoubt-tls-XXXXXX");
-    assert_non_null(mkdtemp(pki.folder));
-    (void)snprintf(pki.ca_cert, sizeof(pki.ca_cert), "%s/ca.pem", pki.folder);
-    (void)snprintf(pki.ca_key, sizeof(pki.ca_key), "%s/ca.key", pki.folder);
-    (void)snprintf(pki.cert, sizeof(pki.cert), "%s/node.pem", pki.folder);
-    (void)snprintf(pki.key, sizeof(pki.key), "%s/node.key", pki.folder);
-    if (tls_ca_create(pki.ca_cert, pki.ca_key, &err) != OK ||
-        tls_cert_create(pki.ca_cert, pki.ca_key, "eu-west-1", 0, pki.cert, pki.key, &err) != OK) {
-        fail_msg("%s", err.message);
-    }
-    files = (struct tls_files){.ca_path = pki.ca_cert, .cert_path = pki.cert, .key_path = pki.key};
-    assert_int_equal(tls_server_new(&files, &pki.peers, &err), OK);
-    assert_int_equal(tls_server_new_open(&files, &pki.open, &err), OK);
-    files.ca_path = NULL;
-    assert_int_equal(tls_server_new(&files, &pki.api, &err), OK);
-    return 0;
-}
-
-static int teardown(void **state) {
-    tls_context_free(pki.peers);
-    tls_context_free(pki.open);
-    tls_context_free(pki.api);
-    (void)unlink(pki.ca_cert);
-    (void)unlink(pki.ca_key);
-    (void)unlink(pki.cert);
-    (void)unlink(pki.key);
-    (void)rmdir(pki.folder);
-    return 0;
-}
 
 static void handle_tls(struct exchange *exchange, void *arg) {
     if (target_is(exchange_request(exchange), "/region")) {
@@ -87,78 +37,6 @@ static struct http_server *serve_open(struct tls_context *tls, bool need_peer_re
 static struct http_server *serve_tls(struct tls_context *tls, bool need_peer_region,
                                      unsigned *ret_port) {
     return serve_open(tls, need_peer_region, 0, ret_port);
-}
-
-struct client {
-    SSL_CTX *context;
-    SSL *session;
-    int fd;
-};
-
-static struct client client_open(unsigned port, bool with_cert) {
-    struct client client = {.context = SSL_CTX_new(TLS_client_method()), .fd = dial(port)};
-
-    assert_non_null(client.context);
-    assert_int_equal(SSL_CTX_load_verify_locations(client.context, pki.ca_cert, NULL), 1);
-    SSL_CTX_set_verify(client.context, SSL_VERIFY_PEER, NULL);
-    if (with_cert) {
-        assert_int_equal(SSL_CTX_use_certificate_chain_file(client.context, pki.cert), 1);
-        assert_int_equal(SSL_CTX_use_PrivateKey_file(client.context, pki.key, SSL_FILETYPE_PEM), 1);
-    }
-    client.session = SSL_new(client.context);
-    assert_non_null(client.session);
-    assert_int_equal(SSL_set1_host(client.session, "eu-west-1.redoubt"), 1);
-    assert_int_equal(SSL_set_fd(client.session, client.fd), 1);
-    return client;
-}
-
-static void client_close(struct client *client) {
-    SSL_free(client->session);
-    SSL_CTX_free(client->context);
-    (void)close(client->fd);
-    ERR_clear_error();
-}
-
-static void client_send(struct client *client, const char *data, size_t len) {
-    assert_int_equal(SSL_write(client->session, data, (int)len), (int)len);
-}
-
-static void client_send_text(struct client *client, const char *text) {
-    client_send(client, text, strlen(text));
-}
-
-/* Reads a response to its end; the caller frees the body. */
-static char *client_read(struct client *client, int status) {
-    char head[2048] = "";
-    size_t at = 0;
-    size_t body_len;
-    size_t got = 0;
-    const char *length;
-    char *body;
-
-    while (at < 4 || memcmp(head + at - 4, "\r\n\r\n", 4) != 0) {
-        assert_true(at + 1 < sizeof(head));
-        assert_int_equal(SSL_read(client->session, head + at, 1), 1);
-        at++;
-    }
-    assert_int_equal(strtol(head + 9, NULL, 10), status);
-    length = strstr(head, "\r\nContent-Length: ");
-    assert_non_null(length);
-    body_len = strtoul(length + 18, NULL, 10);
-    body = calloc(1, body_len + 1);
-    assert_non_null(body);
-    while (got < body_len) {
-        int n = SSL_read(client->session, body + got, (int)(body_len - got));
-        assert_true(n > 0);
-        got += (size_t)n;
-    }
-    return body;
-}
-
-static void client_expect(struct client *client, int status, const char *expected) {
-    char *body = client_read(client, status);
-    assert_string_equal(body, expected);
-    free(body);
 }
 
 /* Whatever the client tries, nothing is answered. */
@@ -403,6 +281,86 @@ static void test_client_leaves_tls(void **state) {
     client_close(&client);
 }
 
+/* --- resumption --- */
+
+/* Makes one request, and replaces *session with the one that the server has offered for resumption.
+ * Returns true if the former session was resumed. */
+static bool resumes(unsigned port, bool with_cert, int version, SSL_SESSION **session) {
+    struct client client = client_open(port, with_cert);
+    EVP_PKEY *key_share = NULL;
+
+    assert_int_equal(SSL_set_max_proto_version(client.session, version), 1);
+    (void)SSL_set_options(client.session, SSL_OP_ALLOW_NO_DHE_KEX);
+    assert_int_equal(SSL_set_session(client.session, *session), 1);
+    assert_int_equal(SSL_connect(client.session), 1);
+    assert_int_equal(SSL_version(client.session), version);
+    assert_int_equal(SSL_get_peer_tmp_key(client.session, &key_share), 1); /* forward secrecy */
+    EVP_PKEY_free(key_share);
+    client_send_text(&client, "GET / HTTP/1.1\r\nHost: h\r\n\r\n");
+    client_expect(&client, 200, "hello");
+    const bool is_resumed = SSL_session_reused(client.session) == 1;
+
+    SSL_SESSION_free(*session);
+    *session = SSL_get1_session(client.session);
+    assert_int_equal(SSL_SESSION_get_max_early_data(*session), 0);
+    SSL_set_shutdown(client.session, SSL_SENT_SHUTDOWN); /* or OpenSSL discards the session */
+    client_close(&client);
+    return is_resumed;
+}
+
+static void test_sessions_resume_until_a_reload(void **state) {
+    const struct tls_files files = {.cert_path = pki.cert, .key_path = pki.key};
+    unsigned port = 0;
+    struct http_server *server = serve_tls(pki.api, false, &port);
+    SSL_SESSION *session = NULL;
+    struct err err;
+
+    for (int reloads = 0; reloads < 2; reloads++) {
+        assert_false(resumes(port, false, TLS1_3_VERSION, &session));
+        assert_int_equal(SSL_SESSION_get_ticket_lifetime_hint(session), LIMIT_TLS_TICKET_S);
+        assert_true(resumes(port, false, TLS1_3_VERSION, &session));
+        assert_true(resumes(port, false, TLS1_3_VERSION, &session));
+        assert_int_equal(tls_reload(pki.api, &files, &err), OK);
+    }
+    SSL_SESSION_free(session);
+    http_server_stop(server, 1000);
+}
+
+static void assert_no_resumption(struct tls_context *tls, bool with_cert, int version) {
+    unsigned port = 0;
+    struct http_server *server = serve_tls(tls, false, &port);
+    SSL_SESSION *session = NULL;
+
+    for (int i = 0; i < 2; i++) {
+        assert_false(resumes(port, with_cert, version, &session));
+        assert_false(SSL_SESSION_has_ticket(session));
+    }
+    SSL_SESSION_free(session);
+    http_server_stop(server, 1000);
+}
+
+static void test_no_tickets_for_tls_1_2_or_client_certificates(void **state) {
+    tls_allow_1_2(pki.api);
+    assert_no_resumption(pki.api, false, TLS1_2_VERSION);
+    assert_no_resumption(pki.peers, true, TLS1_3_VERSION);
+    assert_no_resumption(pki.open, true, TLS1_3_VERSION);
+}
+
+static void test_a_client_replaces_its_keys(void **state) {
+    unsigned port = 0;
+    struct http_server *server = serve_tls(pki.api, false, &port);
+    struct client client = client_open(port, false);
+
+    assert_int_equal(SSL_connect(client.session), 1);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(SSL_key_update(client.session, SSL_KEY_UPDATE_REQUESTED), 1);
+        client_send_text(&client, "GET / HTTP/1.1\r\nHost: h\r\n\r\n");
+        client_expect(&client, 200, "hello");
+    }
+    client_close(&client);
+    http_server_stop(server, 1000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_peer_region),
@@ -414,6 +372,9 @@ int main(void) {
         cmocka_unit_test(test_client_leaves_tls),
         cmocka_unit_test(test_anonymous),
         cmocka_unit_test(test_few_anonymous),
+        cmocka_unit_test(test_sessions_resume_until_a_reload),
+        cmocka_unit_test(test_no_tickets_for_tls_1_2_or_client_certificates),
+        cmocka_unit_test(test_a_client_replaces_its_keys),
     };
 
     CHECK(signal(SIGPIPE, SIG_IGN) != SIG_ERR);

@@ -475,6 +475,35 @@ static void test_a_large_backlog_takes_turns(void **state) {
     stop();
 }
 
+static bool was_overloaded[2];
+
+/* Runs on the Raft thread, which therefore applies none of the new proposals meanwhile. */
+static void flood(struct proposal *proposal) {
+    for (int i = 0; i < LIMIT_PROPOSALS; i++) {
+        was_overloaded[0] = node_is_overloaded(node);
+        propose(proposal->arg, "one");
+    }
+    was_overloaded[1] = node_is_overloaded(node);
+    done(proposal);
+}
+
+static void test_overload_ends_when_the_proposals_are_applied(void **state) {
+    struct proposal *first = touch_proposal("one");
+    struct waiter waiter;
+
+    waiter_init(&waiter);
+    start();
+    waiter.pending = 1;
+    first->done_cb = flood;
+    first->arg = &waiter;
+    assert_int_equal(node_propose(node, first), OK);
+    waiter_wait(&waiter);
+    assert_true(!was_overloaded[0] && was_overloaded[1]);
+    assert_int_equal(waiter.ok + waiter.refused, LIMIT_PROPOSALS + 1);
+    assert_false(node_is_overloaded(node));
+    stop();
+}
+
 static void test_a_refusal_is_a_result(void **state) {
     struct waiter waiter;
 
@@ -532,6 +561,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_backlog_lets_clients_pass, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_large_backlog_takes_turns, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_refusal_is_a_result, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_overload_ends_when_the_proposals_are_applied, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_stop_answers_everything, setup, teardown),
     };
     log_setup(LOG_LEVEL_WARN, "test");

@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "crypto/digest.h"
+#include "crypto/tls/tls_internal.h"
 #include "tests/unit/support/saved_text.h"
 
 #include <openssl/err.h>

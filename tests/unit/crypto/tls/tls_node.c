@@ -367,6 +367,16 @@ static void test_two_nodes_meet(void **state) {
     }
 }
 
+static void test_a_write_during_a_handshake_is_an_error(void **state) {
+    struct tls_context *context = context_of(CA, NODE_A);
+    struct tls_stream *stream = tls_stream_accept(context);
+    struct err err;
+
+    assert_int_equal(tls_stream_write(stream, (const uint8_t *)"x", 1, &err), ERR_CRYPTO);
+    tls_stream_free(stream);
+    tls_context_free(context);
+}
+
 static void test_much_at_once(void **state) {
     struct tls_context *a = context_of(CA, NODE_A), *b = context_of(CA, NODE_B);
     struct pair pair = pair_open(a, b, REGION, b_id, SIZE_MAX);
@@ -538,6 +548,7 @@ int main(void) {
         cmocka_unit_test(test_a_request_becomes_a_certificate),
         cmocka_unit_test(test_requests_that_are_none),
         cmocka_unit_test(test_two_nodes_meet),
+        cmocka_unit_test(test_a_write_during_a_handshake_is_an_error),
         cmocka_unit_test(test_much_at_once),
         cmocka_unit_test(test_keys_are_replaced),
         cmocka_unit_test(test_sessions_that_do_not_open),
