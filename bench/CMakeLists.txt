@@ -6,6 +6,9 @@ if(TARGET crypto)
     target_compile_options(${generator} PRIVATE ${REDOUBT_WARNINGS})
     target_link_libraries(${generator} PRIVATE crypto)
   endforeach()
+  add_executable(crowd crowd.c crowd_calls.c request.c)
+  target_compile_options(crowd PRIVATE ${REDOUBT_WARNINGS})
+  target_link_libraries(crowd PRIVATE crypto PkgConfig::EVENT)
 endif()
 
 # Pages of ListSecrets in the store.

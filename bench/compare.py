@@ -14,7 +14,7 @@ import tempfile
 import time
 
 from host import report_steal
-from servers import ROOT, Etcd, Measurement, Nginx, Redoubt, Server, Vault
+from servers import ROOT, Etcd, Measurement, Nginx, Redoubt, Server, Vault, wait_until_calm
 
 # So many for puts that a secret gets few versions, as in life: its record lists them all while they are young.
 SECRETS = {"get": 5000, "put": 50000}
@@ -41,15 +41,6 @@ def compare(servers: list[Server], operation: str, options: argparse.Namespace) 
                 wait_until_calm(servers)
                 turns[server.name].append(server.measure(operation, connections, options.seconds, SECRETS[operation]))
         show(operation, connections, turns)
-
-
-def wait_until_calm(servers: list[Server]) -> None:
-    """A server's background work after its turn, such as compaction, must not be charged to the next server."""
-    for _ in range(100):
-        before = sum(server.processor_seconds() for server in servers)
-        time.sleep(0.1)
-        if sum(server.processor_seconds() for server in servers) - before < 0.025:
-            return
 
 
 def sync_us(folder: pathlib.Path) -> float:

@@ -35,6 +35,15 @@ void signer_init(struct signer *signer, const char *host, unsigned port, const c
     CHECK(secret_init_copy(&signer->secret_key, secret, strlen(secret)));
 }
 
+void signer_set_session(struct signer *signer, const char *key_id, const char *secret,
+                        const char *token) {
+    secret_fini(&signer->secret_key);
+    CHECK(secret_init_copy(&signer->secret_key, secret, strlen(secret)));
+    signer->key_id = key_id;
+    signer->session_token = token;
+    signer->date[0] = '\0';
+}
+
 void signer_fini(struct signer *signer) {
     secret_fini(&signer->secret_key);
 }
@@ -47,7 +56,8 @@ static void fill_key(struct signer *signer, const char *date) {
 }
 
 size_t signed_request(struct signer *signer, char *out, const char *operation, const char *body) {
-    static const char signed_names[] = "content-type;host;x-amz-date;x-amz-target";
+    const bool is_session = signer->session_token != NULL;
+    const char *token = is_session ? signer->session_token : "";
     struct sigv4_claim claim = {.service = "secretsmanager"};
     char host[64], target[64], authorization[512];
     time_t seconds = time(NULL);
@@ -63,8 +73,10 @@ size_t signed_request(struct signer *signer, char *out, const char *operation, c
     memcpy(claim.date, signer->timestamp, sizeof(claim.date) - 1);
     (void)format_text(claim.region, sizeof(claim.region), "%s", signer->region);
     (void)format_text(claim.access_key_id, sizeof(claim.access_key_id), "%s", signer->key_id);
-    claim.signed_headers = signed_names;
-    claim.signed_headers_len = sizeof(signed_names) - 1;
+    claim.signed_headers = is_session
+                               ? "content-type;host;x-amz-date;x-amz-security-token;x-amz-target"
+                               : "content-type;host;x-amz-date;x-amz-target";
+    claim.signed_headers_len = strlen(claim.signed_headers);
     fill_key(signer, claim.date);
     (void)format_text(host, sizeof(host), "%s:%u", signer->host, signer->port);
     (void)format_text(target, sizeof(target), "secretsmanager.%s", operation);
@@ -73,21 +85,23 @@ size_t signed_request(struct signer *signer, char *out, const char *operation, c
         {"host", 4, host, strlen(host)},
         {"x-amz-date", 10, claim.timestamp, strlen(claim.timestamp)},
         {"x-amz-target", 12, target, strlen(target)},
+        {"x-amz-security-token", 20, token, strlen(token)},
     };
     const struct sigv4_request request = {.method = "POST",
                                           .path = "/",
                                           .path_len = 1,
                                           .query = "",
                                           .headers = headers,
-                                          .n_headers = ARRAY_LEN(headers),
+                                          .n_headers = ARRAY_LEN(headers) - (is_session ? 0 : 1),
                                           .body = (const uint8_t *)body,
                                           .body_len = strlen(body)};
     CHECK(sigv4_sign(&request, &claim, signer->key, authorization, sizeof(authorization)));
     len = format_text(
         out, REQUEST_MAX,
         "POST / HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-amz-json-1.1\r\nX-Amz-Date: "
-        "%s\r\nX-Amz-Target: %s\r\nAuthorization: %s\r\nContent-Length: %zu\r\n\r\n%s",
-        host, claim.timestamp, target, authorization, strlen(body), body);
+        "%s\r\nX-Amz-Target: %s%s%s\r\nAuthorization: %s\r\nContent-Length: %zu\r\n\r\n%s",
+        host, claim.timestamp, target, is_session ? "\r\nX-Amz-Security-Token: " : "", token,
+        authorization, strlen(body), body);
     CHECK(len < REQUEST_MAX);
     return len;
 }

@@ -23,6 +23,7 @@ struct signer {
     const char *host, *region; /* borrowed */
     unsigned port;
     const char *key_id;
+    const char *session_token; /* NULL for a long-term key */
     struct secret secret_key;
     time_t seconds; /* of the last request, and as a text: */
     char timestamp[17];
@@ -32,6 +33,9 @@ struct signer {
 
 /* Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. */
 void signer_init(struct signer *signer, const char *host, unsigned port, const char *region);
+/* Signs with temporary credentials from now on. Borrows `key_id` and `token`. */
+void signer_set_session(struct signer *signer, const char *key_id, const char *secret,
+                        const char *token);
 void signer_fini(struct signer *signer);
 /* Into out[REQUEST_MAX]; returns its length. */
 size_t signed_request(struct signer *signer, char *out, const char *operation, const char *body);
