@@ -99,6 +99,16 @@ static uint64_t grace_ms(const struct request *request) {
     return request->is_to_primary && request->op->class == OP_READ ? 0 : DEPOSED_MS;
 }
 
+/* Sends this node's own reply to a read that was forwarded only to store LastAccessedDate. The call
+ * goes on, so that the date is still stored. Cancelling would also close the call's connection, and
+ * the handshakes for new ones would slow a busy leader down further. */
+static void answer_without_the_leader(struct request *request) {
+    request->abandoned_call = request->call;
+    request->call = NULL;
+    (void)request_next(request, AT_RECORD);
+    request->waiter.kind->resume(&request->waiter);
+}
+
 /* Runs periodically during a forwarded call, and cancels it if its target is no longer the leader,
  * or no longer the group's primary. An unsent request then goes to the successor. A request that
  * was sent may have been executed, so it fails with ERR_OUTCOME_UNKNOWN; only a client with a
@@ -115,9 +125,10 @@ static void look_again(struct waiter *waiter) {
         request->deposed_ms = now_ms;
     }
     if (!is_watched(request) ||
-        (request->deposed_ms != 0 && now_ms - request->deposed_ms >= grace_ms(request)) ||
-        (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS)) {
+        (request->deposed_ms != 0 && now_ms - request->deposed_ms >= grace_ms(request))) {
         peer_client_cancel(request->service->peers, request->call); /* this completes the wait */
+    } else if (request->answer_by_ms != 0 && now_ms >= request->answer_by_ms + LOOK_MS) {
+        answer_without_the_leader(request);
     } else {
         waiter_timer(waiter, LOOK_MS, look_again);
     }
@@ -287,6 +298,7 @@ enum step_result step_forward(struct request *request) {
     call->path = request->forward_path;
     call->content_type = "application/octet-stream";
     call->is_forward = true;
+    call->is_optional = request->answer_by_ms != 0;
     call->send_once = request->op == NULL || request->op->class != OP_READ;
     call->timeout_ms = is_to_leader(request)      ? LEADER_MS
                        : request->is_deactivation ? DEACTIVATION_MS

@@ -43,6 +43,7 @@ static void request_fini(struct waiter *waiter) {
 
     proposal_free(request->proposal);
     peer_call_free(request->call);
+    peer_call_free(request->abandoned_call);
     buf_fini(&request->body);
     arena_fini(&request->arena);
     if (request->from != FROM_CLIENT) {

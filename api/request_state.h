@@ -109,6 +109,7 @@ struct request {
     uint64_t deposed_ms;              /* when this node saw `leader` lose the leadership, or 0 */
     char forward_path[FORWARD_PATH];  /* the storage for call->path */
     struct peer_call *call;           /* owned */
+    struct peer_call *abandoned_call; /* owned; the client was answered while it was under way */
 
     /* Failover groups; see request_groups.h. */
     const char *signed_region; /* in the arena; NULL unless the signature names another member */

@@ -84,6 +84,19 @@ static const struct op *operation_of(const struct request *request) {
                : op_find_signed(request->service->admin_ops, wire->op_name, false);
 }
 
+/* Returns true for a write that the leader's log, or a follower's calls to the leader, have no room
+ * for. Refusing it before its signature is checked saves most of the refusal's cost. */
+static bool is_write_in_vain(const struct request *request) {
+    const struct service *service = request->service;
+
+    if (request->op->class != OP_WRITE || request->task != NULL) {
+        return false;
+    }
+    return node_is_leader(service->node)
+               ? node_is_overloaded(service->node)
+               : request->from != FROM_NODE && peer_client_is_overloaded(service->peers);
+}
+
 enum step_result step_route(struct request *request) {
     struct wire *wire = &request->wire;
     enum errc code = wire_read(request->http, wire, &request->err);
@@ -112,9 +125,7 @@ enum step_result step_route(struct request *request) {
     if (request->service->trail != NULL && !trail_is_working(request->service->trail)) {
         return request_fail(request, request->from == FROM_NODE ? ERR_NOT_LEADER : ERR_UNRECORDED);
     }
-    /* The refusal comes before the signature and the encryption, which are most of its cost. */
-    if (request->op->class == OP_WRITE && request->task == NULL &&
-        node_is_overloaded(request->service->node)) {
+    if (is_write_in_vain(request)) {
         metric_add(METRIC_PROPOSALS_REFUSED, 1);
         return request_fail(request, ERR_BUSY);
     }

@@ -714,6 +714,10 @@ void peer_client_stop(struct peer_client *client) {
 
 /* ---- Other threads ---- */
 
+bool peer_client_is_overloaded(const struct peer_client *client) {
+    return atomic_load(&client->n_calls) >= LIMIT_PEER_CALLS_FORWARDED;
+}
+
 enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     struct route route;
     enum errc code;

@@ -50,7 +50,8 @@ struct peer_call {
     /* Selects the region's address to try first, counted from 1 and cyclically. With 0, the call
      * begins with the address that answered last. */
     unsigned address;
-    bool is_probe; /* uses connections of its own, so that it never waits behind slow calls */
+    bool is_optional; /* a forward that the client can do without; it never raises a pool's limit */
+    bool is_probe;    /* uses connections of its own, so that it never waits behind slow calls */
     void (*done_cb)(struct peer_call *call); /* client's thread; the call is the callee's again */
     void *arg;
     atomic_bool is_cancelled;        /* peer_client_cancel's */
@@ -92,6 +93,8 @@ void peer_client_stop(struct peer_client *client);
  * LIMIT_PEER_CALLS_FORWARDED; ERR_INVALID_PARAMETER for an unknown region or node; ERR_UNAVAILABLE
  * when it is closed. Any thread. */
 MUSTCHECK enum errc peer_client_call(struct peer_client *client, struct peer_call *call);
+/* Returns true if a call with `is_forward` would be refused now. */
+bool peer_client_is_overloaded(const struct peer_client *client);
 /* Ends a call that was taken, soon: ERR_REGION_UNREACHABLE, is_unsent as far as it got, unless its
  * answer is here already. The connection is not used again. Any thread; until the caller has acted
  * on done_cb the call is there. */

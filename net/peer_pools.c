@@ -63,7 +63,8 @@ void peer_pools_adjust(struct peer_pools *pools, struct transfer *const *active,
 
     for (size_t i = 0; i < n && slow < pools->growth_max; i++) {
         const struct transfer *transfer = active[i];
-        if (transfer->call->is_forward && transfer->hold == HOLD_NONE && transfer->is_begun &&
+        if (transfer->call->is_forward && !transfer->call->is_optional &&
+            transfer->hold == HOLD_NONE && transfer->is_begun &&
             now_ms - transfer->begun_ms >= SLOW_MS) {
             slow++;
         }

@@ -4,7 +4,9 @@
  *
  * A pool has LIMIT_PEER_CONNECTIONS connections to one address, which bounds a burst of handshakes.
  * A forwarded request keeps its connection for a round trip to another region, or until a majority
- * of regions has its write. Each such slow request therefore raises the limit by one. */
+ * of regions has its write. Each such slow request therefore raises the limit by one. An optional
+ * call does not: it is slow because the leader is busy, and more handshakes would make that worse.
+ */
 #ifndef NET_PEER_POOLS_H
 #define NET_PEER_POOLS_H
 

@@ -509,11 +509,9 @@ static void connection_on_readable(evutil_socket_t fd, short what, void *arg) {
 
     if (code != OK || !socket->awaits_hello || http_socket_unread(socket) == 0) {
         connection_received(connection, code, &err);
-    } else if (connection->listener->options.sheds_load) {
+    } else {
         admission_queue_hello(connection);
         connection_watch_input(connection);
-    } else {
-        connection_greet(connection);
     }
 }
 

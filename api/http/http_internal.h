@@ -66,12 +66,13 @@ LIST_HEAD(relay_list, relay);
 struct connection_queue {
     TAILQ_HEAD(connection_tailq, connection) connections; /* oldest first */
     size_t n;
+    uint64_t filled_us; /* when the queue was last empty */
 };
 
 /* The work that waits for a later turn of a worker (http_admission.c). */
 struct admission {
     struct connection_queue requests;
-    struct connection_queue hellos;
+    struct connection_queue hellos, urgent_hellos;
     size_t n_begun;        /* requests in this turn */
     uint64_t postponed_us; /* when the last turn left hellos waiting; 0 if it left none */
 };

@@ -149,6 +149,9 @@ static enum errc context_new(const SSL_METHOD *method, const struct tls_files *f
     }
     if (errc == OK && files->ca_path != NULL) {
         errc = load_authority(context->ctx, files->ca_path, err);
+    } else if (errc == OK) {
+        /* OpenSSL would search its empty store for our chain in every handshake. */
+        (void)SSL_CTX_set_mode(context->ctx, SSL_MODE_NO_AUTO_CHAIN);
     }
     if (errc == OK) {
         *ret = context;

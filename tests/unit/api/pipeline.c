@@ -325,12 +325,15 @@ static void test_write_not_done(void **state) {
     answered(503, "ServiceUnavailable", UNAVAILABLE "The service is overloaded. Try again.\"}");
 }
 
-static void test_an_overloaded_log_refuses_only_writes(void **state) {
-    fake.is_overloaded = true;
-    ask("PutSecretValue");
-    assert_int_equal(fake.proposed, 0);
-    answered(503, "ServiceUnavailable", UNAVAILABLE "The service is overloaded. Try again.\"}");
-    (void)setup(state);
+static void test_an_overloaded_node_refuses_only_writes(void **state) {
+    for (int is_follower = 0; is_follower < 2; is_follower++) {
+        fake.is_overloaded = true;
+        fake.is_follower = is_follower;
+        ask("PutSecretValue");
+        assert_int_equal(fake.proposed + fake.called + fake.n_tickets, 0);
+        answered(503, "ServiceUnavailable", UNAVAILABLE "The service is overloaded. Try again.\"}");
+        (void)setup(state);
+    }
     fake.is_overloaded = true;
     ask("GetSecretValue");
     assert_int_equal(exchange.status, 200);
@@ -681,7 +684,7 @@ int main(void) {
         TEST(test_write),
         TEST(test_write_refused),
         TEST(test_write_not_done),
-        TEST(test_an_overloaded_log_refuses_only_writes),
+        TEST(test_an_overloaded_node_refuses_only_writes),
         TEST(test_write_without_a_reply),
         TEST(test_prerequisites),
         TEST(test_outdated),

@@ -283,6 +283,9 @@ void peer_call_free(struct peer_call *call) {
         free(call);
     }
 }
+bool peer_client_is_overloaded(const struct peer_client *client) {
+    return fake.is_overloaded;
+}
 enum errc peer_client_call(struct peer_client *client, struct peer_call *call) {
     assert_null(fake.pending_call);
     fake.called++;

@@ -74,7 +74,7 @@ static void test_first_read_at_a_follower(void **state) {
     assert_int_equal(fake.proposed, 0);
     assert_int_equal(fake.pending_call->node, OTHER);
     assert_string_equal(fake.pending_call->region, "us-east-1");
-    assert_true(fake.pending_call->is_forward);
+    assert_true(fake.pending_call->is_forward && fake.pending_call->is_optional);
     back_now(OK, false, 200, answer);
     assert_string_equal(exchange.body, answer);
 }
@@ -111,12 +111,13 @@ static void test_first_read_does_not_wait_for_long(void **state) {
     read_first(OTHER);
     now_ms += NOTE_MS;
     look();
-    assert_false(atomic_load(&fake.pending_call->is_cancelled)); /* the leader may just answer */
+    assert_int_equal(exchange.replies, 0); /* the leader may just answer */
     now_ms += 100;
     look();
-    assert_true(atomic_load(&fake.pending_call->is_cancelled));
-    back_now(ERR_REGION_UNREACHABLE, false, 0, "");
     answered(200, NULL, READ);
+    assert_false(atomic_load(&fake.pending_call->is_cancelled)); /* it keeps its connection */
+    back_now(OK, false, 200, "HTTP/1.1 200 OK\r\n\r\n{}");
+    assert_int_equal(exchange.replies, 1);
 }
 
 /* The state of the node that was asked, whoever leads: nothing is written or handed over. */

@@ -118,9 +118,9 @@ static unsigned refusals(bool sheds_load, unsigned queue_ms) {
 }
 
 static void test_only_overdue_requests_of_clients_are_refused(void **state) {
-    assert_in_range(refusals(true, 20), 1, MANY - LIMIT_HTTP_ASIDE);
+    assert_in_range(refusals(true, 10), 1, MANY - LIMIT_HTTP_ASIDE);
     assert_int_equal(refusals(true, NEVER_MS), 0);
-    assert_int_equal(refusals(false, 20), 0);
+    assert_int_equal(refusals(false, 10), 0);
 }
 
 /* --- handshakes --- */
