@@ -211,8 +211,8 @@ enum {
     LIMIT_HTTP_BODY_MS = 30 * 1000,
     LIMIT_HTTP_IDLE_MS = 120 * 1000,
     LIMIT_HTTP_WRITE_MS = 30 * 1000,
-    /* A request that has waited so long for a busy worker is refused. A refusal costs half as much
-       as a read, so a shorter time would lower the throughput of an overloaded node. */
+    /* Under lasting overload, a request that has waited so long for a worker is refused. A shorter
+       time would cause more refusals, and their cost would lower the useful throughput. */
     LIMIT_HTTP_QUEUE_MS = 1000,
     LIMIT_HTTP_HELLOS = 4096,    /* TLS handshakes that wait for one worker: some seconds of work */
     LIMIT_HTTP_HELLOS_US = 5000, /* the time after which a turn begins no further handshake */
@@ -419,7 +419,7 @@ enum {
     LIMIT_ROTATION_PARALLEL = 256, /* threads that mostly wait */
     /* A rotation is three or four commits, and its function's calls. Where many are due they begin
        so many commits apart, which leaves most of the log's time to clients. */
-    LIMIT_ROTATION_PACED_COMMITS = 8,
+    LIMIT_ROTATION_PACED_COMMITS = 24,
     LIMIT_ROTATION_PACED_GAP_MS = 50, /* at most: 72,000 fit into the shortest window */
     /* The webhook for their events, of a kilobyte or two each. One that is not taken is tried again
        for half an hour: time to restart what takes them. */

@@ -6,6 +6,7 @@
 #include "tests/unit/support/seed.h"
 #include "tests/unit/support/timing.h"
 
+#include <sched.h>
 #include <sys/resource.h>
 
 enum { MANY = 1000 };
@@ -288,10 +289,11 @@ static void test_a_wake_is_heard(void **state) {
     assert_duration(world_mono_ms(world_system()) - began_ms, 0, TIMES * 500);
 }
 
-static atomic_int niceness;
+static atomic_int niceness, policy;
 
 static void note_niceness(enum rotation_step step) {
     niceness = getpriority(PRIO_PROCESS, 0); /* to Linux, this thread's */
+    policy = sched_getscheduler(0);
 }
 
 static void test_they_give_way_to_clients(void **state) {
@@ -304,6 +306,7 @@ static void test_they_give_way_to_clients(void **state) {
         (void)poll(NULL, 0, 1);
     }
     assert_true(niceness >= 10);
+    assert_int_equal(policy, SCHED_BATCH);
 }
 
 /* ---- Whatever may happen ---- */
