@@ -65,6 +65,18 @@ class Regions(Dev):
     def redoubt(self, region, *words):
         return run(*self.program, *words, "--config", self.folder / region / "redoubt.conf")
 
+    def create_group(self):
+        """On a loaded machine, the first TLS handshake between two emulated regions can take longer than the command waits for it."""
+        def is_created():
+            try:
+                self.redoubt(A, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+            except AssertionError as error:
+                if "does not answer" not in str(error) or "nothing was changed" not in str(error):
+                    raise
+                return False
+            return True
+        eventually(is_created, 180, every=1, what="the group's creation")
+
     def value(self, region, name):
         return self.client(region, retries=10).get_secret_value(SecretId=name)["SecretString"]
 
@@ -76,7 +88,7 @@ def main_job(folder, root, program, architecture=NATIVE):
         (regions.folder / "settings.conf").write_text(f"[backup]\ntarget = {folder}/backups\n")
         (folder / "backups").mkdir()
         regions.start()
-        regions.redoubt(A, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
+        regions.create_group()
         regions.client(A).create_secret(Name="app/db", SecretString="s1")
         regions.redoubt(A, "switchover", "--to", B, "--group", "apps")
         regions.client(A, retries=10).put_secret_value(SecretId="app/db", SecretString="s2")
