@@ -5,8 +5,8 @@ start       A whole site starts at once. Each client connects, logs in and reads
             read every 20 ms. Redoubt gets 1,000 secrets that nobody has read today in each turn, so it has to store their LastAccessedDate.
             The reference is three Vault nodes with JWT login, which issue their default kind of token.
 connect     The server's CPU time for a new connection with one read, beside nginx with the same certificate.
-overload    Useful throughput when three times as much is asked for as the region can do. The nodes share one core and the clients use another,
-            so that the region is the bottleneck.
+overload    Useful throughput at three times the peak. First, new clients arrive too fast and give up after 3 s. The nodes share one core and
+            the clients use another, so that the region is the bottleneck. Then 12,000 connected clients write too often at the leader.
 
 The clients offer X25519, OpenSSL's default, so that the figures do not depend on the machine's OpenSSL configuration.
 The servers take turns, and every figure is the median of its turns. REDOUBT_FORMER_BINARY adds another build of Redoubt."""
@@ -36,9 +36,9 @@ from cluster import ACCOUNT, create_client  # servers.py has put its folder on t
 
 ISSUER, AUDIENCE, ROLE = "cluster.test", "secrets", "bench"
 SECRETS, SERVICE_ACCOUNTS, READS = 1000, 100, 10
-WRITTEN_SECRETS, WRITERS = 50000, 9000
+WRITTEN_SECRETS, WRITERS, CONNECT_RATE = 50000, 12000, 800
 ESTABLISHED, ESTABLISHED_MS = 16, 20
-OVERLOAD_WARM_SECONDS, OVERLOAD_SECONDS = 5, 5
+OVERLOAD_WARM_SECONDS, OVERLOAD_SECONDS = 4, 4
 
 
 @dataclasses.dataclass
@@ -222,42 +222,53 @@ def connect(site: Site) -> Sequence[Server]:
 
 @contextlib.contextmanager
 def on_separate_cores(servers: Sequence[Server]) -> Iterator[None]:
+    def pin(server_cores: Sequence[int], own_cores: Sequence[int]) -> None:
+        for pid in (pid for server in servers for pid in server.pids):
+            subprocess.run(["taskset", "--all-tasks", "--pid", "--cpu-list", ",".join(map(str, server_cores)), str(pid)], check=True,
+                           stdout=subprocess.DEVNULL)
+        os.sched_setaffinity(0, own_cores)
     cores = sorted(os.sched_getaffinity(0))
-    for pid in (pid for server in servers for pid in server.pids):
-        subprocess.run(["taskset", "--all-tasks", "--pid", "--cpu-list", str(cores[0]), str(pid)], check=True, stdout=subprocess.DEVNULL)
-    os.sched_setaffinity(0, cores[1:])
+    pin(cores[:1], cores[1:])
     try:
         yield
     finally:
-        os.sched_setaffinity(0, cores)
+        pin(cores, cores)
+
+
+def show_overload(results: dict[str, list[Sequence[Outcome]]], figure: str) -> None:
+    """`figure` is the member of an outcome that counts as useful work."""
+    for name, (peaks, floods) in results.items():
+        peak, flood = ([getattr(turn, figure) / turn.seconds for turn in turns] for turns in (peaks, floods))
+        refused, broken, late = (statistics.median(getattr(turn, kind) / turn.seconds for turn in floods) for kind in ("refused", "broken", "late"))
+        print(f"{name:8} peak {statistics.median(peak):5.0f}/s   overloaded {statistics.median(flood):5.0f}/s,"
+              f" {spread(b / a for a, b in zip(peak, flood))} of the peak   p99 of successful calls {median(floods, 'p99_us') / 1e3:.0f} ms"
+              f"   refused {refused:.0f}/s within {median(floods, 'slowest_refusal_ms'):.0f} ms, closed {broken:.0f}/s, timed out {late:.0f}/s",
+              flush=True)
 
 
 def overload(site: Site) -> Sequence[Server]:
-    window = ["-b", OVERLOAD_WARM_SECONDS, "-e", OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS]
+    def window(start: float) -> list[object]:
+        return ["-a", 1, "-b", start + OVERLOAD_WARM_SECONDS, "-e", start + OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS]
 
     def arrivals(server: Server) -> Sequence[Outcome]:
-        peak = run_crowd(server, *site.logging_in(10 ** 6), "-m", 256, "-b", 1, "-e", 3)
+        peak = run_crowd(server, *site.logging_in(10 ** 6), "-m", 128, "-b", 1, "-e", 4)
         rate = int(3 * peak.finished / peak.seconds)
-        return peak, run_crowd(server, *site.logging_in(rate * (OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS)), "-r", rate, "-T", 3, "-a", 1, *window)
+        return peak, run_crowd(server, *site.logging_in(rate * (OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS)), "-r", rate, "-T", 3, *window(0))
 
     def writes(server: Server) -> Sequence[Outcome]:
+        """A client skips the writes that are due while it waits for an answer. Four times the peak must be due for three times to be sent."""
         writing = ["-w", "-c", 10 ** 9, "-s", WRITTEN_SECRETS]
-        peak = run_crowd(server, *writing, "-n", 256, "-b", 1, "-e", 3, ports=[server.port])
-        interval_ms = WRITERS / (3 * peak.calls / peak.seconds) * 1e3
-        connecting = WRITERS / 1000
-        return peak, run_crowd(server, *writing, "-n", WRITERS, "-r", 1000, "-i", interval_ms, "-a", 1, "-b", connecting + OVERLOAD_WARM_SECONDS,
-                               "-e", connecting + OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS, ports=[server.port])
-    loads = ("new clients, which give up after 3 s", arrivals, "finished"), (f"writes of {WRITERS} clients", writes, "calls")
+        peak = run_crowd(server, *writing, "-n", 256, "-b", 1, "-e", 4, ports=[server.port])
+        interval_ms = WRITERS / (4 * peak.calls / peak.seconds) * 1e3
+        connected = WRITERS / CONNECT_RATE + 1
+        return peak, run_crowd(server, *writing, "-n", WRITERS, "-r", CONNECT_RATE, "-p", connected, "-i", interval_ms, *window(connected),
+                               ports=[server.port])
     servers = site.regions(3, WRITTEN_SECRETS)
+    title("three times the peak of new clients")
     with on_separate_cores(servers):
-        for what, measure, figure in loads:
-            title(f"three times the peak of {what}")
-            for name, (peaks, floods) in take_turns(site, servers, measure).items():
-                peak, flood = ([getattr(turn, figure) / turn.seconds for turn in turns] for turns in (peaks, floods))
-                print(f"{name:8} peak {statistics.median(peak):5.0f}/s   overloaded {statistics.median(flood):5.0f}/s,"
-                      f" {spread(b / a for a, b in zip(peak, flood))} of the peak   p99 of successful calls {median(floods, 'p99_us') / 1e3:.0f} ms"
-                      f"   {median(floods, 'refused'):.0f} refused within {median(floods, 'slowest_refusal_ms'):.0f} ms,"
-                      f" {median(floods, 'broken'):.0f} closed, {median(floods, 'late'):.0f} timed out", flush=True)
+        show_overload(take_turns(site, servers, arrivals), "finished")
+    title("three times the peak of writes")
+    show_overload(take_turns(site, servers, writes), "calls")
     return servers
 
 

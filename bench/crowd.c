@@ -9,6 +9,7 @@
  *   -m CLIENTS    a client starts only while fewer than so many are running
  *   -c CALLS      calls of each client, not counting its login; default: 1
  *   -i MS         the time between the starts of a client's calls; default: no pause
+ *   -p SECONDS    after its first call, a client pauses until so much of the run has passed
  *   -s SECRETS    the number of secrets to choose from; default: 1
  *   -o NUMBER     the first of those secrets; default: 0
  *   -t FILE       web identity tokens, one on each line; default: the environment's access key
@@ -48,7 +49,7 @@ static char default_group[] = "X25519";
 static struct {
     enum product product;
     unsigned ports[PORTS_MAX], n_ports;
-    uint64_t clients, rate, running_max, calls, interval_ns, secrets, first_secret;
+    uint64_t clients, rate, running_max, calls, interval_ns, pause_ns, secrets, first_secret;
     uint64_t attempts, timeout_ns, begin_ns, end_ns;
     char *group;
     char **tokens;
@@ -201,6 +202,9 @@ static void begin_call(struct client *client, uint64_t due_ns) {
 static void end_call(struct client *client) {
     if (++client->calls_made == options.calls) {
         end_client(client);
+    } else if (client->calls_made == 1 && options.pause_ns != 0) {
+        const uint64_t offset_ns = options.interval_ns * client->number / options.clients;
+        begin_call(client, crowd.start_ns + options.pause_ns + offset_ns);
     } else {
         begin_call(client, client->due_ns + options.interval_ns);
     }
@@ -353,17 +357,12 @@ static bool read_option(int letter) {
         int letter;
         uint64_t *value, unit;
     } numbers[] = {
-        {'n', &options.clients, 1},
-        {'r', &options.rate, 1},
-        {'m', &options.running_max, 1},
-        {'c', &options.calls, 1},
-        {'i', &options.interval_ns, MS},
-        {'s', &options.secrets, 1},
-        {'o', &options.first_secret, 1},
-        {'a', &options.attempts, 1},
-        {'T', &options.timeout_ns, 1000 * MS},
-        {'b', &options.begin_ns, 1000 * MS},
-        {'e', &options.end_ns, 1000 * MS},
+        {'n', &options.clients, 1},          {'r', &options.rate, 1},
+        {'m', &options.running_max, 1},      {'c', &options.calls, 1},
+        {'i', &options.interval_ns, MS},     {'s', &options.secrets, 1},
+        {'p', &options.pause_ns, 1000 * MS}, {'o', &options.first_secret, 1},
+        {'a', &options.attempts, 1},         {'T', &options.timeout_ns, 1000 * MS},
+        {'b', &options.begin_ns, 1000 * MS}, {'e', &options.end_ns, 1000 * MS},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
@@ -386,7 +385,7 @@ static bool read_arguments(int argc, char **argv) {
     static const char *const products[] = {
         [PRODUCT_REDOUBT] = "redoubt", [PRODUCT_VAULT] = "vault", [PRODUCT_NGINX] = "nginx"};
 
-    for (int letter; (letter = getopt(argc, argv, "n:r:m:c:i:s:o:a:T:b:e:t:g:wR")) != -1;) {
+    for (int letter; (letter = getopt(argc, argv, "n:r:m:c:i:p:s:o:a:T:b:e:t:g:wR")) != -1;) {
         if (!read_option(letter)) {
             return false;
         }
