@@ -5,7 +5,7 @@ start       A whole site starts at once. Each client connects, logs in and reads
             read every 20 ms. Redoubt gets 1,000 secrets that nobody has read today in each turn, so it has to store their LastAccessedDate.
             The reference is three Vault nodes with JWT login, which issue their default kind of token.
 connect     The server's CPU time for a new connection with one read, beside nginx with the same certificate.
-overload    Useful throughput at three times the peak. First, new clients arrive too fast and give up after 3 s. The nodes share one core and
+overload    Useful throughput at about three times the peak. First, new clients arrive too fast and give up after 3 s. The nodes share one core and
             the clients use another, so that the region is the bottleneck. Then 12,000 connected clients write too often at the leader.
 
 The clients offer X25519, OpenSSL's default, so that the figures do not depend on the machine's OpenSSL configuration.
@@ -256,7 +256,7 @@ def overload(site: Site) -> Sequence[Server]:
         return peak, run_crowd(server, *site.logging_in(rate * (OVERLOAD_WARM_SECONDS + OVERLOAD_SECONDS)), "-r", rate, "-T", 3, *window(0))
 
     def writes(server: Server) -> Sequence[Outcome]:
-        """A client skips the writes that are due while it waits for an answer. Four times the peak must be due for three times to be sent."""
+        """A client skips the writes that are due while it waits for an answer. So more writes are scheduled than are sent."""
         writing = ["-w", "-c", 10 ** 9, "-s", WRITTEN_SECRETS]
         peak = run_crowd(server, *writing, "-n", 256, "-b", 1, "-e", 4, ports=[server.port])
         interval_ms = WRITERS / (4 * peak.calls / peak.seconds) * 1e3
@@ -267,7 +267,7 @@ def overload(site: Site) -> Sequence[Server]:
     title("three times the peak of new clients")
     with on_separate_cores(servers):
         show_overload(take_turns(site, servers, arrivals), "finished")
-    title("three times the peak of writes")
+    title("far more writes than the peak; the load is the sum of the successful and the refused ones")
     show_overload(take_turns(site, servers, writes), "calls")
     return servers
 
