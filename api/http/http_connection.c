@@ -115,7 +115,7 @@ static void load_drop(struct worker *worker) {
     (void)atomic_fetch_sub_explicit(&worker->load, 1, memory_order_relaxed);
 }
 
-/* Leaves the request in the input to a later turn. The client has no deadline meanwhile. */
+/* Queues the unparsed request for a later turn. The connection has no deadline while it waits. */
 static void connection_postpone(struct connection *connection) {
     connection_move(connection, CONNECTION_READING);
     admission_queue_request(connection);
@@ -164,7 +164,7 @@ void connection_close_if_idle(struct connection *connection) {
 
 /* --- writing --- */
 
-/* Waits until the socket can take the rest of the output, if there is any. */
+/* If output is unsent, schedules connection_on_writable. Returns false if libevent fails. */
 static bool connection_watch_output(struct connection *connection) {
     return !http_socket_has_output(&connection->socket) ||
            event_add(&connection->writable, NULL) == 0;
@@ -368,7 +368,8 @@ void connection_run(struct connection *connection) {
     connection_watch_input(connection);
 }
 
-/* Only the beginning of a request can have to wait. */
+/* Parses the input, unless it begins a new request for which this turn has no room. A request that
+ * has begun is never queued. */
 static void connection_read_request(struct connection *connection) {
     const bool is_new = !connection->in_body && http_parser_is_idle(connection->parser);
 
@@ -436,7 +437,7 @@ static void connection_note_handshake(struct connection *connection, enum errc c
     }
 }
 
-/* Follows up on a step of the handshake, whose result is `code`. */
+/* Admits the client if the handshake is complete, and counts the failure if `code` is an error. */
 static void connection_handshake_step(struct connection *connection, enum errc code,
                                       const struct err *err) {
     const struct http_socket *socket = &connection->socket;
@@ -469,7 +470,8 @@ static void connection_input_ended(struct connection *connection, enum errc code
     }
 }
 
-/* Uses the socket's new input. `code` is the result of the call that has produced it. */
+/* Advances the handshake or the current request with newly received input. `code` and `err` are the
+ * result of http_socket_receive or http_socket_greet. */
 static void connection_received(struct connection *connection, enum errc code,
                                 const struct err *err) {
     if (!connection_watch_output(connection)) {

@@ -142,7 +142,7 @@ enum connection_next { NEXT_REQUEST, NEXT_CLOSE, NEXT_LINGER };
 struct connection {
     LIST_ENTRY(connection) link;
     TAILQ_ENTRY(connection) queue_link;
-    struct connection_queue *queue; /* in which it waits, or NULL */
+    struct connection_queue *queue; /* NULL unless the connection is queued */
     uint64_t queued_us;
     struct worker *worker;
     const struct listener *listener;
@@ -163,7 +163,7 @@ struct connection {
     bool running;     /* connection_run is on the stack */
     bool is_overdue;  /* the request that is being read has waited too long */
     bool half_closed; /* the client will send no more */
-    bool is_watched;  /* `readable` is added */
+    bool is_watched;  /* the event `readable` is pending */
     char remote[REMOTE_TEXT];
     char peer_region[LIMIT_REGION_NAME + 1];
     uint64_t peer_node;

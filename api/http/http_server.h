@@ -42,9 +42,9 @@ struct listener_options {
        too, for one request each, with a body of at most so many bytes; they take no more than
        LIMIT_HTTP_ANONYMOUS of a worker's connections. 0: they are not. */
     size_t anonymous_body_max;
-    /* Handshakes and requests queue while the worker is busy, behind those of other listeners.
-       Under lasting overload, a request that has waited for `queue_ms` gets a 503, without its
-       handler. */
+    /* If true, a busy worker serves listeners without this flag first, and queues this listener's
+       requests. Under lasting overload, a request that has waited for `queue_ms` gets a 503,
+       without its handler. */
     bool sheds_load;
     exchange_handler_fn *handler;
     void *arg;

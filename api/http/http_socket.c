@@ -83,7 +83,8 @@ static size_t take(struct iovec *piece, uint8_t *out, size_t size) {
     return len;
 }
 
-/* Head and body share their records, so that a small answer is encrypted in one step. */
+/* Packs the HTTP head and body into the same TLS records, so that a small response needs only one.
+ */
 static bool send_encrypted(struct http_socket *socket, struct iovec head, struct iovec body) {
     uint8_t record[RECORD_MAX];
     enum errc code = OK;
@@ -117,8 +118,8 @@ void http_socket_consume(struct http_socket *socket, size_t len) {
     }
 }
 
-/* Wipes `bytes`. A client that pipelines may never leave the input empty, so the consumed part is
- * dropped first. */
+/* Appends `bytes` to the input and wipes them. A client that pipelines may never leave the input
+ * empty, so the consumed part is dropped first. */
 static enum errc add_input(struct http_socket *socket, uint8_t *bytes, size_t len) {
     struct buf *input = &socket->input;
 
@@ -134,7 +135,8 @@ static enum errc add_input(struct http_socket *socket, uint8_t *bytes, size_t le
     return input->failed ? ERR_NO_MEMORY : OK;
 }
 
-/* Also sends what TLS has to say: the next step of the handshake, a ticket or an alert. */
+/* Decrypts `bytes` into the input buffer, and sends any handshake message, ticket or alert that TLS
+ * produces in response. */
 static enum errc decrypt(struct http_socket *socket, const uint8_t *bytes, size_t len,
                          struct err *err) {
     uint8_t record[RECORD_MAX];

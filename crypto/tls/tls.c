@@ -38,7 +38,8 @@ void tls_global_init(void) {
     CHECK(pthread_once(&once, init) == 0);
 }
 
-/* The settings of every context. Only allow_resumption turns tickets on. */
+/* Applies the settings that all contexts share. Session tickets stay off unless the caller then
+ * calls allow_resumption. */
 static bool configure(SSL_CTX *ctx) {
     /* For TLS 1.2 only; what TLS 1.3 has is all like it. */
     static const char ciphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";

@@ -95,14 +95,15 @@ bool tls_stream_has_input(const struct tls_stream *stream);
  * the other side closed. */
 MUSTCHECK enum errc tls_stream_read(struct tls_stream *stream, uint8_t *out, size_t size,
                                     size_t *ret_len, struct err *err);
-/* Encrypts all of it. ERR_CRYPTO: the stream is broken, or in the middle of a handshake. */
+/* Encrypts all `len` bytes. Returns ERR_CRYPTO if the stream is broken or is in a handshake. */
 MUSTCHECK enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_t len,
                                      struct err *err);
 /* Ciphertext for the socket, appended to `out` (an empty one gets the stream's memory for its own).
  * ERR_NO_MEMORY, also when it does not fit: the stream is broken. */
 MUSTCHECK enum errc tls_stream_send(struct tls_stream *stream, struct buf *out);
 bool tls_stream_is_open(const struct tls_stream *stream); /* the handshake is done and verified */
-/* The handshake is done. The other side may have shown no certificate. */
+/* Returns true if the handshake is complete. Unlike tls_stream_is_open, this does not require a
+ * certificate from the peer. */
 bool tls_stream_is_established(const struct tls_stream *stream);
 /* For the tls_peer_ functions. Borrowed. */
 const struct ssl_st *tls_stream_session(const struct tls_stream *stream);

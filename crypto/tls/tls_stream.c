@@ -212,7 +212,8 @@ enum errc tls_stream_write(struct tls_stream *stream, const uint8_t *data, size_
     int ret;
 
     CHECK(len <= TLS_STREAM_WRITE_MAX);
-    /* The other side can cause this at any time, by sending half of a KeyUpdate. */
+    /* A peer can put an open session back into the handshake state by sending an incomplete
+     * KeyUpdate message. That must fail the stream and not abort the process. */
     if (!tls_stream_is_established(stream)) {
         return err_set(err, ERR_CRYPTO, "TLS: a handshake message is incomplete");
     }

@@ -66,7 +66,7 @@ class Regions(Dev):
         return run(*self.program, *words, "--config", self.folder / region / "redoubt.conf")
 
     def create_group(self):
-        """On a loaded machine, the first TLS handshake between two emulated regions can take longer than the command waits for it."""
+        """On a loaded machine, an emulated region can answer too late for the command, which then changes nothing."""
         def is_created():
             try:
                 self.redoubt(A, "failover-group", "create", "apps", "--prefix", "app/", "--regions", ",".join(REGIONS))
