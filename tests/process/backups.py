@@ -40,6 +40,11 @@ def burn(cluster, region):
         shutil.rmtree(cluster.node_data(node), ignore_errors=True)
 
 
+def copy_target(target, to):
+    """Copies a target that a server is using. The server may rename an unfinished file at any time, so those are left out."""
+    return shutil.copytree(target, to, ignore=shutil.ignore_patterns("*.new", ".*"))
+
+
 def wait_safe(cluster, region):
     """All that was written until now is in the target, and a backup that it can be played on from."""
 

@@ -2,7 +2,6 @@
 
 Every subject in a recording names a step of this file, so a step must not change while a recording has it. New steps may be added."""
 import json
-import shutil
 from typing import Any
 
 import backups
@@ -182,7 +181,7 @@ class Scenario(Observer):
                 region add ap-south-1 --address {address} --ca-sha256 no-digest"""):
             self.command(line + " --config {east}")
         backups.wait_safe(self.cluster, EAST)
-        shutil.copytree(self.cluster.folder / f"backups-{EAST}", self.cluster.folder / "earlier", ignore=shutil.ignore_patterns(".*"))
+        backups.copy_target(self.cluster.folder / f"backups-{EAST}", self.cluster.folder / "earlier")
         self.clients[EAST].put_secret_value(SecretId="from-json", SecretString="changed")
         for line in ("from-json --dry-run --json", "from-json --json", "from-json --dry-run", "absent --json"):
             self.command(f"backup restore-secret {line} --from earlier --config {{east}}")

@@ -1,6 +1,6 @@
 """A region looks after its backups by itself: real nodes, and a folder as the target that is away, emptied, or damaged."""
+import contextlib
 import json
-import shutil
 import subprocess
 import threading
 import time
@@ -143,8 +143,10 @@ def test_an_emptied_target_begins_anew(cluster):
     cluster.client(REGION).create_secret(Name="one", SecretString="text")
     wait_safe(cluster, REGION)
     series = names(cluster, "log")
-    for path in (cluster.target / REGION).iterdir():
-        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    for path in list((cluster.target / REGION).iterdir()):
+        # The server goes on writing. Moving a folder is one step, and only an unfinished file can vanish before it is moved.
+        with contextlib.suppress(FileNotFoundError):
+            path.rename(cluster.folder / f"removed-{path.name}")
     said = backup(cluster, f"{REGION}/0", "create")  # the server would look within a minute
     assert "1 secret." in said
     eventually(lambda: told(cluster, "backup.lost"))

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from backups import backup, burn, configure, make_recovery_key, wait_safe
+from backups import backup, burn, configure, copy_target, make_recovery_key, wait_safe
 from certificates import Certificate
 from cluster import ACCOUNT, BINARY, Cluster, eventually, statuses, wait_in_sync
 from rotations import Region
@@ -446,7 +446,7 @@ def test_another_release_is_named(world):
     run(world, EAST, "node", "token", "--config", world.config(EAST))  # a command of the newer level
     wait_safe(world, EAST)
     kept = world.folder / "kept"
-    shutil.copytree(world.target, kept)
+    copy_target(world.target, kept)
     backup(world, EAST, "create")
     burn(world, EAST)
     world.binaries[EAST] = ahead(2)

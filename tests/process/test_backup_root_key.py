@@ -1,13 +1,12 @@
 """Backups before and after the change of the root key that docs/root-key.md describes, restored with each key and with the recovery key."""
 import datetime
 import json
-import shutil
 import subprocess
 import time
 
 import pytest
 
-from backups import backup, burn, configure, make_recovery_key, wait_safe
+from backups import backup, burn, configure, copy_target, make_recovery_key, wait_safe
 from cluster import Cluster, eventually
 
 REGION = "us-east-1"
@@ -57,7 +56,7 @@ def region_with_three_root_keys():
         for value in "12":
             cluster.keys.append(change_root_key(cluster))
             cluster.moments.append(write(cluster, value))
-        shutil.copytree(cluster.folder / "backups", cluster.folder / "copy")
+        copy_target(cluster.folder / "backups", cluster.folder / "copy")
         cluster.source = ["--from", cluster.folder / "copy"]
         yield cluster
 
