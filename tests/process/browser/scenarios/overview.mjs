@@ -102,8 +102,9 @@ test("nothing is called healthy while polling fails", async (t) => {
   await headline(page, "Status unknown").waitFor();
   assert.equal(await page.locator("main .good:not(.legend *)").count(), 0);
   assert.doesNotMatch(await card(page, "Links").innerText(), /In sync|Reachable/);
-  await page.unroute("**/*", fail);
+  // The button is pressed during the failure, because the first poll that succeeds removes it.
   await verdict(page).getByRole("button", { name: "Try again" }).click();
+  await page.unroute("**/*", fail);
   await headline(page, "Healthy").waitFor();
 });
 
