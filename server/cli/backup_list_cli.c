@@ -8,6 +8,7 @@
 #include "base/print.h"
 #include "base/priority.h"
 #include "server/cli/backup_source.h"
+#include "server/cli/scratch_folder.h"
 #include "server/command/age_text.h"
 #include "server/command/progress.h"
 
@@ -323,24 +324,24 @@ static const struct json_struct proof_json = JSON_STRUCT(proof_members);
 
 static enum errc verify(struct backup_source *source, struct proof *ret, struct err *err) {
     const char *data = source->config->data;
-    char scratch[PATH_MAX];
+    struct scratch_folder folder = {.is_taken = false};
     const struct verify_options options = {.repository = source->repository,
                                            .region = source->config->region,
                                            .keyring = source->keyring,
-                                           .scratch = scratch,
+                                           .scratch = folder.store,
                                            .hold_roots = backup_source_hold_roots,
                                            .hold_roots_arg = source};
     enum errc code = folder_make(data, err);
 
     if (code == OK) {
-        code = folder_path(scratch, data, "verify", NULL, err);
+        code = scratch_folder_take(&folder, data, "verify", "verify", err);
     }
-    /* Remove the scratch folder that an interrupted verification may have left behind. */
     if (code == OK) {
-        code = folder_remove(scratch, err);
+        priority_lower();
+        code = backup_verify(&options, ret, err);
     }
-    priority_lower();
-    return code == OK ? backup_verify(&options, ret, err) : code;
+    scratch_folder_leave(&folder);
+    return code;
 }
 
 static void print_proof(const struct proof *proof) {

@@ -1,78 +1,27 @@
 /* `redoubt backup restore-secret`. To keep the load off the server, the command itself rebuilds the
  * region's past state, in a temporary folder inside the node's data folder. */
-#include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "server/cli/backup_source.h"
 #include "server/cli/cancelling.h"
+#include "server/cli/scratch_folder.h"
 #include "server/cli/secrets_sink.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 enum { MIB = 1024 * 1024 };
 
 struct past {
     struct backup_source source;
-    char folder[PATH_MAX];
-    int lock; /* the descriptor that holds the flock on `folder`, or -1 */
+    struct scratch_folder folder;
     struct rebuilt rebuilt;
     struct detour detour;
     struct view *view;
     const atomic_bool *is_cancelled;
 };
-
-/* Creates and locks the temporary folder. While the lock is held, any files already in the folder
- * are leftovers of a killed command, and can be removed. */
-static enum errc take_folder(struct past *past, struct err *err) {
-    struct stat opened, there;
-    enum errc code = folder_path(past->folder, past->source.config->data, "past", NULL, err);
-
-    if (code == OK) {
-        code = folder_make(past->folder, err);
-    }
-    if (code != OK) {
-        return code;
-    }
-    past->lock = open(past->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    if (past->lock < 0 && errno != ENOENT) {
-        return err_set(err, ERR_IO, "cannot open %s: %s", past->folder, strerrordesc_np(errno));
-    }
-    /* Another restore-secret command may have removed and recreated the folder since we opened it.
-     * Comparing the inodes detects that. */
-    if (past->lock < 0 || flock(past->lock, LOCK_EX | LOCK_NB) != 0 ||
-        fstat(past->lock, &opened) != 0 || stat(past->folder, &there) != 0 ||
-        opened.st_ino != there.st_ino) {
-        if (past->lock >= 0) {
-            (void)close(past->lock);
-        }
-        past->lock = -1;
-        return err_set(
-            err, ERR_BUSY,
-            "another restore-secret command is using %s. Wait until that command has finished",
-            past->folder);
-    }
-    return OK;
-}
-
-static void leave_folder(struct past *past) {
-    struct err err;
-
-    if (past->lock < 0) {
-        return;
-    }
-    if (folder_remove(past->folder, &err) != OK) {
-        print(stderr, "redoubt: %s\n", err.message);
-    }
-    (void)close(past->lock);
-}
 
 /* Checks for free space, because the server shares this disk and refuses writes when it is full.
  * The estimate is twice the size of the newest backup, since compaction briefly copies the
@@ -90,7 +39,7 @@ static enum errc check_room(struct past *past, struct err *err) {
     name_list_free(&names);
     needed += backup != NULL ? 2 * backup_bytes(backup) : 0;
     redoubt__backup__free_unpacked(backup, NULL);
-    if (code != OK || statvfs(past->folder, &disk) != 0) {
+    if (code != OK || statvfs(past->folder.path, &disk) != 0) {
         return code;
     }
     room = (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -103,17 +52,11 @@ static enum errc check_room(struct past *past, struct err *err) {
 }
 
 static enum errc open_past(struct past *past, int64_t at_ms, struct err *err) {
-    char store[PATH_MAX];
     const struct rebuild_options rebuild = {
-        .path = store, .at_ms = at_ms, .is_cancelled = past->is_cancelled};
-    enum errc code = take_folder(past, err);
+        .path = past->folder.store, .at_ms = at_ms, .is_cancelled = past->is_cancelled};
+    enum errc code = scratch_folder_take(&past->folder, past->source.config->data, "past",
+                                         "restore-secret", err);
 
-    if (code == OK) {
-        code = folder_path(store, past->folder, "state", NULL, err);
-    }
-    if (code == OK) {
-        code = folder_remove(store, err);
-    }
     if (code == OK) {
         code = backup_source_open(&past->source, err);
     }
@@ -194,8 +137,7 @@ static enum errc restore_secrets(struct cli *cli, const struct past *past,
 
 static enum errc run_restore_secret(struct cli *cli, struct err *err) {
     /* Catch signals, so that an interrupted command still removes its temporary folder. */
-    struct past past = {
-        .source = BACKUP_SOURCE_OF(cli), .lock = -1, .is_cancelled = cancel_on_signals()};
+    struct past past = {.source = BACKUP_SOURCE_OF(cli), .is_cancelled = cancel_on_signals()};
     struct secret_choice choice = {.region = cli->server.region,
                                    .account = arg_text(cli, "account"),
                                    .tag = arg_text(cli, "tag")};
@@ -213,7 +155,7 @@ static enum errc run_restore_secret(struct cli *cli, struct err *err) {
     }
     view_free(past.view);
     engine_close(past.rebuilt.engine);
-    leave_folder(&past);
+    scratch_folder_leave(&past.folder);
     free(choice.found);
     return backup_source_close(&past.source, code, err);
 }

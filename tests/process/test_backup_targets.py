@@ -2,6 +2,7 @@
 beside it."""
 import concurrent.futures
 import contextlib
+import fcntl
 import http.client
 import http.server
 import os
@@ -376,6 +377,19 @@ def test_half_of_a_target(node, tmp_path, gone, words):
     for path in list((target / "us-east-1").glob(gone)):
         shutil.rmtree(path) if path.is_dir() else path.unlink()
     assert words in backup(node, "us-east-1", "verify", "--from", target, fails=True)
+
+
+@pytest.mark.parametrize("words, name", [(["verify"], "verify"), (["restore-secret", "one"], "past")])
+def test_a_command_leaves_the_temporary_folder_of_another_alone(node, words, name):
+    folder = node.node_data("us-east-1") / name
+    (folder / "state").mkdir(parents=True)
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        said = backup(node, "us-east-1", *words, "--from", node.folder / "target", fails=True)
+    finally:
+        os.close(descriptor)
+    assert f"another {words[0]} command is using {folder}" in said and (folder / "state").is_dir()
 
 
 def test_what_a_loss_of_power_left(tmp_path):
