@@ -11,7 +11,6 @@ overload    Useful throughput at about three times the peak. First, new clients 
 The clients offer X25519, OpenSSL's default, so that the figures do not depend on the machine's OpenSSL configuration.
 The servers take turns, and every figure is the median of its turns. REDOUBT_FORMER_BINARY adds another build of Redoubt."""
 import argparse
-import base64
 import contextlib
 import dataclasses
 import itertools
@@ -33,6 +32,7 @@ from deployment import begin, finished, title
 from host import report_steal
 from servers import REGION, ROOT, VALUE_BYTES, Certificate, Nginx, Redoubt, Server, Vault, wait_until_calm
 from cluster import ACCOUNT, create_client  # servers.py has put its folder on the path
+from logins import text64
 
 ISSUER, AUDIENCE, ROLE = "cluster.test", "secrets", "bench"
 SECRETS, SERVICE_ACCOUNTS, READS = 1000, 100, 10
@@ -65,10 +65,6 @@ class Outcome:
     @property
     def retries(self) -> int:
         return self.refused + self.broken + self.late - self.failed
-
-
-def text64(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).decode().rstrip("=")
 
 
 class Site:

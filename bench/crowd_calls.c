@@ -21,32 +21,21 @@ void caller_fini(struct caller *caller) {
     signer_fini(&caller->signer);
 }
 
-static size_t unsigned_request(const struct caller *caller, const char *method, const char *path,
-                               const char *header, const char *value, const char *body, char *out) {
-    const size_t len = format_text(
-        out, REQUEST_MAX,
-        "%s %s HTTP/1.1\r\nHost: %s:%u\r\n%s: %s\r\nContent-Length: %zu\r\n\r\n%s", method, path,
-        caller->signer.host, caller->signer.port, header, value, strlen(body), body);
-
-    CHECK(len < REQUEST_MAX);
-    return len;
-}
-
 static size_t login_request(const struct caller *caller, char *out) {
     char body[BODY_MAX];
 
     if (caller->product == PRODUCT_VAULT) {
         (void)format_text(body, sizeof(body), "{\"role\":\"" ROLE "\",\"jwt\":\"%s\"}",
                           caller->web_token);
-        return unsigned_request(caller, "POST", "/v1/auth/jwt/login", "Content-Type",
-                                "application/json", body, out);
+        return plain_request(&caller->signer, out, "POST", "/v1/auth/jwt/login",
+                             "Content-Type: application/json\r\n", body);
     }
     (void)format_text(body, sizeof(body),
                       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s"
                       "&RoleSessionName=crowd&WebIdentityToken=%s",
                       ROLE_ARN, caller->web_token);
-    return unsigned_request(caller, "POST", "/", "Content-Type",
-                            "application/x-www-form-urlencoded", body, out);
+    return plain_request(&caller->signer, out, "POST", "/",
+                         "Content-Type: application/x-www-form-urlencoded\r\n", body);
 }
 
 static size_t write_request(struct caller *caller, unsigned long long secret, char *out) {
@@ -62,15 +51,16 @@ static size_t write_request(struct caller *caller, unsigned long long secret, ch
 }
 
 static size_t read_request(struct caller *caller, unsigned long long secret, char *out) {
-    char text[128];
+    char text[128], header[BODY_MAX];
 
     if (caller->product == PRODUCT_NGINX) {
-        return unsigned_request(caller, "GET", "/file", "Accept", "*/*", "", out);
+        return plain_request(&caller->signer, out, "GET", "/file", "Accept: */*\r\n", "");
     }
     if (caller->product == PRODUCT_VAULT) {
         (void)format_text(text, sizeof(text), "/v1/secret/data/get/%06llu", secret);
-        return unsigned_request(caller, "GET", text, "X-Vault-Token", caller->session_token, "",
-                                out);
+        CHECK(format_text(header, sizeof(header), "X-Vault-Token: %s\r\n", caller->session_token) <
+              sizeof(header));
+        return plain_request(&caller->signer, out, "GET", text, header, "");
     }
     (void)format_text(text, sizeof(text), "{\"SecretId\":\"get/%06llu\"}", secret);
     return signed_request(&caller->signer, out, "GetSecretValue", text);

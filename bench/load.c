@@ -60,15 +60,6 @@ struct load {
 
 /* ---- requests ---- */
 
-static size_t plain_request(const struct load *load, char *out, const char *method,
-                            const char *path, const char *body) {
-    size_t len = format_text(
-        out, REQUEST_MAX, "%s %s HTTP/1.1\r\nHost: %s:%u\r\n%sContent-Length: %zu\r\n\r\n%s",
-        method, path, load->signer.host, load->signer.port, load->token, strlen(body), body);
-    CHECK(len < REQUEST_MAX);
-    return len;
-}
-
 static size_t rotate_request(struct load *load, char *out, uint64_t secret) {
     char body[BODY_MAX], token[UUID_TEXT];
 
@@ -118,11 +109,11 @@ static size_t etcd_request(const struct load *load, char *out, uint64_t number) 
         (void)format_text(body, sizeof(body), "{\"key\":\"%.*s\",\"value\":\"%.*s\"}",
                           (int)key64.len, (const char *)key64.data, (int)value64.len,
                           (const char *)value64.data);
-        len = plain_request(load, out, "POST", "/v3/kv/put", body);
+        len = plain_request(&load->signer, out, "POST", "/v3/kv/put", load->token, body);
     } else {
         (void)format_text(body, sizeof(body), "{\"key\":\"%.*s\"}", (int)key64.len,
                           (const char *)key64.data);
-        len = plain_request(load, out, "POST", "/v3/kv/range", body);
+        len = plain_request(&load->signer, out, "POST", "/v3/kv/range", load->token, body);
     }
     buf_fini(&key64);
     buf_fini(&value64);
@@ -135,10 +126,10 @@ static size_t vault_request(const struct load *load, char *out, uint64_t number)
     (void)format_text(path, sizeof(path), "/v1/secret/data/%s/%06llu", load->folder,
                       (unsigned long long)(number % load->secrets));
     if (strcmp(load->what, "vault-get") == 0) {
-        return plain_request(load, out, "GET", path, "");
+        return plain_request(&load->signer, out, "GET", path, load->token, "");
     }
     (void)format_text(body, sizeof(body), "{\"data\":{\"value\":\"%s\"}}", load->value);
-    return plain_request(load, out, "POST", path, body);
+    return plain_request(&load->signer, out, "POST", path, load->token, body);
 }
 
 static size_t make_request(struct load *load, char *out) {
@@ -149,7 +140,7 @@ static size_t make_request(struct load *load, char *out) {
     }
 
     if (strcmp(load->what, "file") == 0) {
-        return plain_request(load, out, "GET", "/file", "");
+        return plain_request(&load->signer, out, "GET", "/file", load->token, "");
     }
     if (strncmp(load->what, "etcd", 4) == 0) {
         return etcd_request(load, out, number);

@@ -55,6 +55,16 @@ static void fill_key(struct signer *signer, const char *date) {
     }
 }
 
+size_t plain_request(const struct signer *signer, char out[REQUEST_MAX], const char *method,
+                     const char *path, const char *headers, const char *body) {
+    const size_t len = format_text(
+        out, REQUEST_MAX, "%s %s HTTP/1.1\r\nHost: %s:%u\r\n%sContent-Length: %zu\r\n\r\n%s",
+        method, path, signer->host, signer->port, headers, strlen(body), body);
+
+    CHECK(len < REQUEST_MAX);
+    return len;
+}
+
 size_t signed_request(struct signer *signer, char *out, const char *operation, const char *body) {
     const bool is_session = signer->session_token != NULL;
     const char *token = is_session ? signer->session_token : "";

@@ -39,6 +39,10 @@ void signer_set_session(struct signer *signer, const char *key_id, const char *s
 void signer_fini(struct signer *signer);
 /* Into out[REQUEST_MAX]; returns its length. */
 size_t signed_request(struct signer *signer, char *out, const char *operation, const char *body);
+/* Writes a request without a signature for the signer's address, and returns its length. `headers`
+ * is empty or has whole lines. */
+size_t plain_request(const struct signer *signer, char out[REQUEST_MAX], const char *method,
+                     const char *path, const char *headers, const char *body);
 
 uint64_t now_ns(void); /* monotonic */
 /* A blocking socket without delay. */
