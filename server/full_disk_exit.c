@@ -17,9 +17,15 @@ static char **arguments;
 static uint64_t started_ms;
 static int parent_signal; /* the PR_SET_PDEATHSIG signal, which `redoubt dev` sets for its nodes */
 static atomic_int exit_status;
+static const char *_Atomic command_folder;
 
 /* The handlers use _exit: exit would run RocksDB's destructors while its threads still run. */
 static void end_command(const struct err *err) {
+    const char *folder = atomic_load(&command_folder);
+
+    if (folder != NULL) {
+        (void)rmdir(folder);
+    }
     (void)dprintf(STDERR_FILENO, "redoubt: %s\n", err->message);
     _exit(EXIT_FAILURE);
 }
@@ -53,6 +59,10 @@ void full_disk_exit_init(char **argv) {
     (void)prctl(PR_GET_PDEATHSIG, &parent_signal);
     started_ms = world_mono_ms(world_system());
     full_disk_set_handler(end_command);
+}
+
+void full_disk_exit_removes(const char *folder) {
+    atomic_store(&command_folder, folder);
 }
 
 void full_disk_exit_with(int status) {

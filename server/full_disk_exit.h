@@ -6,6 +6,9 @@
 /* Installs the default handler, which prints the reason and exits with status 1. `argv` must stay
  * valid, because a restart uses it. */
 void full_disk_exit_init(char **argv);
+/* Makes the default handler remove `folder`, which is empty once the scratch store in it has been
+ * removed. Borrows the path until the next call. NULL removes nothing. */
+void full_disk_exit_removes(const char *folder);
 /* For a server that is starting or stopping: the process logs the reason and exits with `status`.
  */
 void full_disk_exit_with(int status);

@@ -2,6 +2,7 @@
 
 #include "base/folder.h"
 #include "base/print.h"
+#include "server/full_disk_exit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -46,6 +47,7 @@ enum errc scratch_folder_take(struct scratch_folder *folder, const char *data, c
                        command, folder->path);
     }
     folder->is_taken = true;
+    full_disk_exit_removes(folder->path);
     return folder_remove(folder->store, err);
 }
 
@@ -55,6 +57,7 @@ void scratch_folder_leave(struct scratch_folder *folder) {
     if (!folder->is_taken) {
         return;
     }
+    full_disk_exit_removes(NULL);
     if (folder_remove(folder->path, &err) != OK) {
         print(stderr, "redoubt: %s\n", err.message);
     }
