@@ -2,7 +2,9 @@
  * tests stop the only worker inside a handler, and so decide what it finds in its next turn. */
 #include "tests/unit/support/http_tls_rig.h"
 
+#include "base/open_files.h"
 #include "tests/unit/support/metric_value.h"
+#include "tests/unit/support/skip.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -42,16 +44,28 @@ static void release(void) {
     (void)atomic_fetch_add(&n_releases, 1);
 }
 
+/* The server has a second listener that never sheds load, like the one for other nodes. */
 static struct http_server *serve_one(struct tls_context *tls, bool sheds_load, unsigned queue_ms,
                                      unsigned *ret_port) {
+    struct listener_options options = {.address = "127.0.0.1:0",
+                                       .body_max = BODY_MAX,
+                                       .handler = handle_stop,
+                                       .tls = tls,
+                                       .sheds_load = sheds_load,
+                                       .connections_max = 2 * LIMIT_HTTP_HELLOS,
+                                       .timeouts.head_ms = NEVER_MS,
+                                       .timeouts.queue_ms = queue_ms};
+    struct http_server *server = NULL;
+    struct err err;
+
     atomic_store(&n_handled, 0);
-    return serve_options(1,
-                         (struct listener_options){.handler = handle_stop,
-                                                   .tls = tls,
-                                                   .sheds_load = sheds_load,
-                                                   .timeouts.head_ms = NEVER_MS,
-                                                   .timeouts.queue_ms = queue_ms},
-                         ret_port);
+    assert_int_equal(http_server_new(1, &server, &err), OK);
+    assert_int_equal(http_server_listen(server, &options, &err), OK);
+    options.sheds_load = false;
+    assert_int_equal(http_server_listen(server, &options, &err), OK);
+    assert_int_equal(http_server_start(server, &err), OK);
+    *ret_port = http_server_port(server, 0);
+    return server;
 }
 
 static void wait_for_connections(long long n) {
@@ -121,6 +135,16 @@ static void test_only_overdue_requests_of_clients_are_refused(void **state) {
     assert_in_range(refusals(true, 10), 1, MANY - LIMIT_HTTP_ASIDE);
     assert_int_equal(refusals(true, NEVER_MS), 0);
     assert_int_equal(refusals(false, 10), 0);
+}
+
+/* The requests take at least MANY milliseconds, so half of them are overdue. They may be refused
+ * only if this machine is so slow that the queue lasts longer than a burst. */
+static void test_a_burst_is_served_late(void **state) {
+    enum { QUEUE_MS = MANY / 2, BURST_MS = 5 * QUEUE_MS };
+    const int64_t began = now_ms();
+    const unsigned refused = refusals(true, QUEUE_MS);
+
+    assert_true(refused == 0 || now_ms() - began >= BURST_MS);
 }
 
 /* --- handshakes --- */
@@ -215,6 +239,66 @@ static void test_the_newest_hello_goes_before_overdue_ones(void **state) {
     assert_true(greets_the_newest_first(1));
 }
 
+static void test_a_peer_is_greeted_before_waiting_clients(void **state) {
+    char hello[4096];
+    const size_t len = make_hello(hello, sizeof(hello));
+    struct storm storm;
+
+    storm_begin(&storm, NEVER_MS);
+    storm_step(&storm);
+    const int peer = dial(http_server_port(storm.server, 1));
+
+    send_bytes(peer, hello, len);
+    for (int i = 0; i < MANY && !is_greeted(peer, 0); i++) {
+        storm_step(&storm);
+    }
+    const size_t n_greeted = count_greeted(&storm, 0);
+
+    release();
+    assert_true(is_greeted(peer, 0));
+    assert_in_range(n_greeted, 0, MANY / 2);
+    (void)close(peer);
+    close_many(storm.fds);
+    storm_end(&storm);
+}
+
+static void test_hellos_beyond_the_limit_are_turned_away(void **state) {
+    enum { CLIENTS = LIMIT_HTTP_HELLOS + MANY };
+    static const char series[] = "redoubt_http_refused_connections_total{door=\"api\"}";
+    static int fds[CLIENTS];
+    const long long before = count_of(series);
+    char hello[4096];
+    const size_t len = make_hello(hello, sizeof(hello));
+    unsigned port = 0;
+    struct err err;
+
+    assert_int_equal(open_files_raise(&err), OK);
+    if (open_files_limit() < 3 * (size_t)CLIENTS) {
+        skip_because("the limit of open files is too low");
+    }
+    struct http_server *server = serve_one(pki.api, true, NEVER_MS, &port);
+    struct client established = client_open(port, false);
+
+    assert_int_equal(SSL_connect(established.session), 1);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        fds[i] = dial(port);
+    }
+    wait_for_connections(CLIENTS + 1);
+    client_send_text(&established, STOP);
+    wait_for_stop();
+    for (size_t i = 0; i < CLIENTS; i++) {
+        send_bytes(fds[i], hello, len);
+    }
+    release();
+    read_bytes(fds[CLIENTS - LIMIT_HTTP_HELLOS], hello, 1); /* the oldest that is sure to fit */
+    assert_in_range(count_of(series) - before, 1, MANY);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        (void)close(fds[i]);
+    }
+    client_close(&established);
+    http_server_stop(server, 1000);
+}
+
 /* A client that leaves after the server's answer counts as a failed handshake. */
 static void test_clients_that_have_left_cost_no_handshake(void **state) {
     static const char series[] = "redoubt_http_handshakes_failed_total{door=\"api\"}";
@@ -253,8 +337,11 @@ static void test_a_hello_in_pieces(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_overdue_requests_of_clients_are_refused),
+        cmocka_unit_test(test_a_burst_is_served_late),
         cmocka_unit_test(test_handshakes_take_turns_with_requests),
         cmocka_unit_test(test_the_newest_hello_goes_before_overdue_ones),
+        cmocka_unit_test(test_a_peer_is_greeted_before_waiting_clients),
+        cmocka_unit_test(test_hellos_beyond_the_limit_are_turned_away),
         cmocka_unit_test(test_clients_that_have_left_cost_no_handshake),
         cmocka_unit_test(test_a_hello_in_pieces),
     };

@@ -361,6 +361,31 @@ static void test_a_client_replaces_its_keys(void **state) {
     http_server_stop(server, 1000);
 }
 
+/* Each request for a renegotiation gets an alert, and the alerts of a client that never reads would
+ * pile up. */
+static void test_a_client_that_renegotiates_without_reading_is_dropped(void **state) {
+    const struct listener_options options = {.tls = pki.api, .timeouts.write_ms = 600 * 1000};
+    unsigned port = 0;
+    struct http_server *server = serve_options(1, options, &port);
+    struct client client = client_open(port, false);
+    char byte;
+
+    assert_int_equal(SSL_set_max_proto_version(client.session, TLS1_2_VERSION), 1);
+    assert_int_equal(SSL_connect(client.session), 1);
+    client_send_text(&client, "GET /big HTTP/1.1\r\nHost: h\r\n\r\n");
+    assert_int_equal(recv(client.fd, &byte, 1, MSG_PEEK), 1);
+    SSL_set0_rbio(client.session, BIO_new(BIO_s_mem())); /* the client reads nothing more */
+    assert_int_equal(SSL_renegotiate(client.session), 1);
+    assert_int_equal(SSL_get_error(client.session, SSL_do_handshake(client.session)),
+                     SSL_ERROR_WANT_READ);
+    for (const int64_t until = now_ms() + 20000;
+         metric_value("redoubt_http_connections{door=\"api\"}") != 0; sleep_ms(1)) {
+        assert_true(now_ms() < until);
+    }
+    client_close(&client);
+    http_server_stop(server, 1000);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_peer_region),
@@ -375,6 +400,7 @@ int main(void) {
         cmocka_unit_test(test_sessions_resume_until_a_reload),
         cmocka_unit_test(test_no_tickets_for_tls_1_2_or_client_certificates),
         cmocka_unit_test(test_a_client_replaces_its_keys),
+        cmocka_unit_test(test_a_client_that_renegotiates_without_reading_is_dropped),
     };
 
     CHECK(signal(SIGPIPE, SIG_IGN) != SIG_ERR);
