@@ -8,8 +8,8 @@
 #include "net/aws/credential_fetch.h"
 #include "net/proxy.h"
 #include "server/app/run_program.h"
+#include "server/command/full_disk_exit.h"
 #include "server/dev/dev.h"
-#include "server/full_disk_exit.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
 
 #include "base/folder.h"
 #include "base/print.h"
-#include "server/full_disk_exit.h"
+#include "server/command/full_disk_exit.h"
 
 #include <errno.h>
 #include <fcntl.h>

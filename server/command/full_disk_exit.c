@@ -1,4 +1,4 @@
-#include "server/full_disk_exit.h"
+#include "server/command/full_disk_exit.h"
 
 #include "base/log.h"
 #include "base/self.h"

@@ -1,7 +1,7 @@
 /* Decides what the process does when the store cannot continue because its disk is full
  * (storage/engine/full_disk.h). Call these functions on the main thread. */
-#ifndef SERVER_FULL_DISK_EXIT_H
-#define SERVER_FULL_DISK_EXIT_H
+#ifndef SERVER_COMMAND_FULL_DISK_EXIT_H
+#define SERVER_COMMAND_FULL_DISK_EXIT_H
 
 /* Installs the default handler, which prints the reason and exits with status 1. `argv` must stay
  * valid, because a restart uses it. */
