@@ -4,7 +4,7 @@ replica among 10,000 secrets; and what an open Overview costs the server, beside
 
     bench/console.py [SECRETS, default 100000]
 
-First run `scripts/deps build chromium-headless-shell python3-pytest python3-boto3` and `scripts/build redoubt load`.
+First run `scripts/deps build chromium-headless-shell python3-pytest python3-boto3 python3-seccomp` and `scripts/build redoubt load`.
 Everything lies in a temporary folder and is removed."""
 import json
 import os

@@ -7,7 +7,6 @@ import os
 import pathlib
 import re
 import secrets
-import shutil
 import select
 import socket
 import ssl
@@ -21,6 +20,7 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
+from browser_tests import chromium_settings
 from cluster import BINARY, eventually
 from dev import Dev
 from npm import installed_client
@@ -292,7 +292,7 @@ def test_foreign_pages_are_refused_on_every_port(redoubt):
 @pytest.mark.tier_all
 def test_in_a_browser(redoubt):
     redoubt.client(WEST).create_secret(Name="kept", SecretString="x")
-    settings = {"ENDPOINT": redoubt.endpoint, "CHROMIUM": shutil.which("chromium") or "chromium",
+    settings = {"ENDPOINT": redoubt.endpoint, **chromium_settings(),
                 "LINK": command(redoubt, WEST, "console", "--endpoint", redoubt.endpoint).strip()}
     done = subprocess.run(["node", "origins.mjs"], cwd=installed_client("browser")[0], env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=300)

@@ -6,7 +6,6 @@ import datetime
 import json
 import os
 import re
-import shutil
 import subprocess
 import time
 import urllib.parse
@@ -18,6 +17,7 @@ import pytest
 from botocore.exceptions import ClientError
 
 from administrator import records
+from browser_tests import chromium_settings
 from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_for_lower_level
 from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, aws_cli, log_in, post, send
 from npm import installed_client
@@ -373,7 +373,7 @@ def running(*command, env):
 def in_browser(address, key, button):
     """Signs in on the page, and presses the button. Returns the code that the page shows, if any."""
     settings = {"ADDRESS": address, "KEY_ID": key["AccessKeyId"], "KEY_SECRET": key["SecretAccessKey"], "BUTTON": button,
-                "CHROMIUM": shutil.which("chromium") or "chromium"}
+                **chromium_settings()}
     return subprocess.run(["node", "login.mjs"], cwd=installed_client("browser")[0], env={**os.environ, **settings}, stdout=subprocess.PIPE,
                           text=True, timeout=120, check=True).stdout
 

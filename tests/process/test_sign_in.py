@@ -7,7 +7,6 @@ import http.server
 import json
 import os
 import re
-import shutil
 import ssl
 import subprocess
 import threading
@@ -18,7 +17,7 @@ import botocore.exceptions
 import pytest
 
 from administrator import make_user, records
-from browser_tests import PICTURES
+from browser_tests import PICTURES, chromium_settings
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 from identity_provider import IdentityProvider
 from logins import aws_cli, post
@@ -374,7 +373,7 @@ def play(site, scenario, **settings):
     """Runs a scenario of browser/sign_in.mjs, and returns what it has printed."""
     folder, _ = installed_client("browser")
     PICTURES.mkdir(parents=True, exist_ok=True)
-    settings.update(ORIGIN=site.nodes[0], PICTURES=str(PICTURES), CHROMIUM=shutil.which("chromium") or "chromium", REDOUBT=BINARY,
+    settings.update(chromium_settings(), ORIGIN=site.nodes[0], PICTURES=str(PICTURES), REDOUBT=BINARY,
                     CONFIG=str(site.cluster.config(EAST)))
     done = subprocess.run(["node", "sign_in.mjs", scenario], cwd=folder, env={**os.environ, **settings}, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0 and done.stdout.endswith("ok\n"), f"{done.stdout}{done.stderr}\na picture is in {PICTURES}"
