@@ -458,6 +458,18 @@ static void take_failure(struct directory_follower *follower, struct node *node,
     rest(follower, LIMIT_DIRECTORY_ASK_MS);
 }
 
+/* Returns true if the page comes from the home. During a move, the new home counts only after its
+ * takeover. Before that it may be the home of another directory: a new region is briefly the home
+ * of an empty one. Copying that directory would delete the identities that the move has to hand
+ * over. */
+static bool is_from_home(const struct directory_follower *follower, const Redoubt__Directory *head,
+                         const Redoubt__DirectoryPage *page) {
+    const bool awaits_takeover = directory_is_moving(head) && !is_own(follower, head->move->home) &&
+                                 page->epoch < head->move->epoch;
+
+    return strcmp(page->home, follower->asked) == 0 && !awaits_takeover;
+}
+
 /* Stores the deactivation records of an answer before its page. Otherwise this region could have
  * an inactive key without its record, and an older copy of the directory would activate the key. */
 static void take_copy(struct directory_follower *follower, struct node *node,
@@ -476,7 +488,7 @@ static void take_copy(struct directory_follower *follower, struct node *node,
         rest(follower, LIMIT_DIRECTORY_ASK_MS);
     } else if (merge != NULL) {
         propose(follower, node, merge);
-    } else if (strcmp(answer->page->home, follower->asked) != 0) {
+    } else if (!is_from_home(follower, head, answer->page)) {
         take_refusal(follower, node, eyes, head, answer);
     } else {
         take_page(follower, node, eyes, head, answer);

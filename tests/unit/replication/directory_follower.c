@@ -192,6 +192,19 @@ static void test_an_interrupted_move_finishes_and_settings_still_work(void **sta
     expect_everywhere(SOUTH, 12);
 }
 
+/* A new region is its own home until its first step, and answers with its empty directory. */
+static void test_a_move_to_a_region_that_has_just_started_loses_nothing(void **state) {
+    site_of(WEST)->is_follower = true;
+    begin_in_the_east();
+    expect_home(WEST, WEST);
+    order(WEST, 2, EAST);
+    run(3000);
+    assert_int_equal(count_common(&site_of(EAST)->region, &site_of(SOUTH)->region), 10);
+    site_of(WEST)->is_follower = false;
+    run(5000);
+    expect_everywhere(WEST, 10);
+}
+
 static void test_a_planned_move_never_times_out(void **state) {
     begin_in_the_east();
     site_of(WEST)->is_cut_off = true;
@@ -357,6 +370,8 @@ int main(void) {
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_region_reports_the_home_of_its_setting, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(test_a_move_to_a_region_that_has_just_started_loses_nothing,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(
             test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation, setup, teardown),
