@@ -39,8 +39,8 @@ void signer_set_session(struct signer *signer, const char *key_id, const char *s
 void signer_fini(struct signer *signer);
 /* Into out[REQUEST_MAX]; returns its length. */
 size_t signed_request(struct signer *signer, char *out, const char *operation, const char *body);
-/* Writes a request without a signature for the signer's address, and returns its length. `headers`
- * is empty or has whole lines. */
+/* Writes an unsigned HTTP request to `out`, and returns its length. `signer` supplies only the host
+ * and port. `headers` holds zero or more extra header lines, each ending in CRLF. */
 size_t plain_request(const struct signer *signer, char out[REQUEST_MAX], const char *method,
                      const char *path, const char *headers, const char *body);
 

@@ -6,8 +6,9 @@
 /* Installs the default handler, which prints the reason and exits with status 1. `argv` must stay
  * valid, because a restart uses it. */
 void full_disk_exit_init(char **argv);
-/* Makes the default handler remove `folder`, which is empty once the scratch store in it has been
- * removed. Borrows the path until the next call. NULL removes nothing. */
+/* Registers a command's temporary folder, so that an exit on a full disk does not leave it behind.
+ * The folder may contain only a scratch store, which the storage engine deletes before the exit.
+ * The path is borrowed until the next call. Pass NULL to cancel the registration. */
 void full_disk_exit_removes(const char *folder);
 /* For a server that is starting or stopping: the process logs the reason and exits with `status`.
  */

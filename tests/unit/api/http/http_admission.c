@@ -137,8 +137,8 @@ static void test_only_overdue_requests_of_clients_are_refused(void **state) {
     assert_int_equal(refusals(false, 10), 0);
 }
 
-/* The requests take at least MANY milliseconds, so half of them are overdue. They may be refused
- * only if this machine is so slow that the queue lasts longer than a burst. */
+/* Each request takes at least 1 ms, so about half of them wait longer than QUEUE_MS. The server
+ * must still serve them, unless this machine is so slow that the queue outlasts BURST_MS. */
 static void test_a_burst_is_served_late(void **state) {
     enum { QUEUE_MS = MANY / 2, BURST_MS = 5 * QUEUE_MS };
     const int64_t began = now_ms();
@@ -290,7 +290,8 @@ static void test_hellos_beyond_the_limit_are_turned_away(void **state) {
         send_bytes(fds[i], hello, len);
     }
     release();
-    read_bytes(fds[CLIENTS - LIMIT_HTTP_HELLOS], hello, 1); /* the oldest that is sure to fit */
+    /* Only the oldest hellos are dropped, so the last LIMIT_HTTP_HELLOS clients get an answer. */
+    read_bytes(fds[CLIENTS - LIMIT_HTTP_HELLOS], hello, 1);
     assert_in_range(count_of(series) - before, 1, MANY);
     for (size_t i = 0; i < CLIENTS; i++) {
         (void)close(fds[i]);
