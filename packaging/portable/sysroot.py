@@ -37,7 +37,6 @@ class Sysroot:
         self.architecture, self.processor = architecture, PROCESSORS[architecture]
         self.root = folder / "sysroot"
         self.libraries = self.root / f"usr/lib/{self.processor}-linux-gnu"
-        self.packages: dict[str, Package] = {}
         self.owners: dict[pathlib.Path, Package] = {}
 
         shutil.rmtree(self.root, ignore_errors=True)
@@ -61,7 +60,7 @@ class Sysroot:
         return sorted((state / "archives").glob("*.deb"))
 
     def unpack(self, archive: pathlib.Path) -> None:
-        package = self.packages[archive.name.partition("_")[0]] = Package.read(archive)
+        package = Package.read(archive)
         extract = 'set -o pipefail; dpkg-deb --fsys-tarfile "$1" | tar -xvm --keep-directory-symlink --no-same-owner -C "$2"'
         for line in output("bash", "-c", extract, "bash", archive, self.root).splitlines():
             self.owners[self.root / re.sub(r"^\./lib/", "./usr/lib/", line)] = package
