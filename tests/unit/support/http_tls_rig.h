@@ -5,6 +5,7 @@
 #include "tests/unit/support/http_rig.h"
 
 #include "crypto/tls/tls.h"
+#include "tests/unit/support/metric_value.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -126,6 +127,13 @@ static inline void client_expect(struct client *client, int status, const char *
     char *body = client_read(client, status);
     assert_string_equal(body, expected);
     free(body);
+}
+
+static inline void wait_for_connections(long long n) {
+    for (const int64_t until = now_ms() + 30000;
+         metric_value("redoubt_http_connections{door=\"api\"}") != n; sleep_ms(1)) {
+        assert_true(now_ms() < until);
+    }
 }
 
 #endif

@@ -68,13 +68,6 @@ static struct http_server *serve_one(struct tls_context *tls, bool sheds_load, u
     return server;
 }
 
-static void wait_for_connections(long long n) {
-    for (const int64_t until = now_ms() + 30000;
-         metric_value("redoubt_http_connections{door=\"api\"}") != n; sleep_ms(1)) {
-        assert_true(now_ms() < until);
-    }
-}
-
 static long long count_of(const char *series) {
     const long long value = metric_value(series);
 

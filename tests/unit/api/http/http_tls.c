@@ -378,10 +378,7 @@ static void test_a_client_that_renegotiates_without_reading_is_dropped(void **st
     assert_int_equal(SSL_renegotiate(client.session), 1);
     assert_int_equal(SSL_get_error(client.session, SSL_do_handshake(client.session)),
                      SSL_ERROR_WANT_READ);
-    for (const int64_t until = now_ms() + 20000;
-         metric_value("redoubt_http_connections{door=\"api\"}") != 0; sleep_ms(1)) {
-        assert_true(now_ms() < until);
-    }
+    wait_for_connections(0);
     client_close(&client);
     http_server_stop(server, 1000);
 }
