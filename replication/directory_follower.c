@@ -343,7 +343,10 @@ static bool take_refusal_in_move(struct directory_follower *follower, struct nod
                                  const Redoubt__DirectoryPage *page) {
     const Redoubt__DirectoryMove *move = head->move;
     const bool is_target = is_own(follower, move->home);
-    const bool is_past = page->epoch >= move->epoch;
+    /* Two forced moves can have the same epoch. A region that still follows a move may therefore
+     * have reached this epoch through the other move, while this move is unfinished. */
+    const bool is_past =
+        page->move != NULL ? page->epoch > move->epoch : page->epoch >= move->epoch;
 
     if (is_target && (is_past || (page->move != NULL && page->move->epoch == move->epoch &&
                                   is_own(follower, page->home)))) {

@@ -43,8 +43,8 @@ static bool is_member(const struct directory_follower_options *options, const ch
 
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page) {
-    return options->home != NULL && directory_move_is_news(head, page->move) &&
-           is_member(options, page->move->home) &&
+    return directory_may_follow(head, options->region, options->home) &&
+           directory_move_is_news(head, page->move) && is_member(options, page->move->home) &&
            (strcmp(page->move->home, options->region) != 0 ||
             is_member(options, page->move->source));
 }

@@ -20,6 +20,13 @@ uint64_t directory_news_tick(struct directory_news *news, struct node *node);
 /* Returns whether this region has followed another move since the last call. */
 bool directory_news_take_move(struct directory_news *news);
 
+/* Returns true if `region`, whose [identity] home is `setting`, may follow a move now. A new region
+ * must follow its setting first. Otherwise DIRECTORY_FOLLOW would record its empty directory as a
+ * complete copy, which a forced move could then choose as the newest. */
+static inline bool directory_may_follow(const Redoubt__Directory *head, const char *region,
+                                        const char *setting) {
+    return setting != NULL && !directory_awaits_setting(head, region, setting);
+}
 /* Returns true if this region, which must be at level 9, has to follow the move in `page`. */
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);

@@ -327,6 +327,15 @@ static void answer_news(const struct directory_eyes *eyes, const Redoubt__Direct
     (void)wire_append(out, &end.base);
 }
 
+/* Returns true if the next home may lack some of this region's identities. `handed_over` is not
+ * set in a source that had already reached the move's epoch through a concurrent move. */
+static bool is_handing_over(const Redoubt__Directory *head, const char *region) {
+    const Redoubt__DirectoryMove *move = directory_move(head);
+
+    return head->handed_over ||
+           (move != NULL && strcmp(move->source, region) == 0 && head->place == NULL);
+}
+
 static enum errc answer(const struct directory_eyes *eyes, const Redoubt__DirectoryAsk *ask,
                         struct buf *out) {
     Redoubt__DirectoryPage end = REDOUBT__DIRECTORY_PAGE__INIT;
@@ -361,7 +370,7 @@ static enum errc answer(const struct directory_eyes *eyes, const Redoubt__Direct
     if (ask->wants_no_entries) {
         answer_news(eyes, head, end, out);
         code = sign_out_answer_add(eyes->view, head, ask, out);
-    } else if (strcmp(head->home, region) == 0 || head->handed_over) {
+    } else if (strcmp(head->home, region) == 0 || is_handing_over(head, region)) {
         code = answer_page(eyes, head, ask, &end, out);
     } else {
         (void)wire_append(out, &end.base);

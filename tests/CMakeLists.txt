@@ -44,7 +44,7 @@ target_link_options(unit_api_admin_replication PRIVATE -Wl,--wrap=peer_client_kn
 target_link_options(unit_backup_target_carriers PRIVATE -Wl,--wrap=pthread_create)
 target_link_options(unit_rotation_runner PRIVATE -Wl,--wrap=metric_clock_us)
 # These programs link every administrative operation, and replace some functions below them. The linker takes the first definition, which is the test's.
-foreach(name admin admin_audit admin_task compare failover region_endpoint)
+foreach(name admin admin_audit admin_task compare failover identity_move region_endpoint)
   target_link_options(unit_api_admin_${name} PRIVATE -Wl,--allow-multiple-definition)
 endforeach()
 

@@ -63,13 +63,17 @@ static Redoubt__Directory *read_head(struct task *task) {
 }
 
 /* `then` calls is_followed_here(). A refusal is no error, because the region may have heard of the
- * same move from another region. */
+ * same move from another region, or will hear of it later. */
 static enum errc follow_here(struct task *task, const Redoubt__DirectoryMove *move,
                              bool only_at_home, task_fn *then) {
+    const Redoubt__Directory *head = read_head(task);
     struct proposal **slot = arena_alloc(task->arena, sizeof(struct proposal *));
 
-    if (slot == NULL) {
+    if (head == NULL || slot == NULL) {
         return ERR_NO_MEMORY;
+    }
+    if (!directory_may_follow(head, task->service->region, task->service->identity_home)) {
+        return then(task);
     }
     *slot = directory_follow_new(move, task->service->identity_home, only_at_home);
     return *slot != NULL && arena_at_end(task->arena, proposal_release, *slot)

@@ -135,14 +135,10 @@ static void test_the_home_returns_as_the_home(void **state) {
 
 /* With a new store, since its root key was lost. */
 static void test_a_home_that_lost_changes_takes_none_away(void **state) {
-    static const char *const names[SITES] = {EAST, WEST, SOUTH};
     struct site *east = site_of(EAST);
 
     begin_in_the_east();
-    stop(EAST);
-    peer_regions_free(east->peers);
-    region_fini(&east->region);
-    site_init(east, names, 0);
+    replace_store(EAST);
     put_user(&east->region, 50, "/");
     start(EAST, EAST);
     run(A_WHILE_MS);
@@ -203,6 +199,46 @@ static void test_a_move_to_a_region_that_has_just_started_loses_nothing(void **s
     site_of(WEST)->is_follower = false;
     run(5000);
     expect_everywhere(WEST, 10);
+}
+
+/* The source reaches epoch 2 through a forced move, which then loses against a concurrent move. */
+static void test_a_source_hands_over_after_a_move_of_the_same_epoch(void **state) {
+    site_of(WEST)->is_cut_off = true;
+    begin_in_the_east();
+    order(EAST, 2, EAST);
+    run(3000);
+    order(WEST, 2, SOUTH);
+    run(3000);
+    site_of(WEST)->is_cut_off = false;
+    run(5000);
+    expect_everywhere(WEST, 10);
+}
+
+static uint64_t epoch_of(const char *region) {
+    Redoubt__Directory *head = head_of(&site_of(region)->region);
+    const uint64_t epoch = head->epoch;
+
+    redoubt__directory__free_unpacked(head, NULL);
+    return epoch;
+}
+
+/* The new home copies pages of epoch 2 from its source, and loses its leader before the takeover.
+ */
+static void test_a_new_home_that_still_copies_has_not_resigned(void **state) {
+    begin_in_the_east();
+    order(EAST, 2, EAST);
+    order(WEST, 2, EAST);
+    for (unsigned i = 0; i < 100 && epoch_of(WEST) < 2; i++) {
+        run(STEP_MS);
+    }
+    site_of(WEST)->is_follower = true;
+    run(3000);
+    expect_home(WEST, EAST);
+    site_of(WEST)->is_follower = false;
+    run(5000);
+    put_user(&site_of(WEST)->region, 20, "/");
+    run(A_WHILE_MS);
+    expect_everywhere(WEST, 11);
 }
 
 static void test_a_planned_move_never_times_out(void **state) {
@@ -372,6 +408,10 @@ int main(void) {
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_move_to_a_region_that_has_just_started_loses_nothing,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_source_hands_over_after_a_move_of_the_same_epoch,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_home_that_still_copies_has_not_resigned, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(
             test_a_forced_move_keeps_a_newer_copy_and_a_cut_off_deactivation, setup, teardown),

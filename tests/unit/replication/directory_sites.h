@@ -29,6 +29,7 @@ struct site {
     size_t n_calls;
 };
 
+static const char *const site_names[SITES] = {EAST, WEST, SOUTH};
 static struct site sites[SITES];
 static uint64_t now_ms;
 
@@ -121,7 +122,7 @@ static inline void answer(struct site *site) {
         testify(other, call);
     } else if (reaches(site, other) && !(site->misses_news && asks_for_news(call))) {
         const struct directory_eyes eyes = {other->region.m.region, machine_view(&other->region.m),
-                                            other->region.keyring, NULL};
+                                            other->region.keyring, other->home};
         call->code = OK;
         call->status = 200;
         buf_init(&call->response, LIMIT_PEER_BODY);
@@ -173,48 +174,63 @@ static inline void start(const char *region, const char *home) {
         .auditor = {.write = count_record, .arg = site}};
 
     stop(region);
+    site->home = home;
     site->follower = directory_follower_new(&options);
     assert_non_null(site->follower);
 }
 
 /* ---- Setup ---- */
 
-static inline void site_init(struct site *site, const char *const *names, size_t own) {
+static inline void site_init(size_t own) {
+    struct site *site = &sites[own];
     Redoubt__SetLevel level = REDOUBT__SET_LEVEL__INIT;
     struct peer peers[SITES];
     struct err err;
     size_t n = 0;
 
     memset(site, 0, sizeof(*site));
-    region_init(&site->region, names[own]);
-    site->region.m.now_ms = wall_ms(NULL);
-    region_restart(&site->region); /* a new store begins a life, too */
+    region_init(&site->region, site_names[own]);
+    site->region.m.now_ms = wall_ms(NULL) + (int64_t)own; /* the east has the oldest store */
+    region_restart(&site->region);                        /* a new store begins a life, too */
     level.has_level = true;
     level.level = command_levels.newest;
     expect_ok(machine_apply(&site->region.m, COMMAND_SET_LEVEL, &level.base));
     for (size_t i = 0; i < SITES; i++) {
         if (i != own) {
-            peers[n++] = (struct peer){.region = names[i], .address = "127.0.0.1:1"};
+            peers[n++] = (struct peer){.region = site_names[i], .address = "127.0.0.1:1"};
         }
     }
     assert_int_equal(peer_regions_new(peers, n, &site->peers, &err), OK);
 }
 
-static inline int setup(void **state) {
-    static const char *const names[SITES] = {EAST, WEST, SOUTH};
+static inline void site_fini(struct site *site) {
+    stop(site->region.m.region);
+    peer_regions_free(site->peers);
+    region_fini(&site->region);
+}
 
+/* Stops the region and gives it an empty store, as after the loss of its root key. */
+static inline void replace_store(const char *region) {
+    struct site *site = site_of(region);
+
+    site_fini(site);
+    site_init((size_t)(site - sites));
+}
+
+static inline int setup(void **state) {
     now_ms = 1000;
     for (size_t i = 0; i < SITES; i++) {
-        site_init(&sites[i], names, i);
+        site_init(i);
     }
     return 0;
 }
 
 static inline int teardown(void **state) {
     for (size_t i = 0; i < SITES; i++) {
-        stop(sites[i].region.m.region);
-        peer_regions_free(sites[i].peers);
-        region_fini(&sites[i].region);
+        stop(site_names[i]); /* the last calls of a region still read the other regions' stores */
+    }
+    for (size_t i = 0; i < SITES; i++) {
+        site_fini(&sites[i]);
     }
     return 0;
 }
