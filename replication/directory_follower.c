@@ -347,9 +347,14 @@ static bool take_refusal_in_move(struct directory_follower *follower, struct nod
      * have reached this epoch through the other move, while this move is unfinished. */
     const bool is_past =
         page->move != NULL ? page->epoch > move->epoch : page->epoch >= move->epoch;
+    const bool is_handed_over =
+        is_past ||
+        (page->move != NULL && page->move->epoch == move->epoch && is_own(follower, page->home));
 
-    if (is_target && (is_past || (page->move != NULL && page->move->epoch == move->epoch &&
-                                  is_own(follower, page->home)))) {
+    /* A new home that has lost its store gets no page, because the source has long handed over. It
+     * must not take over with an empty directory. */
+    if (is_target && is_handed_over &&
+        (page->to != NULL || directory_has_had_copy(head, follower->options.region))) {
         return false;
     }
     if (is_past && !directory_move_is_news(head, page->move)) {

@@ -43,10 +43,20 @@ static bool is_member(const struct directory_follower_options *options, const ch
 
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page) {
-    return directory_may_follow(head, options->region, options->home) &&
-           directory_move_is_news(head, page->move) && is_member(options, page->move->home) &&
-           (strcmp(page->move->home, options->region) != 0 ||
-            is_member(options, page->move->source));
+    const Redoubt__DirectoryMove *move = page->move;
+
+    if (!directory_may_follow(head, options->region, options->home) ||
+        !directory_move_is_news(head, move) || !is_member(options, move->home)) {
+        return false;
+    }
+    if (strcmp(move->home, options->region) != 0) {
+        return true;
+    }
+    /* A new home that is its own source takes over at once. Without a copy, it has lost its store
+     * since the move, and would be the home of an empty directory. */
+    return strcmp(move->source, options->region) == 0
+               ? directory_has_had_copy(head, options->region)
+               : is_member(options, move->source);
 }
 
 struct proposal *directory_follow_new(const Redoubt__DirectoryMove *move, const char *setting,

@@ -27,6 +27,12 @@ static inline bool directory_may_follow(const Redoubt__Directory *head, const ch
                                         const char *setting) {
     return setting != NULL && !directory_awaits_setting(head, region, setting);
 }
+/* Returns false until `region` has had all identities, at first or after the loss of its store. */
+static inline bool directory_has_had_copy(const Redoubt__Directory *head, const char *region) {
+    Redoubt__DirectoryPlace reached;
+
+    return directory_reached(head, region, &reached);
+}
 /* Returns true if this region, which must be at level 9, has to follow the move in `page`. */
 bool directory_news_has_move(const struct directory_follower_options *options,
                              const Redoubt__Directory *head, const Redoubt__DirectoryPage *page);

@@ -186,7 +186,11 @@ def test_disasters(two):
     machines.follow(runbooks["A region has gone back in time"])
 
     old_key = (cluster.node_folder(EAST) / "root.key").read_bytes()
+    settings = cluster.config(EAST).read_text()
+    assert f"home = {EAST}" in settings
+    cluster.config(EAST).write_text(settings.replace(f"home = {EAST}", f"home = {WEST}"))  # step 3 asks for this, and restarts the region
     machines.follow(runbooks["A region's root key is lost, or has leaked"])
+    groups.wait_identities(cluster, EAST)
     assert (cluster.node_folder(EAST) / "root.key").read_bytes() != old_key
     for name, text in (("app/db", "second"), ("app/mail", "lost")):
         wait_in_sync(west, name, [EAST])

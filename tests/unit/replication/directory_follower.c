@@ -241,6 +241,32 @@ static void test_a_new_home_that_still_copies_has_not_resigned(void **state) {
     expect_everywhere(WEST, 11);
 }
 
+/* The west loses its store after a move from `source`, and then hears of that move again. The south
+ * has copied nothing from the west, so no cursor warns it of the new store. */
+static void lose_the_new_home(const char *source) {
+    begin_in_the_east();
+    site_of(SOUTH)->is_cut_off = true;
+    order(WEST, 2, source);
+    run(A_WHILE_MS);
+    replace_store(WEST);
+    start(WEST, EAST);
+    site_of(SOUTH)->is_cut_off = false;
+    run(A_WHILE_MS);
+    expect_home(WEST, EAST);
+    assert_int_equal(count_common(&site_of(SOUTH)->region, &site_of(EAST)->region), 10);
+    order(EAST, 3, EAST);
+    run(5000);
+    expect_everywhere(EAST, 10);
+}
+
+static void test_a_new_store_does_not_repeat_a_planned_move(void **state) {
+    lose_the_new_home(EAST);
+}
+
+static void test_a_new_store_does_not_repeat_a_forced_move(void **state) {
+    lose_the_new_home(WEST);
+}
+
 static void test_a_planned_move_never_times_out(void **state) {
     begin_in_the_east();
     site_of(WEST)->is_cut_off = true;
@@ -411,6 +437,10 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_source_hands_over_after_a_move_of_the_same_epoch,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_home_that_still_copies_has_not_resigned, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_store_does_not_repeat_a_planned_move, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_a_new_store_does_not_repeat_a_forced_move, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_a_planned_move_never_times_out, setup, teardown),
         cmocka_unit_test_setup_teardown(

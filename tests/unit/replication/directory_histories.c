@@ -64,7 +64,7 @@ static bool has_users(struct site *site, unsigned n) {
 static bool is_home(struct site *site) {
     Redoubt__Directory *head = head_of(&site->region);
     const bool is = strcmp(head->home, site->region.m.region) == 0 &&
-                    !directory_awaits_setting(head, site->region.m.region, EAST);
+                    !directory_awaits_setting(head, site->region.m.region, site->home);
 
     redoubt__directory__free_unpacked(head, NULL);
     return is;
@@ -111,7 +111,7 @@ static struct plan plan_move(const struct site *asker, const char *target, bool 
 
         if (site == asker || reaches(asker, site)) {
             heads[n] = head_of(&site->region);
-            reports[n] = directory_site_of_head(heads[n], site_names[site - sites], EAST,
+            reports[n] = directory_site_of_head(heads[n], site_names[site - sites], site->home,
                                                 command_levels.newest);
             n++;
         }
@@ -128,14 +128,14 @@ static struct plan plan_move(const struct site *asker, const char *target, bool 
 static bool follow(struct site *site, const struct plan *plan, bool only_at_home) {
     const Redoubt__DirectoryMove move = directory_move_of(plan->home, plan->epoch, plan->source);
     Redoubt__Directory *head = head_of(&site->region);
-    const bool may_follow = directory_may_follow(head, site->region.m.region, EAST);
+    const bool may_follow = directory_may_follow(head, site->region.m.region, site->home);
 
     redoubt__directory__free_unpacked(head, NULL);
     if (!may_follow) {
         return false;
     }
     Redoubt__Result *result =
-        region_propose(&site->region, directory_follow_new(&move, EAST, only_at_home));
+        region_propose(&site->region, directory_follow_new(&move, site->home, only_at_home));
     const bool follows = result->code == OK;
 
     command_result_free(result);
@@ -154,7 +154,7 @@ static void send_plan(struct plan *plan, struct site *site) {
 
 /* ---- Histories ---- */
 
-/* Returns true if `site` has the users, and does not wait for `region` to send it any. */
+/* Returns true if `site` has the users, awaits no move, and has another home than `region`. */
 static bool does_without(struct site *site, const char *region) {
     Redoubt__Directory *head = head_of(&site->region);
     const bool does = strcmp(head->home, region) != 0 && !directory_is_moving(head) &&
@@ -164,18 +164,20 @@ static bool does_without(struct site *site, const char *region) {
     return does;
 }
 
-/* Replaces at most one store in a history. Another region must be the home first, as
- * docs/disasters.md requires. */
+/* Replaces at most one store in a history. It follows docs/disasters.md: another region has become
+ * the home, and the setting of the rebuilt region does not name that region itself. */
 static void lose_store(struct history *history, size_t own) {
-    if (!history->may_replace_store || !does_without(&sites[(own + 1) % SITES], site_names[own]) ||
+    if (!history->may_replace_store || is_home(&sites[own]) ||
+        !does_without(&sites[(own + 1) % SITES], site_names[own]) ||
         !does_without(&sites[(own + 2) % SITES], site_names[own])) {
         return;
     }
-    n_replaced_stores++;
     now_ms += 1000;
     replace_store(site_names[own]);
+    sites[own].home = &sites[own] == site_of(EAST) ? WEST : EAST;
     history->had_first_users[own] = history->may_replace_store = false;
     memset(history->plans, 0, sizeof(history->plans));
+    n_replaced_stores++;
 }
 
 static void step(struct history *history) {
@@ -186,7 +188,7 @@ static void step(struct history *history) {
 
     if (site->follower == NULL) {
         if (roll < 20) {
-            start(site_names[own], EAST);
+            start(site_names[own], site->home);
             site->is_follower = roll < 10;
         }
     } else if (roll < 40) {
@@ -232,7 +234,7 @@ static void heal(void) {
     for (size_t i = 0; i < SITES; i++) {
         sites[i].is_cut_off = sites[i].is_follower = false;
         if (sites[i].follower == NULL) {
-            start(site_names[i], EAST);
+            start(site_names[i], sites[i].home);
         }
     }
     run(HEAL_MS);
@@ -255,6 +257,9 @@ static void play(struct history history) {
     const bool is_lossless = !history.may_force && !history.may_replace_store;
 
     history.rng.state = history.seed;
+    for (size_t i = 0; i < SITES; i++) {
+        sites[i].home = EAST;
+    }
     while (history.n_users < FIRST_USERS) {
         put_user(&site_of(EAST)->region, history.n_users++, "/");
     }
