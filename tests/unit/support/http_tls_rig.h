@@ -129,8 +129,8 @@ static inline void client_expect(struct client *client, int status, const char *
     free(body);
 }
 
-static inline void wait_for_connections(long long n) {
-    for (const int64_t until = now_ms() + 30000;
+static inline void wait_for_connections(long long n, int64_t timeout_ms) {
+    for (const int64_t until = now_ms() + timeout_ms;
          metric_value("redoubt_http_connections{door=\"api\"}") != n; sleep_ms(1)) {
         assert_true(now_ms() < until);
     }

@@ -78,7 +78,7 @@ static void dial_many(unsigned port, int fds[MANY], long long n_others) {
     for (size_t i = 0; i < MANY; i++) {
         fds[i] = dial(port);
     }
-    wait_for_connections(MANY + n_others);
+    wait_for_connections(MANY + n_others, 30000);
 }
 
 static void close_many(const int fds[MANY]) {
@@ -276,7 +276,7 @@ static void test_hellos_beyond_the_limit_are_turned_away(void **state) {
     for (size_t i = 0; i < CLIENTS; i++) {
         fds[i] = dial(port);
     }
-    wait_for_connections(CLIENTS + 1);
+    wait_for_connections(CLIENTS + 1, 30000);
     client_send_text(&established, STOP);
     wait_for_stop();
     for (size_t i = 0; i < CLIENTS; i++) {
@@ -304,7 +304,7 @@ static void test_clients_that_have_left_cost_no_handshake(void **state) {
         assert_int_equal(shutdown(storm.fds[i], SHUT_WR), 0);
     }
     release();
-    wait_for_connections(1);
+    wait_for_connections(1, 30000);
     assert_in_range(count_of(series) - before, 0, MANY / 2);
     close_many(storm.fds);
     storm_end(&storm);

@@ -378,7 +378,7 @@ static void test_a_client_that_renegotiates_without_reading_is_dropped(void **st
     assert_int_equal(SSL_renegotiate(client.session), 1);
     assert_int_equal(SSL_get_error(client.session, SSL_do_handshake(client.session)),
                      SSL_ERROR_WANT_READ);
-    wait_for_connections(0);
+    wait_for_connections(0, 20000);
     client_close(&client);
     http_server_stop(server, 1000);
 }
