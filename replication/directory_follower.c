@@ -343,16 +343,18 @@ static bool take_refusal_in_move(struct directory_follower *follower, struct nod
                                  const Redoubt__DirectoryPage *page) {
     const Redoubt__DirectoryMove *move = head->move;
     const bool is_target = is_own(follower, move->home);
-    /* Two forced moves can have the same epoch. A region that still follows a move may therefore
-     * have reached this epoch through the other move, while this move is unfinished. */
+    /* Two concurrent forced moves can have the same epoch. If the queried region follows a move, it
+     * may have reached our move's epoch through the other move. In that case only a higher epoch
+     * shows that our move is over. */
     const bool is_past =
         page->move != NULL ? page->epoch > move->epoch : page->epoch >= move->epoch;
     const bool is_handed_over =
         is_past ||
         (page->move != NULL && page->move->epoch == move->epoch && is_own(follower, page->home));
 
-    /* A new home that has lost its store gets no page, because the source has long handed over. It
-     * must not take over with an empty directory. */
+    /* The new home needs either a page from the source or an earlier complete copy. A new home that
+     * lost its store after the move has neither, because the source stops sending pages once the
+     * move has finished. A takeover would then replace all identities with an empty directory. */
     if (is_target && is_handed_over &&
         (page->to != NULL || directory_has_had_copy(head, follower->options.region))) {
         return false;
@@ -466,10 +468,10 @@ static void take_failure(struct directory_follower *follower, struct node *node,
     rest(follower, LIMIT_DIRECTORY_ASK_MS);
 }
 
-/* Returns true if the page comes from the home. During a move, the new home counts only after its
- * takeover. Before that it may be the home of another directory: a new region is briefly the home
- * of an empty one. Copying that directory would delete the identities that the move has to hand
- * over. */
+/* Returns true if the queried region is the home, so that this region may copy its page. During a
+ * move, this region ignores the new home's pages until they have the move's epoch. Earlier pages
+ * may be empty, because a new region starts as the home of an empty directory. Copying them would
+ * delete this region's identities. */
 static bool is_from_home(const struct directory_follower *follower, const Redoubt__Directory *head,
                          const Redoubt__DirectoryPage *page) {
     const bool awaits_takeover = directory_is_moving(head) && !is_own(follower, head->move->home) &&

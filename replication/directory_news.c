@@ -52,8 +52,9 @@ bool directory_news_has_move(const struct directory_follower_options *options,
     if (strcmp(move->home, options->region) != 0) {
         return true;
     }
-    /* A new home that is its own source takes over at once. Without a copy, it has lost its store
-     * since the move, and would be the home of an empty directory. */
+    /* If the move names this region as both the new home and the source, following it makes this
+     * region the home without copying anything. That is safe only with a complete copy of the
+     * identities. A region that lost its store after the move has no such copy. */
     return strcmp(move->source, options->region) == 0
                ? directory_has_had_copy(head, options->region)
                : is_member(options, move->source);

@@ -20,14 +20,16 @@ uint64_t directory_news_tick(struct directory_news *news, struct node *node);
 /* Returns whether this region has followed another move since the last call. */
 bool directory_news_take_move(struct directory_news *news);
 
-/* Returns true if `region`, whose [identity] home is `setting`, may follow a move now. A new region
- * must follow its setting first. Otherwise DIRECTORY_FOLLOW would record its empty directory as a
- * complete copy, which a forced move could then choose as the newest. */
+/* Returns true if `region` may follow a move now. `setting` is its [identity] home, or NULL. A new
+ * region starts as the home of an empty directory, and must first switch to the home that `setting`
+ * names. Otherwise DIRECTORY_FOLLOW would record the empty directory as a complete copy, and a
+ * later forced move could choose it as the newest copy. */
 static inline bool directory_may_follow(const Redoubt__Directory *head, const char *region,
                                         const char *setting) {
     return setting != NULL && !directory_awaits_setting(head, region, setting);
 }
-/* Returns false until `region` has had all identities, at first or after the loss of its store. */
+/* Returns true if `region` is the home, or has a record of a complete copy of the identities. A
+ * region with a new store has no such record until its first copy finishes. */
 static inline bool directory_has_had_copy(const Redoubt__Directory *head, const char *region) {
     Redoubt__DirectoryPlace reached;
 

@@ -327,8 +327,10 @@ static void answer_news(const struct directory_eyes *eyes, const Redoubt__Direct
     (void)wire_append(out, &end.base);
 }
 
-/* Returns true if the next home may lack some of this region's identities. `handed_over` is not
- * set in a source that had already reached the move's epoch through a concurrent move. */
+/* Returns true if this region must send pages although it is not the home, because the new home may
+ * still need its identities. The flag `handed_over` normally says so. The flag stays unset in a
+ * move's source that had already reached the move's epoch through a concurrent move. Such a source
+ * sends pages until it has copied from the new home. */
 static bool is_handing_over(const Redoubt__Directory *head, const char *region) {
     const Redoubt__DirectoryMove *move = directory_move(head);
 

@@ -222,8 +222,7 @@ static uint64_t epoch_of(const char *region) {
     return epoch;
 }
 
-/* The new home copies pages of epoch 2 from its source, and loses its leader before the takeover.
- */
+/* The new home copies pages of epoch 2, and then loses its leader before the takeover. */
 static void test_a_new_home_that_still_copies_has_not_resigned(void **state) {
     begin_in_the_east();
     order(EAST, 2, EAST);
@@ -241,8 +240,8 @@ static void test_a_new_home_that_still_copies_has_not_resigned(void **state) {
     expect_everywhere(WEST, 11);
 }
 
-/* The west loses its store after a move from `source`, and then hears of that move again. The south
- * has copied nothing from the west, so no cursor warns it of the new store. */
+/* WEST loses its store after a move from `source`, and then hears of that move again. SOUTH has not
+ * copied from WEST yet, so SOUTH cannot detect that WEST has lost changes. */
 static void lose_the_new_home(const char *source) {
     begin_in_the_east();
     site_of(SOUTH)->is_cut_off = true;
