@@ -39,6 +39,11 @@ class Relay:
         assert self.process.wait(timeout=60) == 0
 
 
+def hyphenated(name):
+    """Returns the AWS CLI's spelling of an operation or a member: RotationLambdaARN becomes rotation-lambda-arn."""
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "-", name).lower()
+
+
 class Cli(Relay):
     """Members become options, as somebody would type them; bytes are in a file."""
 
@@ -46,20 +51,20 @@ class Cli(Relay):
         super().__init__(["/usr/bin/python3", str(HERE / "cli_relay.py")], env={**cluster.environment(), "AWS_PAGER": ""})
         self.endpoint, self.folder = cluster.endpoint(REGIONS[0]), cluster.folder
 
-    def options(self, name, value):
-        flag = "--" + re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "-", name).lower()
+    def option(self, name, value):
+        """Joins the value to its flag with "=". As a separate argument, a value that starts with a hyphen would be read as another option."""
         if isinstance(value, bool):
-            return [flag if value else flag.replace("--", "--no-", 1)]
+            return f"--{hyphenated(name)}" if value else f"--no-{hyphenated(name)}"
         if isinstance(value, bytes):
             (self.folder / name).write_bytes(value)
-            return [flag, f"fileb://{self.folder / name}"]
-        return [flag, value if isinstance(value, str) else json.dumps(value)]
+            value = f"fileb://{self.folder / name}"
+        return f"--{hyphenated(name)}={value if isinstance(value, str) else json.dumps(value)}"
 
     def call(self, keys, region, service, operation, members):
         keys = {"AWS_ACCESS_KEY_ID": keys["AccessKeyId"], "AWS_SECRET_ACCESS_KEY": keys["SecretAccessKey"],
                 "AWS_SESSION_TOKEN": keys.get("SessionToken", "")}
-        words = ["--endpoint-url", self.endpoint, "--region", region, "--output", "json", service, self.options(operation, "")[0][2:],
-                 *(word for member in members.items() for word in self.options(*member))]
+        words = ["--endpoint-url", self.endpoint, "--region", region, "--output", "json", service, hyphenated(operation),
+                 *(self.option(name, value) for name, value in members.items())]
         status, answer, complaint = json.loads(self.ask({"environment": keys, "words": words}))
         refusal = re.search(r"An error occurred \((\w+)\) when calling the \w+ operation: (.*)", complaint, re.S)
         if refusal:

@@ -200,6 +200,13 @@ def test_a_rotation_function(root, name):
     assert "LastRotatedDate" in found and "NextRotationDate" in found
 
 
+def test_a_password_that_looks_like_an_option(root, name):
+    """GetRandomPassword may return such a password, and the rotation function above passes it on."""
+    call = root.secretsmanager
+    arn = call("CreateSecret", Name=name("hyphen"), SecretString="-EQw~!*Fh=)b^")["ARN"]
+    assert call("GetSecretValue", SecretId=arn)["SecretString"] == "-EQw~!*Fh=)b^"
+
+
 def test_cloudformation(root, name):
     """AWS::SecretsManager::Secret with GenerateSecretString; another name means another secret, made before the former goes."""
     call = root.secretsmanager
