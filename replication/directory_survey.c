@@ -105,3 +105,43 @@ bool directory_survey_force(const struct directory_survey *survey,
     *ret = directory_move_of(target->name, epoch + 1, best->name);
     return true;
 }
+
+/* Returns the region that reports itself as the home in the highest epoch, or NULL. There is no
+ * such region during a move. */
+static const struct directory_site *find_home(const struct directory_survey *survey) {
+    const struct directory_site *site = directory_survey_find(survey, survey->top->home);
+
+    return !survey->is_unfinished && site != NULL && site->epoch == survey->top->epoch &&
+                   strcmp(site->home, site->name) == 0
+               ? site
+               : NULL;
+}
+
+struct directory_plan directory_survey_plan(const struct directory_survey *survey, const char *name,
+                                            uint64_t abandoned_epoch) {
+    const struct directory_site *target = directory_survey_find(survey, name);
+    const struct directory_site *home = find_home(survey);
+    const Redoubt__DirectoryMove *last = survey->last;
+    struct directory_plan plan = {.move = directory_move_of(NULL, 0, NULL)};
+
+    if (target == NULL) {
+        plan.kind = DIRECTORY_PLAN_NO_TARGET;
+    } else if (target == home) {
+        plan.kind = DIRECTORY_PLAN_AT_HOME;
+    } else if (survey->is_unfinished && last->epoch != abandoned_epoch &&
+               directory_survey_find(survey, last->home) != NULL &&
+               directory_survey_find(survey, last->source) != NULL) {
+        plan.kind = DIRECTORY_PLAN_RESUME;
+        plan.move = *last;
+    } else if (directory_survey_find_rival(survey) != NULL) {
+        plan.kind = DIRECTORY_PLAN_RIVAL;
+    } else if (home != NULL) {
+        plan.kind = DIRECTORY_PLAN_HANDOVER;
+        plan.move = directory_move_of(target->name, home->epoch + 1, home->name);
+    } else if (directory_survey_force(survey, target, &plan.move)) {
+        plan.kind = DIRECTORY_PLAN_FORCED;
+    } else {
+        plan.kind = DIRECTORY_PLAN_NO_COPY;
+    }
+    return plan;
+}

@@ -45,4 +45,25 @@ MUSTCHECK bool directory_survey_force(const struct directory_survey *survey,
                                       const struct directory_site *target,
                                       Redoubt__DirectoryMove *ret);
 
+enum directory_plan_kind {
+    DIRECTORY_PLAN_NO_TARGET, /* the target has not reported */
+    DIRECTORY_PLAN_AT_HOME,   /* the target is the home already */
+    DIRECTORY_PLAN_RESUME,    /* an earlier move must finish first, and both its regions answer */
+    DIRECTORY_PLAN_RIVAL,     /* directory_survey_find_rival() has found a second home */
+    DIRECTORY_PLAN_HANDOVER,  /* the home answers and is the source, so no change is lost */
+    DIRECTORY_PLAN_FORCED,    /* the home does not answer, so its last changes may be lost */
+    DIRECTORY_PLAN_NO_COPY,   /* the home does not answer, and no region can be the source */
+};
+
+struct directory_plan {
+    enum directory_plan_kind kind;
+    Redoubt__DirectoryMove
+        move; /* its home is NULL unless the kind is RESUME, HANDOVER or FORCED */
+};
+
+/* Decides the next step of a command that moves the home to the region `name`. An unfinished move
+ * with the epoch `abandoned_epoch` is replaced instead of resumed. Pass 0 to abandon no move. */
+struct directory_plan directory_survey_plan(const struct directory_survey *survey, const char *name,
+                                            uint64_t abandoned_epoch);
+
 #endif

@@ -242,15 +242,34 @@ static bool is_inconsistent(const struct work *work) {
 
 /* --- The decision --- */
 
-static enum errc plan_forced(struct task *task, const struct directory_survey *found,
-                             const struct directory_site *target) {
+static enum errc check_levels(struct task *task, const struct directory_survey *found) {
+    const struct in *in = task->in;
+    const struct out *out = task->out;
+    const struct directory_site *target = directory_survey_find(found, in->region);
+    const struct directory_site *home = directory_survey_find(found, found->top->home);
+
+    if (out->left_behind != NULL && (!asks(task, "force") || target->level < LEVEL_OF_HOME_MOVES ||
+                                     (home != NULL && home->level < LEVEL_OF_HOME_MOVES))) {
+        return err_set(task->err, ERR_LEVEL,
+                       "These regions are below level %d and cannot follow the move: %s. Upgrade "
+                       "their nodes, then run `redoubt node raise-level` in each.",
+                       LEVEL_OF_HOME_MOVES, out->left_behind);
+    }
+    return OK;
+}
+
+static enum errc accept_new_move(struct task *task, const struct directory_plan *plan) {
     struct work *work = task->work;
     struct out *out = task->out;
 
-    if (!directory_survey_force(found, target, &work->move)) {
+    if (plan->kind == DIRECTORY_PLAN_NO_COPY) {
         return err_set(task->err, ERR_INVALID_REQUEST,
                        "No region that answers has a complete copy of the identities. Start a "
                        "region that has one, and try again.");
+    }
+    work->move = plan->move;
+    if (plan->kind == DIRECTORY_PLAN_HANDOVER) {
+        return OK;
     }
     out->may_lose_changes = op_bool(true);
     out->missing = arena_printf(task->arena,
@@ -266,71 +285,46 @@ static enum errc plan_forced(struct task *task, const struct directory_survey *f
                          out->former_home);
 }
 
-static enum errc check_sites(struct task *task, const struct directory_survey *found,
-                             const struct directory_site *target) {
-    const struct out *out = task->out;
-    const struct directory_site *home = directory_survey_find(found, found->top->home);
-    const struct directory_site *rival = directory_survey_find_rival(found);
-
-    if (rival != NULL) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "%s has identities of its own, which the move would replace. Set "
-                       "[identity] home to the same region everywhere first.",
-                       rival->name);
-    }
-    if (out->left_behind != NULL && (!asks(task, "force") || target->level < LEVEL_OF_HOME_MOVES ||
-                                     (home != NULL && home->level < LEVEL_OF_HOME_MOVES))) {
-        return err_set(task->err, ERR_LEVEL,
-                       "These regions are below level %d and cannot follow the move: %s. Upgrade "
-                       "their nodes, then run `redoubt node raise-level` in each.",
-                       LEVEL_OF_HOME_MOVES, out->left_behind);
-    }
-    return OK;
-}
-
 /* Sets work->move, whose `home` stays NULL if nothing has to be done. An error is an obstacle. */
-static enum errc plan(struct task *task) {
+static enum errc decide(struct task *task) {
     const struct in *in = task->in;
     struct work *work = task->work;
     struct out *out = task->out;
     const struct directory_survey found = directory_survey_of(work->sites, work->n_sites);
-    const struct directory_site *target = directory_survey_find(&found, in->region);
-    const struct directory_site *top = found.top;
-    const Redoubt__DirectoryMove *last = found.last;
-    const bool is_unfinished = found.is_unfinished;
-    const struct directory_site *home =
-        is_unfinished ? NULL : directory_survey_find(&found, top->home);
-    const bool has_home =
-        home != NULL && home->epoch == top->epoch && strcmp(home->home, home->name) == 0;
+    const struct directory_plan plan =
+        directory_survey_plan(&found, in->region, work->abandoned_epoch);
 
     work->move = directory_move_of(NULL, 0, NULL);
-    work->only_at_home = has_home;
-    work->may_abandon = false;
-    out->home = is_unfinished ? last->home : top->home;
+    work->only_at_home = plan.kind == DIRECTORY_PLAN_HANDOVER;
+    work->may_abandon = plan.kind == DIRECTORY_PLAN_RESUME && asks(task, "force");
+    out->home = found.is_unfinished ? found.last->home : found.top->home;
     out->former_home = out->is_moved.value ? out->former_home : out->home;
-    out->epoch = op_int((int64_t)top->epoch);
-    if (target == NULL) {
+    out->epoch = op_int((int64_t)found.top->epoch);
+    switch (plan.kind) {
+    case DIRECTORY_PLAN_NO_TARGET:
         return err_set(task->err, ERR_UNAVAILABLE,
                        "%s does not answer, or does not share its identities. Choose another "
                        "region, or try again.",
                        in->region);
-    }
-    if (has_home && home == target) {
+    case DIRECTORY_PLAN_AT_HOME:
         return OK;
-    }
-    if (is_unfinished && last->epoch != work->abandoned_epoch &&
-        directory_survey_find(&found, last->home) != NULL &&
-        directory_survey_find(&found, last->source) != NULL) {
-        work->move = *last;
-        work->may_abandon = asks(task, "force");
-        out->former_home = last->source;
+    case DIRECTORY_PLAN_RESUME:
+        work->move = plan.move;
+        out->former_home = plan.move.source;
         return OK;
+    case DIRECTORY_PLAN_RIVAL:
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s has identities of its own, which the move would replace. Set "
+                       "[identity] home to the same region everywhere first.",
+                       directory_survey_find_rival(&found)->name);
+    case DIRECTORY_PLAN_HANDOVER:
+    case DIRECTORY_PLAN_FORCED:
+    case DIRECTORY_PLAN_NO_COPY:
+        break;
     }
-    const enum errc code = check_sites(task, &found, target);
-    if (code == OK && has_home) {
-        work->move = directory_move_of(target->name, top->epoch + 1, home->name);
-    }
-    return code != OK || has_home ? code : plan_forced(task, &found, target);
+    const enum errc code = check_levels(task, &found);
+
+    return code == OK ? accept_new_move(task, &plan) : code;
 }
 
 /* --- The move --- */
@@ -455,7 +449,7 @@ static enum errc surveyed(struct task *task) {
         work->has_repeated = true;
         return survey(task);
     }
-    code = plan(task);
+    code = decide(task);
     out->can_move = op_bool(code == OK);
     out->source = work->move.source;
     if (asks(task, "dry-run")) {

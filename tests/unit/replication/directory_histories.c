@@ -79,29 +79,24 @@ static void expect(const struct history *history, bool holds, const char *proper
 
 /* ---- The command `redoubt region move-home` ---- */
 
-/* Makes the decision of api/admin/identity_move.c from a survey. */
-static struct plan decide(const struct directory_survey *survey, const char *name, bool is_forced) {
-    const struct directory_site *target = directory_survey_find(survey, name);
-    const struct directory_site *home =
-        survey->is_unfinished ? NULL : directory_survey_find(survey, survey->top->home);
-    const bool has_home =
-        home != NULL && home->epoch == survey->top->epoch && strcmp(home->home, home->name) == 0;
-    Redoubt__DirectoryMove move;
+/* Returns the move that the command sends. A forced command abandons an unfinished move when it has
+ * waited in vain, which `has_waited` stands for. */
+static struct plan decide(const struct directory_survey *survey, const char *target, bool is_forced,
+                          bool has_waited) {
+    const struct directory_plan plan =
+        directory_survey_plan(survey, target, is_forced && has_waited ? survey->last->epoch : 0);
 
-    if (target == NULL || (has_home && home == target) ||
-        directory_survey_find_rival(survey) != NULL) {
+    if (plan.move.home == NULL || (plan.kind == DIRECTORY_PLAN_FORCED && !is_forced)) {
         return (struct plan){.home = NULL};
     }
-    if (has_home) {
-        return (struct plan){target->name, home->name, survey->top->epoch + 1, true};
-    }
-    if (is_forced && directory_survey_force(survey, target, &move)) {
-        return (struct plan){move.home, move.source, move.epoch, false};
-    }
-    return (struct plan){.home = NULL};
+    /* The names in the survey do not outlive it. */
+    return (struct plan){site_names[site_of(plan.move.home) - sites],
+                         site_names[site_of(plan.move.source) - sites], plan.move.epoch,
+                         plan.kind == DIRECTORY_PLAN_HANDOVER};
 }
 
-static struct plan plan_move(const struct site *asker, const char *target, bool is_forced) {
+static struct plan plan_move(const struct site *asker, const char *target, bool is_forced,
+                             bool has_waited) {
     struct directory_site reports[SITES];
     Redoubt__Directory *heads[SITES];
     size_t n = 0;
@@ -117,7 +112,7 @@ static struct plan plan_move(const struct site *asker, const char *target, bool 
         }
     }
     const struct directory_survey survey = directory_survey_of(reports, n);
-    const struct plan plan = decide(&survey, target, is_forced);
+    const struct plan plan = decide(&survey, target, is_forced, has_waited);
 
     for (size_t i = 0; i < n; i++) {
         redoubt__directory__free_unpacked(heads[i], NULL);
@@ -214,8 +209,9 @@ static void step(struct history *history) {
         }
     } else if (roll < 96) {
         const char *target = PICK(rng, site_names);
+        const bool has_waited = rng_below(rng, 2) == 0;
 
-        PICK(rng, history->plans) = plan_move(site, target, history->may_force);
+        PICK(rng, history->plans) = plan_move(site, target, history->may_force, has_waited);
     } else {
         send_plan(&PICK(rng, history->plans), site);
     }
