@@ -427,7 +427,8 @@ static void take_page(struct directory_follower *follower, struct node *node,
     }
     if (has_lost_changes(head, page)) {
         complain(follower, "the home region has lost changes that this region has, so nothing is "
-                           "copied from it. Set [identity] home to a region that has the changes");
+                           "copied from it. Move the home with `redoubt region move-home --force`, "
+                           "or set [identity] home to a region that has the changes");
         rest(follower, IDLE_MS);
         return;
     }

@@ -323,6 +323,8 @@ static void answer_news(const struct directory_eyes *eyes, const Redoubt__Direct
         end.home = setting;
     } else if (directory_reached(head, eyes->region, &reached)) {
         end.reached = &reached;
+        end.has_began = eyes->setting != NULL && strcmp(eyes->setting, eyes->region) == 0;
+        end.began = head->began;
     }
     (void)wire_append(out, &end.base);
 }

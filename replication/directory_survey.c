@@ -18,7 +18,9 @@ struct directory_site directory_site_of_page(const Redoubt__DirectoryPage *page)
     struct directory_site site = {.name = page->region,
                                   .home = page->home,
                                   .epoch = page->epoch,
-                                  .level = directory_page_level(page)};
+                                  .level = directory_page_level(page),
+                                  .is_configured_home = page->has_began,
+                                  .began = page->began};
 
     if (move != NULL && move->home != NULL && move->source != NULL) {
         site.move = directory_move_of(move->home, move->epoch, move->source);
@@ -32,8 +34,13 @@ struct directory_site directory_site_of_page(const Redoubt__DirectoryPage *page)
 
 struct directory_site directory_site_of_head(const Redoubt__Directory *head, const char *region,
                                              const char *setting, unsigned level) {
-    struct directory_site site = {
-        .name = region, .home = head->home, .epoch = head->epoch, .level = level};
+    struct directory_site site = {.name = region,
+                                  .home = head->home,
+                                  .epoch = head->epoch,
+                                  .level = level,
+                                  .is_configured_home =
+                                      setting != NULL && strcmp(setting, region) == 0,
+                                  .began = head->began};
 
     if (directory_move(head) != NULL) {
         site.move = *head->move;
@@ -85,21 +92,57 @@ const struct directory_site *directory_survey_find_rival(const struct directory_
     return NULL;
 }
 
+/* Returns true if `site` has copied from a former store of `home`. A new store starts in the first
+ * epoch. Its revision is 0 until its first change, and then higher than all former revisions. */
+static bool has_former_copy(const struct directory_site *site, const struct directory_site *home) {
+    const uint64_t copied = site->reached.revision;
+    /* A region that follows a move no longer reports the home that it has copied from. */
+    const bool follows_home = site->move.epoch > 0 || strcmp(site->home, home->name) == 0;
+
+    return home->is_configured_home && home->reached.epoch == 1 && follows_home &&
+           site->reached.epoch == 1 && copied > 0 &&
+           (home->reached.revision == 0 ||
+            (copied < home->began && home->began <= home->reached.revision));
+}
+
+/* Returns the first home if it has a new store and some region has a copy of the former store.
+ * Returns NULL otherwise. */
+static const struct directory_site *find_rebuilt_home(const struct directory_survey *survey) {
+    for (size_t i = 0; i < survey->n; i++) {
+        for (size_t k = 0; k < survey->n; k++) {
+            if (has_former_copy(&survey->sites[k], &survey->sites[i])) {
+                return &survey->sites[i];
+            }
+        }
+    }
+    return NULL;
+}
+
+/* `rebuilt` is the result of find_rebuilt_home(). */
+static bool may_be_source(const struct directory_site *site, const struct directory_site *rebuilt) {
+    return site->reached.epoch > 1 ||
+           (site->reached.epoch == 1 && (rebuilt == NULL || has_former_copy(site, rebuilt)));
+}
+
+static bool is_newer(const Redoubt__DirectoryPlace *a, const Redoubt__DirectoryPlace *b) {
+    return a->epoch != b->epoch ? a->epoch > b->epoch : a->revision > b->revision;
+}
+
 bool directory_survey_force(const struct directory_survey *survey,
                             const struct directory_site *target, Redoubt__DirectoryMove *ret) {
     const uint64_t epoch = survey->is_unfinished ? survey->last->epoch : survey->top->epoch;
-    const struct directory_site *best = target;
+    const struct directory_site *rebuilt = find_rebuilt_home(survey);
+    const struct directory_site *best = may_be_source(target, rebuilt) ? target : NULL;
 
     for (size_t i = 0; i < survey->n; i++) {
         const struct directory_site *site = &survey->sites[i];
 
-        if (site->epoch >= target->epoch && (site->reached.epoch > best->reached.epoch ||
-                                             (site->reached.epoch == best->reached.epoch &&
-                                              site->reached.revision > best->reached.revision))) {
+        if (site->epoch >= target->epoch && may_be_source(site, rebuilt) &&
+            (best == NULL || is_newer(&site->reached, &best->reached))) {
             best = site;
         }
     }
-    if (best->reached.epoch == 0) {
+    if (best == NULL) {
         return false;
     }
     *ret = directory_move_of(target->name, epoch + 1, best->name);
@@ -121,12 +164,13 @@ struct directory_plan directory_survey_plan(const struct directory_survey *surve
                                             uint64_t abandoned_epoch) {
     const struct directory_site *target = directory_survey_find(survey, name);
     const struct directory_site *home = find_home(survey);
+    const bool has_intact_home = home != NULL && home != find_rebuilt_home(survey);
     const Redoubt__DirectoryMove *last = survey->last;
     struct directory_plan plan = {.move = directory_move_of(NULL, 0, NULL)};
 
     if (target == NULL) {
         plan.kind = DIRECTORY_PLAN_NO_TARGET;
-    } else if (target == home) {
+    } else if (has_intact_home && target == home) {
         plan.kind = DIRECTORY_PLAN_AT_HOME;
     } else if (survey->is_unfinished && last->epoch != abandoned_epoch &&
                directory_survey_find(survey, last->home) != NULL &&
@@ -135,11 +179,11 @@ struct directory_plan directory_survey_plan(const struct directory_survey *surve
         plan.move = *last;
     } else if (directory_survey_find_rival(survey) != NULL) {
         plan.kind = DIRECTORY_PLAN_RIVAL;
-    } else if (home != NULL) {
+    } else if (has_intact_home) {
         plan.kind = DIRECTORY_PLAN_HANDOVER;
         plan.move = directory_move_of(target->name, home->epoch + 1, home->name);
     } else if (directory_survey_force(survey, target, &plan.move)) {
-        plan.kind = DIRECTORY_PLAN_FORCED;
+        plan.kind = home != NULL ? DIRECTORY_PLAN_RECOVER : DIRECTORY_PLAN_FORCED;
     } else {
         plan.kind = DIRECTORY_PLAN_NO_COPY;
     }

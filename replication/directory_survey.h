@@ -13,6 +13,8 @@ struct directory_site {
     unsigned level;
     Redoubt__DirectoryMove move;     /* its epoch is 0 if the region follows no move */
     Redoubt__DirectoryPlace reached; /* its epoch is 0 if the region has had no complete copy */
+    bool is_configured_home;         /* [identity] home names the region itself */
+    uint64_t began;                  /* the first revision in a configured home's store */
 };
 
 /* Returns a move that borrows both names. */
@@ -40,7 +42,8 @@ const struct directory_site *directory_survey_find(const struct directory_survey
 /* Returns a second home with unrelated identities, which a move would replace, or NULL. */
 const struct directory_site *directory_survey_find_rival(const struct directory_survey *survey);
 /* Plans a move to `target` that does without the present home. Its source is the region with the
- * newest complete copy. Returns false if no region has a copy that `target` can take. */
+ * newest complete copy. If the first home has a new store, no copy of that store is the source.
+ * Returns false if no region has a copy that `target` can take. */
 MUSTCHECK bool directory_survey_force(const struct directory_survey *survey,
                                       const struct directory_site *target,
                                       Redoubt__DirectoryMove *ret);
@@ -52,13 +55,13 @@ enum directory_plan_kind {
     DIRECTORY_PLAN_RIVAL,     /* directory_survey_find_rival() has found a second home */
     DIRECTORY_PLAN_HANDOVER,  /* the home answers and is the source, so no change is lost */
     DIRECTORY_PLAN_FORCED,    /* the home does not answer, so its last changes may be lost */
-    DIRECTORY_PLAN_NO_COPY,   /* the home does not answer, and no region can be the source */
+    DIRECTORY_PLAN_RECOVER,   /* the home has a new store, so a former copy is the source */
+    DIRECTORY_PLAN_NO_COPY,   /* no region can be the source */
 };
 
 struct directory_plan {
     enum directory_plan_kind kind;
-    Redoubt__DirectoryMove
-        move; /* its home is NULL unless the kind is RESUME, HANDOVER or FORCED */
+    Redoubt__DirectoryMove move; /* its home is NULL if there is no move to send */
 };
 
 /* Decides the next step of a command that moves the home to the region `name`. An unfinished move

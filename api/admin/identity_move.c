@@ -258,31 +258,58 @@ static enum errc check_levels(struct task *task, const struct directory_survey *
     return OK;
 }
 
-static enum errc accept_new_move(struct task *task, const struct directory_plan *plan) {
-    struct work *work = task->work;
+static enum errc require_force_without_home(struct task *task, const char *source) {
     struct out *out = task->out;
 
-    if (plan->kind == DIRECTORY_PLAN_NO_COPY) {
-        return err_set(task->err, ERR_INVALID_REQUEST,
-                       "No region that answers has a complete copy of the identities. Start a "
-                       "region that has one, and try again.");
-    }
-    work->move = plan->move;
-    if (plan->kind == DIRECTORY_PLAN_HANDOVER) {
-        return OK;
-    }
     out->may_lose_changes = op_bool(true);
     out->missing = arena_printf(task->arena,
                                 "Changes of identities that %s had not copied from %s are lost. "
                                 "Deactivations of access keys take effect when their region "
                                 "returns.",
-                                work->move.source, out->former_home);
+                                source, out->former_home);
     return asks(task, "force")
                ? OK
                : err_set(task->err, ERR_UNAVAILABLE,
                          "%s does not answer as the home of the identities, so its last changes "
                          "cannot be copied. Try again, or force the move.",
                          out->former_home);
+}
+
+static enum errc require_force_for_recovery(struct task *task, const char *source) {
+    struct out *out = task->out;
+
+    out->may_lose_changes = op_bool(true);
+    out->missing = arena_printf(task->arena,
+                                "The copy in %s replaces the identities in the new store of %s. "
+                                "Changes that this copy lacks are lost.",
+                                source, out->former_home);
+    return asks(task, "force")
+               ? OK
+               : err_set(task->err, ERR_INVALID_REQUEST,
+                         "%s has a new store, and %s has the identities of the former store. Force "
+                         "the move to keep the former identities and discard the new ones.",
+                         out->former_home, source);
+}
+
+static enum errc accept_new_move(struct task *task, const struct directory_survey *found,
+                                 const struct directory_plan *plan) {
+    const enum errc code = check_levels(task, found);
+
+    if (code != OK) {
+        return code;
+    }
+    if (plan->kind == DIRECTORY_PLAN_NO_COPY) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "No region that answers has a complete copy of the identities. Start a "
+                       "region that has one, and try again.");
+    }
+    ((struct work *)task->work)->move = plan->move;
+    if (plan->kind == DIRECTORY_PLAN_FORCED) {
+        return require_force_without_home(task, plan->move.source);
+    }
+    return plan->kind == DIRECTORY_PLAN_RECOVER
+               ? require_force_for_recovery(task, plan->move.source)
+               : OK;
 }
 
 /* Sets work->move, whose `home` stays NULL if nothing has to be done. An error is an obstacle. */
@@ -320,11 +347,10 @@ static enum errc decide(struct task *task) {
     case DIRECTORY_PLAN_HANDOVER:
     case DIRECTORY_PLAN_FORCED:
     case DIRECTORY_PLAN_NO_COPY:
+    case DIRECTORY_PLAN_RECOVER:
         break;
     }
-    const enum errc code = check_levels(task, &found);
-
-    return code == OK ? accept_new_move(task, &plan) : code;
+    return accept_new_move(task, &found, &plan);
 }
 
 /* --- The move --- */

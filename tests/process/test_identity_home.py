@@ -236,3 +236,30 @@ def test_a_forced_move_replaces_a_move_that_cannot_finish():
         assert f"{WEST} has not taken over" in Shell(cluster, EU)("region", "move-home", WEST, status=1)
         assert move(cluster, EU, EU, "--force")["home"] == EU
         await_home(cluster, EU, names | write_through_all(cluster, "after"))
+
+
+@pytest.mark.parametrize("asked, to", [(WEST, EAST), (EAST, WEST)])
+def test_a_move_recovers_the_identities_of_a_home_whose_store_was_replaced(asked, to):
+    """The home starts again with an empty store and its old setting. A region that starts after that copies the empty directory."""
+    with Cluster(list(REGIONS)) as cluster:
+        cluster.start(EAST, WEST)
+        iam(cluster, EAST).create_user(UserName="former")
+        eventually(lambda: "former" in users(cluster, WEST), what="another region has the user")
+        cluster.kill(EAST)
+        shutil.rmtree(cluster.node_data(EAST) / "store")
+        cluster.node_command(EAST, "bootstrap")
+        cluster.start(EAST, EU)
+        iam(cluster, EAST).create_user(UserName="new")
+        eventually(lambda: users(cluster, EU) == {"new"}, what="the third region copies the new store")
+
+        eventually(lambda: f"{EAST} has a new store, and {WEST} has" in Shell(cluster, asked)("region", "move-home", to, status=1),
+                   what="an unforced move is refused because of the new store")
+        assert users(cluster, EAST) == {"new"}
+
+        reply = move(cluster, asked, to, "--force")
+        assert (reply["home"], reply["source"], reply["may_lose_changes"]) == (to, WEST, True)
+        assert f"new store of {EAST}" in reply["missing"]
+        await_home(cluster, to, {"former"} | write_through_all(cluster, "after"))
+        assert "new" not in users(cluster, to)
+        assert not move(cluster, EAST, EU)["may_lose_changes"]
+        await_home(cluster, EU, {"former"})

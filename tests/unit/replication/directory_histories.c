@@ -27,6 +27,9 @@ struct plan {
 struct history {
     bool may_force;
     bool may_replace_store;
+    bool may_replace_first_home;
+    bool has_lost_first_home;
+    bool has_moved;
     uint64_t seed;
     struct rng rng;
     unsigned n_users;
@@ -80,13 +83,15 @@ static void expect(const struct history *history, bool holds, const char *proper
 /* ---- The command `redoubt region move-home` ---- */
 
 /* Returns the move that the command sends. A forced command abandons an unfinished move when it has
- * waited in vain, which `has_waited` stands for. */
+ * waited for that move in vain. `has_waited` simulates that wait. */
 static struct plan decide(const struct directory_survey *survey, const char *target, bool is_forced,
                           bool has_waited) {
     const struct directory_plan plan =
         directory_survey_plan(survey, target, is_forced && has_waited ? survey->last->epoch : 0);
+    const bool needs_force =
+        plan.kind == DIRECTORY_PLAN_FORCED || plan.kind == DIRECTORY_PLAN_RECOVER;
 
-    if (plan.move.home == NULL || (plan.kind == DIRECTORY_PLAN_FORCED && !is_forced)) {
+    if (plan.move.home == NULL || (needs_force && !is_forced)) {
         return (struct plan){.home = NULL};
     }
     /* The names in the survey do not outlive it. */
@@ -139,8 +144,9 @@ static bool follow(struct site *site, const struct plan *plan, bool only_at_home
 
 /* Tells the source first, and then `site`. A region that is not told hears of the move through its
  * queries for news. */
-static void send_plan(struct plan *plan, struct site *site) {
+static void send_plan(struct history *history, struct plan *plan, struct site *site) {
     if (plan->home != NULL && follow(site_of(plan->source), plan, plan->only_at_home)) {
+        history->has_moved = true;
         n_accepted_moves++;
         (void)follow(site, plan, false);
     }
@@ -175,6 +181,36 @@ static void lose_store(struct history *history, size_t own) {
     n_replaced_stores++;
 }
 
+/* Replaces the store of the first home before any move, and keeps its setting. The other regions
+ * then refuse its pages until a forced move. */
+static void lose_first_home(struct history *history) {
+    if (!history->may_replace_first_home || history->has_lost_first_home || history->has_moved ||
+        !has_users(site_of(WEST), FIRST_USERS) || !has_users(site_of(SOUTH), FIRST_USERS)) {
+        return;
+    }
+    now_ms += 1000;
+    replace_store(EAST);
+    site_of(EAST)->home = EAST;
+    history->had_first_users[site_of(EAST) - sites] = false;
+    history->has_lost_first_home = true;
+    memset(history->plans, 0, sizeof(history->plans));
+    n_replaced_stores++;
+}
+
+/* A forced move can only choose among the regions that answer. After the loss of the first home,
+ * the operator therefore forces a move only if a region with the first users answers. */
+static bool may_force(const struct history *history, const struct site *asker) {
+    if (!history->has_lost_first_home) {
+        return history->may_force;
+    }
+    for (struct site *site = sites; site < sites + SITES; site++) {
+        if (has_users(site, FIRST_USERS) && (site == asker || reaches(asker, site))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void step(struct history *history) {
     struct rng *rng = &history->rng;
     const size_t own = rng_below(rng, SITES);
@@ -203,6 +239,7 @@ static void step(struct history *history) {
         stop(site_names[own]);
     } else if (roll < 90) {
         lose_store(history, own);
+        lose_first_home(history);
     } else if (roll < 92) {
         if (is_home(site)) {
             put_user(&site->region, history->n_users++, "/");
@@ -211,9 +248,9 @@ static void step(struct history *history) {
         const char *target = PICK(rng, site_names);
         const bool has_waited = rng_below(rng, 2) == 0;
 
-        PICK(rng, history->plans) = plan_move(site, target, history->may_force, has_waited);
+        PICK(rng, history->plans) = plan_move(site, target, may_force(history, site), has_waited);
     } else {
-        send_plan(&PICK(rng, history->plans), site);
+        send_plan(history, &PICK(rng, history->plans), site);
     }
 }
 
@@ -264,6 +301,12 @@ static void play(struct history history) {
         expect_first_users(&history);
     }
     heal();
+    if (history.has_lost_first_home && !history.has_moved) {
+        struct plan plan = plan_move(site_of(WEST), WEST, true, false);
+
+        send_plan(&history, &plan, site_of(WEST));
+        heal();
+    }
     expect_first_users(&history);
     expect_convergence(&history);
     expect(&history, !is_lossless || has_users(&sites[0], history.n_users),
@@ -280,7 +323,8 @@ static void play_all(struct history rules) {
     }
     if (n_histories >= HISTORIES) {
         assert_true(n_accepted_moves >= n_histories / 4);
-        assert_int_equal(n_replaced_stores > 0, rules.may_replace_store);
+        assert_int_equal(n_replaced_stores > 0,
+                         rules.may_replace_store || rules.may_replace_first_home);
     }
 }
 
@@ -296,11 +340,17 @@ static void test_a_new_store_takes_no_users_away(void **state) {
     play_all((struct history){.may_force = true, .may_replace_store = true});
 }
 
+static void test_a_home_with_a_new_store_takes_no_users_away(void **state) {
+    play_all((struct history){.may_force = true, .may_replace_first_home = true});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_planned_moves_lose_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_forced_moves_converge, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_new_store_takes_no_users_away, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_home_with_a_new_store_takes_no_users_away, setup,
+                                        teardown),
     };
     const char *wanted = getenv("REDOUBT_HISTORIES");
 
