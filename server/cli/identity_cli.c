@@ -441,9 +441,9 @@ const struct command identity_commands[] = {
     {.words = "region move-home",
      .summary = "Make a region the home of users, access keys, roles and policies",
      .description = "Run this in any region. No change is lost, unless --force is given and the "
-                    "present home does not answer.",
+                    "present home does not answer or has a new store.",
      .args = ARGS(OPERAND(ARG_TEXT, "region", "REGION", "The new home"), OPT_SERVER,
-                  OPT_SWITCH("force", "Move even if the present home does not answer"),
+                  OPT_SWITCH("force", "Move even if the home does not answer or has a new store"),
                   OPT_SWITCH("dry-run", "Only check whether the home can move"), OPT_JSON),
      .example = "eu-west-1",
      .run = run_move_home},
