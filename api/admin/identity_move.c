@@ -258,37 +258,32 @@ static enum errc check_levels(struct task *task, const struct directory_survey *
     return OK;
 }
 
-static enum errc require_force_without_home(struct task *task, const char *source) {
+/* Reports what a FORCED or RECOVER plan loses, and refuses the plan unless the caller forces it. */
+static enum errc require_force(struct task *task, const struct directory_plan *plan) {
     struct out *out = task->out;
+    const bool is_recovery = plan->kind == DIRECTORY_PLAN_RECOVER;
 
     out->may_lose_changes = op_bool(true);
-    out->missing = arena_printf(task->arena,
-                                "Changes of identities that %s had not copied from %s are lost. "
-                                "Deactivations of access keys take effect when their region "
-                                "returns.",
-                                source, out->former_home);
-    return asks(task, "force")
-               ? OK
-               : err_set(task->err, ERR_UNAVAILABLE,
-                         "%s does not answer as the home of the identities, so its last changes "
-                         "cannot be copied. Try again, or force the move.",
-                         out->former_home);
-}
-
-static enum errc require_force_for_recovery(struct task *task, const char *source) {
-    struct out *out = task->out;
-
-    out->may_lose_changes = op_bool(true);
-    out->missing = arena_printf(task->arena,
-                                "The copy in %s replaces the identities in the new store of %s. "
-                                "Changes that this copy lacks are lost.",
-                                source, out->former_home);
-    return asks(task, "force")
-               ? OK
-               : err_set(task->err, ERR_INVALID_REQUEST,
-                         "%s has a new store, and %s has the identities of the former store. Force "
-                         "the move to keep the former identities and discard the new ones.",
-                         out->former_home, source);
+    out->missing = arena_printf(
+        task->arena,
+        is_recovery ? "The copy in %s replaces the identities in the new store of %s. "
+                      "Changes that this copy lacks are lost."
+                    : "Changes of identities that %s had not copied from %s are lost. "
+                      "Deactivations of access keys take effect when their region returns.",
+        plan->move.source, out->former_home);
+    if (asks(task, "force")) {
+        return OK;
+    }
+    if (is_recovery) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s has a new store, and %s has the identities of the former store. Force "
+                       "the move to keep the former identities and discard the new ones.",
+                       out->former_home, plan->move.source);
+    }
+    return err_set(task->err, ERR_UNAVAILABLE,
+                   "%s does not answer as the home of the identities, so its last changes "
+                   "cannot be copied. Try again, or force the move.",
+                   out->former_home);
 }
 
 static enum errc accept_new_move(struct task *task, const struct directory_survey *found,
@@ -304,12 +299,7 @@ static enum errc accept_new_move(struct task *task, const struct directory_surve
                        "region that has one, and try again.");
     }
     ((struct work *)task->work)->move = plan->move;
-    if (plan->kind == DIRECTORY_PLAN_FORCED) {
-        return require_force_without_home(task, plan->move.source);
-    }
-    return plan->kind == DIRECTORY_PLAN_RECOVER
-               ? require_force_for_recovery(task, plan->move.source)
-               : OK;
+    return plan->kind == DIRECTORY_PLAN_HANDOVER ? OK : require_force(task, plan);
 }
 
 /* Sets work->move, whose `home` stays NULL if nothing has to be done. An error is an obstacle. */

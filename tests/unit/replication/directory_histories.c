@@ -165,6 +165,17 @@ static bool does_without(struct site *site, const char *region) {
     return does;
 }
 
+/* Gives `site` an empty store, and sets its [identity] home to `setting`. Pending plans are
+ * dropped. */
+static void rebuild(struct history *history, struct site *site, const char *setting) {
+    now_ms += 1000;
+    replace_store(site_names[site - sites]);
+    site->home = setting;
+    history->had_first_users[site - sites] = false;
+    memset(history->plans, 0, sizeof(history->plans));
+    n_replaced_stores++;
+}
+
 /* Replaces at most one store in a history. It follows docs/disasters.md: another region has become
  * the home, and the setting of the rebuilt region does not name that region itself. */
 static void lose_store(struct history *history, size_t own) {
@@ -173,12 +184,8 @@ static void lose_store(struct history *history, size_t own) {
         !does_without(&sites[(own + 2) % SITES], site_names[own])) {
         return;
     }
-    now_ms += 1000;
-    replace_store(site_names[own]);
-    sites[own].home = &sites[own] == site_of(EAST) ? WEST : EAST;
-    history->had_first_users[own] = history->may_replace_store = false;
-    memset(history->plans, 0, sizeof(history->plans));
-    n_replaced_stores++;
+    rebuild(history, &sites[own], &sites[own] == site_of(EAST) ? WEST : EAST);
+    history->may_replace_store = false;
 }
 
 /* Replaces the store of the first home before any move, and keeps its setting. The other regions
@@ -188,13 +195,8 @@ static void lose_first_home(struct history *history) {
         !has_users(site_of(WEST), FIRST_USERS) || !has_users(site_of(SOUTH), FIRST_USERS)) {
         return;
     }
-    now_ms += 1000;
-    replace_store(EAST);
-    site_of(EAST)->home = EAST;
-    history->had_first_users[site_of(EAST) - sites] = false;
+    rebuild(history, site_of(EAST), EAST);
     history->has_lost_first_home = true;
-    memset(history->plans, 0, sizeof(history->plans));
-    n_replaced_stores++;
 }
 
 /* A forced move can only choose among the regions that answer. After the loss of the first home,
