@@ -92,11 +92,16 @@ const struct directory_site *directory_survey_find_rival(const struct directory_
     return NULL;
 }
 
-/* Returns true if `site` has copied from a former store of `home`. A new store starts in the first
- * epoch. Its revision is 0 until its first change, and then higher than all former revisions. */
+/* Returns true if `home` has lost its store and started with an empty one, and `site` still has the
+ * identities that it copied before that loss.
+ *
+ * Revision numbers reveal this. A region with an empty store starts in epoch 1 and reports revision
+ * 0. With its first change, it jumps to `began`, which is higher than every revision of the lost
+ * store. A copy below `began` must therefore come from the lost store. */
 static bool has_former_copy(const struct directory_site *site, const struct directory_site *home) {
     const uint64_t copied = site->reached.revision;
-    /* A region that follows a move no longer reports the home that it has copied from. */
+    /* During a move, site->home names the move's new home or source instead of the region that
+     * `site` has copied from. Comparing the names is therefore possible only outside a move. */
     const bool follows_home = site->move.epoch > 0 || strcmp(site->home, home->name) == 0;
 
     return home->is_configured_home && home->reached.epoch == 1 && follows_home &&
@@ -105,8 +110,8 @@ static bool has_former_copy(const struct directory_site *site, const struct dire
             (copied < home->began && home->began <= home->reached.revision));
 }
 
-/* Returns the first home if it has a new store and some region has a copy of the former store.
- * Returns NULL otherwise. */
+/* Returns the original home if it has restarted with an empty store while another region still has
+ * its earlier identities. Returns NULL if the reports show no such home. */
 static const struct directory_site *find_rebuilt_home(const struct directory_survey *survey) {
     for (size_t i = 0; i < survey->n; i++) {
         for (size_t k = 0; k < survey->n; k++) {
@@ -118,7 +123,9 @@ static const struct directory_site *find_rebuilt_home(const struct directory_sur
     return NULL;
 }
 
-/* `rebuilt` is the result of find_rebuilt_home(). */
+/* Returns true if a move may take its identities from `site`, which needs a complete copy. If the
+ * home was rebuilt, neither its new store nor a copy of that store qualifies. Their revisions are
+ * the highest, but they lack the earlier identities. `rebuilt` is NULL if no home was rebuilt. */
 static bool may_be_source(const struct directory_site *site, const struct directory_site *rebuilt) {
     return site->reached.epoch > 1 ||
            (site->reached.epoch == 1 && (rebuilt == NULL || has_former_copy(site, rebuilt)));
@@ -149,8 +156,8 @@ bool directory_survey_force(const struct directory_survey *survey,
     return true;
 }
 
-/* Returns the region that reports itself as the home in the highest epoch, or NULL. There is no
- * such region during a move. */
+/* Returns the report of the current home. Returns NULL if that region has not answered, if its own
+ * report does not confirm that it is the home, or if a move is still under way. */
 static const struct directory_site *find_home(const struct directory_survey *survey) {
     const struct directory_site *site = directory_survey_find(survey, survey->top->home);
 

@@ -42,8 +42,9 @@ const struct directory_site *directory_survey_find(const struct directory_survey
 /* Returns a second home with unrelated identities, which a move would replace, or NULL. */
 const struct directory_site *directory_survey_find_rival(const struct directory_survey *survey);
 /* Plans a move to `target` that does without the present home. Its source is the region with the
- * newest complete copy. If the first home has a new store, no copy of that store is the source.
- * Returns false if no region has a copy that `target` can take. */
+ * newest complete copy. If the original home has restarted with an empty store, only identities
+ * from before that restart are considered. Returns false if no region has a copy that `target` can
+ * take. */
 MUSTCHECK bool directory_survey_force(const struct directory_survey *survey,
                                       const struct directory_site *target,
                                       Redoubt__DirectoryMove *ret);
@@ -55,7 +56,7 @@ enum directory_plan_kind {
     DIRECTORY_PLAN_RIVAL,     /* directory_survey_find_rival() has found a second home */
     DIRECTORY_PLAN_HANDOVER,  /* the home answers and is the source, so no change is lost */
     DIRECTORY_PLAN_FORCED,    /* the home does not answer, so its last changes may be lost */
-    DIRECTORY_PLAN_RECOVER,   /* the home has a new store, so a former copy is the source */
+    DIRECTORY_PLAN_RECOVER,   /* the home has lost its store, so a copy is the source */
     DIRECTORY_PLAN_NO_COPY,   /* no region can be the source */
 };
 
@@ -64,8 +65,9 @@ struct directory_plan {
     Redoubt__DirectoryMove move; /* its home is NULL if there is no move to send */
 };
 
-/* Decides the next step of a command that moves the home to the region `name`. An unfinished move
- * with the epoch `abandoned_epoch` is replaced instead of resumed. Pass 0 to abandon no move. */
+/* Decides how `redoubt region move-home` proceeds, given the new home's `name`. If an earlier move
+ * is unfinished and its regions answer, the plan is to finish that move first. A caller that has
+ * given up on that move passes its epoch as `abandoned_epoch`. Other callers pass 0. */
 struct directory_plan directory_survey_plan(const struct directory_survey *survey, const char *name,
                                             uint64_t abandoned_epoch);
 
