@@ -47,9 +47,18 @@ const char *health_reason(const struct node_status *status, bool is_sealed) {
 }
 
 const char *health_service_reason(const struct service *service, const struct node_status *status) {
-    return service->trail == NULL || trail_is_working(service->trail)
-               ? health_reason(status, keyring_is_sealed(service->keyring))
-               : "no sink of the audit trail accepts records";
+    if (service->trail != NULL && !trail_is_working(service->trail)) {
+        return "no sink of the audit trail accepts records";
+    }
+    const char *reason = health_reason(status, keyring_is_sealed(service->keyring));
+
+    if (reason != NULL || !atomic_load(&service->awaits_identities)) {
+        return reason;
+    }
+    return service->identity_home == NULL || strcmp(service->identity_home, service->region) == 0
+               ? "this region has no key for session tokens yet"
+               : "this region has not yet copied the identities from their home, which must be "
+                 "running and have this region as a peer";
 }
 
 void health_write(struct buf *out, bool is_ready, const char *region, const char *role) {
@@ -77,12 +86,11 @@ static void answer_text(struct exchange *exchange, int status, const char *text)
 }
 
 static void answer_health(struct exchange *exchange, const struct service *service,
-                          const struct node_status *status) {
-    const bool is_ready = status->ready && !keyring_is_sealed(service->keyring);
+                          const char *role, bool is_ready) {
     struct buf body;
 
     buf_init(&body, HEALTH_MAX);
-    health_write(&body, is_ready, service->region, status->role);
+    health_write(&body, is_ready, service->region, role);
     answer(exchange, is_ready ? 200 : 503, "application/json", body.data, body.len);
     buf_fini(&body);
 }
@@ -95,9 +103,8 @@ static void answer_probe(struct exchange *exchange, const struct service *servic
 
     node_status(service->node, &status);
     reason = health_service_reason(service, &status);
-    status.ready = reason == NULL;
     if (health_path_is(exchange_request(exchange), "/health")) {
-        answer_health(exchange, service, &status);
+        answer_health(exchange, service, status.role, reason == NULL);
     } else if (reason == NULL) {
         answer_text(exchange, 200, "ok\n");
     } else {

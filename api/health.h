@@ -2,7 +2,7 @@
  * are answered without a reason, since anybody may ask.
  *
  *   GET /livez    200: the process works; a restart would not help
- *   GET /readyz   200: linearizable requests are served here; else 503 and why
+ *   GET /readyz   200: the node is ready (health_service_reason); else 503 and why
  *   GET /health   the same as JSON, with region and role
  *
  * HEAD and OPTIONS get the same status without a body. */
@@ -13,6 +13,8 @@
 
 #include <stdbool.h>
 
+enum { HEALTH_REASON = 256 };
+
 /* GET, HEAD or OPTIONS of this path, whatever query follows it. */
 bool health_path_is(const struct http_request *request, const char *path);
 /* Answers the exchange if it asks one of these; false: it does not. Worker's thread. */
@@ -21,7 +23,9 @@ MUSTCHECK bool health_handle(struct exchange *exchange, const struct service *se
 /* Why linearizable requests are not served; NULL: they are. Static. `is_sealed`: the node has no
  * root key. */
 const char *health_reason(const struct node_status *status, bool is_sealed);
-/* As health_reason, and the audit trail must take records too: what /readyz says. */
+/* Defines "ready" for every probe, metric and report: the node serves linearizable requests, its
+ * audit trail takes records, and its region has the identities. Returns NULL if the node is ready,
+ * and otherwise the reason, which is static and shorter than HEALTH_REASON. */
 const char *health_service_reason(const struct service *service, const struct node_status *status);
 /* The body of /health alone; appended. */
 void health_write(struct buf *out, bool is_ready, const char *region, const char *role);

@@ -52,7 +52,9 @@ static enum errc ask_socket(struct server *server, bool is_live_enough, struct e
     if (code != OK || is_live_enough) {
         return code;
     }
-    reason = health_reason(&report.status, report.status.is_sealed);
+    /* A node of a former release reports no reason. */
+    reason = report.not_ready[0] != '\0' ? report.not_ready
+                                         : health_reason(&report.status, report.status.is_sealed);
     return reason == NULL ? OK : err_set(err, ERR_UNAVAILABLE, "not ready: %s", reason);
 }
 

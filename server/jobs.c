@@ -306,8 +306,10 @@ static bool look_behind(struct jobs *jobs, const struct due *after, int64_t now_
 /* Behind what is due, of which it is none. False when it has to wait: the region has not begun, or
  * this node has no root key yet. */
 static bool look_at_session_keys(struct jobs *jobs, int64_t now_ms) {
-    const struct session_keys_maker maker = {jobs->options.region, jobs->options.keyring,
-                                             jobs->options.world};
+    const struct session_keys_maker maker = {.region = jobs->options.region,
+                                             .identity_home = jobs->options.identity_home,
+                                             .keyring = jobs->options.keyring,
+                                             .world = jobs->options.world};
     struct view *view = view_new(jobs->options.engine);
     struct proposal *proposal = NULL;
     unsigned level = 0;

@@ -30,7 +30,8 @@ struct jobs_options {
     struct node *node;
     struct region_clock *clock;
     struct keyring *keyring;
-    const char *region; /* own; NULL: no session keys are made here */
+    const char *region;        /* own; NULL: no session keys are made here */
+    const char *identity_home; /* the setting [identity] home, or NULL */
     const struct world *world;
     const struct quotas *quotas;
     struct trail *trail; /* is told of what was done; NULL: there is none */

@@ -12,9 +12,9 @@
 #include "server/config/members_file.h"
 #include "server/dev/test/test_node.h"
 #include "server/node/node_rebuild.h"
+#include "server/readiness.h"
 #include "server/reload.h"
 #include "server/subsystems.h"
-#include "server/test_readiness.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -81,7 +81,7 @@ static int failed_status(bool is_configured, enum errc code) {
 static bool run_once(struct config *config, struct link_faults *faults, struct test_node *test,
                      struct root_key_cache *root_key_cache, int *ret_status) {
     struct parts parts;
-    struct test_readiness readiness = {.parts = NULL};
+    struct readiness readiness = {.parts = NULL};
     struct installer *fetched = NULL;
     const char *id;
     struct err err;
@@ -101,9 +101,8 @@ static bool run_once(struct config *config, struct link_faults *faults, struct t
     live_settings_note(&parts.live, config);
     LOG_INFO("server.started", F_STR("api", config->api_listen),
              F_STR("peer", config->peer_listen));
-    if (test != NULL) {
-        test_readiness_start(&readiness, &parts, test);
-    } else {
+    readiness_start(&readiness, &parts, test);
+    if (test == NULL) {
         full_disk_exit_by_restart(); /* a forked node cannot execute itself again */
     }
     number = wait_for_end(&parts);

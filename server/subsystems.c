@@ -440,6 +440,7 @@ static enum errc make_jobs(struct parts *parts, struct err *err) {
         .node = service->node,
         .keyring = service->keyring,
         .region = service->region,
+        .identity_home = service->identity_home,
         .world = service->world,
         .quotas = service->quotas,
         .trail = service->trail,
@@ -640,6 +641,7 @@ void subsystems_init(struct parts *parts, struct config *config, struct link_fau
                     .dev_socket = faults != NULL ? getenv(FAULT_SOCKET_VARIABLE) : NULL,
                     .joins_by_certificate = config->join_by_certificate,
                     .confirmation = &parts->confirmation,
+                    .awaits_identities = true,
                     .quotas = &config->quotas,
                     .peer_ca_key = given(config->peer_ca_key)},
     };

@@ -142,17 +142,26 @@ static void draft_put(struct draft *draft, uint32_t number, const struct buf *se
     (void)expect(draft, number, NULL);
 }
 
-/* The region has begun, and the directory changes in it. */
-static enum errc may_change(const struct view *view, const char *region, bool *ret) {
-    Redoubt__Directory *directory = NULL;
+/* Only the home changes the keys. A new region is its own home until it follows its setting. It
+ * must create no key in that time, because the first copy would replace the key and end its
+ * sessions. */
+static enum errc may_change(const struct session_keys_maker *maker, const struct view *view,
+                            bool *ret) {
+    const char *region = maker->region;
+    const char *setting = maker->identity_home;
+    Redoubt__Directory *head = NULL;
     unsigned level = 0;
     enum errc code = view_level(view, &level);
 
     if (code == OK) {
-        code = view_directory(view, &directory);
+        code = view_directory(view, &head);
     }
-    *ret = code == OK && level > 0 && (directory == NULL || strcmp(directory->home, region) == 0);
-    redoubt__directory__free_unpacked(directory, NULL);
+    const bool is_home = head == NULL ? setting == NULL || strcmp(setting, region) == 0
+                                      : strcmp(head->home, region) == 0 &&
+                                            !directory_awaits_setting(head, region, setting);
+
+    *ret = code == OK && level > 0 && is_home;
+    redoubt__directory__free_unpacked(head, NULL);
     return code;
 }
 
@@ -171,7 +180,7 @@ static enum errc propose(const struct session_keys_maker *maker, const struct vi
 
     *ret = NULL;
     if (code == OK) {
-        code = may_change(view, maker->region, &may);
+        code = may_change(maker, view, &may);
     }
     if (code != OK || !may) {
         return code;

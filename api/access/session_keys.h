@@ -13,6 +13,7 @@
 /* All borrowed. */
 struct session_keys_maker {
     const char *region;
+    const char *identity_home; /* the setting [identity] home, or NULL */
     struct keyring *keyring;
     const struct world *world;
 };

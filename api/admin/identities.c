@@ -468,7 +468,10 @@ static enum errc sessions_ended(struct task *task) {
 
 static enum errc end_sessions(struct task *task) {
     const struct op_context *context = task->context;
-    const struct session_keys_maker maker = {context->region, context->keyring, context->world};
+    const struct session_keys_maker maker = {.region = context->region,
+                                             .identity_home = task->service->identity_home,
+                                             .keyring = context->keyring,
+                                             .world = context->world};
     struct proposal *proposal = NULL;
     enum errc code = check_home(task);
 

@@ -148,7 +148,7 @@ static enum errc reply_joined(struct task *task) {
 
     CRASHPOINT(JOIN_ADDED);
     LOG_INFO("admin.joined", F_NODE("node", admin_id(in->id)), F_STR("address", in->address));
-    admin_status_fill(task->out, task->service->region, task_status(task));
+    admin_status_fill(task->out, task->service, task_status(task));
     buf_append_u8(task->body, '{');
     json_struct_write_members(task->body, &admin_status_json, task->out);
     if (certificate != NULL) {

@@ -9,7 +9,7 @@ OP_IN(IN)
 OP_IN_SUBSET(transfer, TRANSFER_IN)
 
 static enum errc read_node(struct task *task) {
-    admin_status_fill(task->out, task->service->region, task_status(task));
+    admin_status_fill(task->out, task->service, task_status(task));
     return OK;
 }
 

@@ -1,5 +1,6 @@
 /* The operation by which `redoubt dev --test` watches and steers the replication of its nodes
- * (server/dev/test/wait.h and holds.h). Every other node refuses it. */
+ * (server/dev/test/wait.h and holds.h). Other nodes answer only the questions for pending work, so
+ * that tests of real servers can wait for it too (tests/process/background.py). */
 #include "api/admin/admin.h"
 #include "api/peer/key_syncer.h"
 #include "api/status/pending_work.h"
@@ -263,7 +264,8 @@ static enum errc control_replication(struct task *task) {
     const struct in *in = task->in;
     struct out *out = task->out;
 
-    if (service->test == NULL) {
+    if (service->test == NULL && strcmp(in->how, "sync") != 0 &&
+        strcmp(in->how, "rotations") != 0) {
         return err_set(task->err, ERR_ACCESS_DENIED, "This node is not run by redoubt dev --test.");
     }
     const enum errc code = admin_check_how(task, in->how, WORDS);

@@ -45,6 +45,7 @@ static const struct json_member status_members[] = {
     {"age_ms", MEMBER_KNOWN, AT(status.age_ms)},
     {"level", MEMBER_COUNT, AT(status.level)},
     {"ready", MEMBER_BOOL, AT(status.ready)},
+    {"not_ready", MEMBER_TEXT, AT(not_ready)},
     {"voter", MEMBER_BOOL, AT(status.is_voter)},
     {"disk_full", MEMBER_BOOL, AT(status.is_disk_full)},
     {"installing", MEMBER_BOOL, AT(status.is_installing)},
@@ -57,8 +58,12 @@ static const struct json_member status_members[] = {
 const struct json_struct admin_status_json = JSON_STRUCT(status_members);
 #undef SELF
 
-void admin_status_fill(struct admin_status *out, const char *region,
+void admin_status_fill(struct admin_status *out, const struct service *service,
                        const struct node_status *status) {
-    (void)snprintf(out->region, sizeof(out->region), "%s", region);
+    const char *reason = health_service_reason(service, status);
+
+    (void)snprintf(out->region, sizeof(out->region), "%s", service->region);
+    (void)snprintf(out->not_ready, sizeof(out->not_ready), "%s", reason != NULL ? reason : "");
     out->status = *status;
+    out->status.ready = reason == NULL;
 }

@@ -202,7 +202,7 @@ static void judge_node_checks(struct judge *judge, const struct overview_node *n
                                : "Check its peer port. If it runs an older release, upgrade it.");
     }
     if (checks->not_ready[0] != '\0' && !is_failure_explained(judge, node)) {
-        REPORT(judge, PROBLEM_NODE_NOT_READY, "The node serves no requests: %s", checks->not_ready);
+        REPORT(judge, PROBLEM_NODE_NOT_READY, "The node is not ready: %s", checks->not_ready);
         ADVISE(judge, "If this lasts, read the node's log.");
     }
     if (checks->store_errors > 0) {

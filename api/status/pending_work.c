@@ -19,7 +19,7 @@
 
 struct search {
     const struct service *service;
-    const struct test_holds *holds;
+    const struct test_holds *holds; /* NULL outside test mode */
     const struct view *view;
     const struct pending_query *query;
     struct pending_work *work;
@@ -411,7 +411,7 @@ static struct search search_begin(const struct service *service, const struct vi
                                   const struct pending_query *query, struct pending_work *work) {
     *work = (struct pending_work){.n = 0};
     return (struct search){.service = service,
-                           .holds = &service->test->holds,
+                           .holds = service->test != NULL ? &service->test->holds : NULL,
                            .view = view,
                            .query = query,
                            .work = work,

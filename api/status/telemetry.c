@@ -80,7 +80,7 @@ static void collect_node(const struct node_status *status, bool is_sealed) {
     for (unsigned i = 0; i < ARRAY_LEN(roles); i++) {
         metric_set_at(METRIC_RAFT_ROLE, i, strcmp(status->role, roles[i]) == 0);
     }
-    metric_set(METRIC_NODE_READY, status->ready && !is_sealed);
+    metric_set(METRIC_NODE_READY, status->ready);
     metric_set(METRIC_NODE_SEALED, is_sealed);
     metric_set(METRIC_NODE_OUTDATED, status->is_outdated);
     metric_set(METRIC_NODE_LEVEL, status->level);

@@ -47,7 +47,7 @@ groups:
           severity: warning
         annotations:
           problems: node_not_ready
-          summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but serves no requests.
+          summary: Node {{ $labels.instance }} of {{ $labels.region }} runs but is not ready.
           description: GET /readyz on its metrics listener gives the reason.
 
       - alert: RedoubtNodeSealed

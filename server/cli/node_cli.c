@@ -116,6 +116,9 @@ static enum errc run_status(struct cli *cli, struct err *err) {
     print_node("leader", status, status->leader);
     print_text("votes", status->is_voter ? "yes" : "no");
     print_text("ready", status->ready ? "yes" : "no");
+    if (report.not_ready[0] != '\0') {
+        print_text("reason", report.not_ready);
+    }
     print_text("sealed", status->is_sealed ? "yes: the node does not have the root key" : "no");
     if (status->is_outdated) {
         print_text("outdated", "yes: the store lacks writes that the node acknowledged, or another "

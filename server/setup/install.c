@@ -252,8 +252,7 @@ static enum errc start_service(const struct site *site, struct err *err) {
     while (!is_ready && world_mono_ms(world_system()) < until) {
         pause_for(LOOK_MS, NULL);
         is_ready = server_call(&server, "ReadNode", NULL, &status, &why) == OK &&
-                   member_bool(status, "ready") && member_bool(status, "voter") &&
-                   !member_bool(status, "sealed");
+                   member_bool(status, "ready") && member_bool(status, "voter");
     }
     server_close(&server);
     if (is_ready) {
@@ -264,8 +263,8 @@ static enum errc start_service(const struct site *site, struct err *err) {
                    "`journalctl -u redoubt`",
                    member_bool(status, "sealed")
                        ? "it is sealed: `redoubt key status` says why"
-                       : "it is not ready yet. It may still be receiving the "
-                         "region's data, or a firewall may block its ports");
+                       : "it is not ready yet. It may still be receiving the region's data or the "
+                         "identities, or a firewall may block its ports");
 }
 
 enum errc install_start(const struct site *site, const struct setup *setup, const struct cli *cli,

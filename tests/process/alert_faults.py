@@ -350,8 +350,8 @@ def an_upgrade_is_unfinished_and_secrets_do_not_arrive(watch):
         cluster.node_command(EAST, "raise-level")
         there.secretsmanager("StopReplicationToReplica", SecretId=copy)
         cluster.config(EAST).write_text(settings)
-        cluster.start(WEST)
         restart(cluster, EAST)
+        cluster.start(WEST)
         watch.expect()
 
 

@@ -10,7 +10,6 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 
-from cluster import eventually
 
 DAY = datetime.timedelta(days=1)
 PEM, DER = serialization.Encoding.PEM, serialization.Encoding.DER
@@ -120,7 +119,6 @@ class Site:
         self.role = role["Role"]["Arn"]
         self.allow({"Action": "secretsmanager:*", "Resource": "*"})
         self.profile = self.api.create_profile(name=self.name, roleArns=[self.role], enabled=True, **profile)["profile"]
-        eventually(lambda: instance.client(service="sts", retries=5).get_session_token(), what="the region's session key")
 
     def new_anchor(self, bundle):
         source = {"sourceType": "CERTIFICATE_BUNDLE", "sourceData": {"x509CertificateData": bundle}}

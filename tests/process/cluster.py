@@ -1,6 +1,7 @@
 """Regions as real processes for tests: made by `redoubt dev --start no`, then started, killed and restarted one by one.
 
-Everything binds to loopback on ports that no other test has, lives in one temporary folder, and is gone at the end.
+Everything binds to loopback on ports that no other test has, lives in one temporary folder, and is gone at the end of a case that
+has passed (evidence.py).
 """
 import contextlib
 import http.client
@@ -11,11 +12,9 @@ import pathlib
 import random
 import re
 import resource
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
 import time
 import urllib.error
@@ -24,6 +23,8 @@ import urllib.request
 import boto3
 import botocore.config
 
+import background
+import evidence
 from timing import late
 
 BINARY = os.environ.get("REDOUBT_BINARY") or str(pathlib.Path(__file__).resolve().parents[2] / "build" / "redoubt")
@@ -35,6 +36,7 @@ DOOR_OFFSETS = (0, 1000, 2000, 3000)  # API, peers, Raft, metrics: server/dev/de
 PORT_STEP = 10
 MAKING_CLIENTS = threading.Lock()
 WAIT_SECONDS = 30.0
+POLL_SECONDS_MAX = 0.25
 START_SECONDS = 60  # a sanitizer build on a busy machine
 # Blocks of ports, so far apart that no two have a port in common. Below the ephemeral range, so that no client socket takes one.
 BLOCKS = [start + 100 * i for start in range(10000, 30000, 4000) for i in range(10)]
@@ -74,7 +76,8 @@ def release_ports(base):
 def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
     """Calls check() until it returns something true; returns that. Fails after `seconds` with the last value. A wait that is shorter than the
     default is a time limit (timing.py)."""
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
+    deadline = began + seconds
     while True:
         value = check()
         if value:
@@ -85,7 +88,21 @@ def eventually(check, seconds=WAIT_SECONDS, every=0.02, what="condition"):
                 raise AssertionError(message)
             late(message)
             deadline, seconds = deadline + WAIT_SECONDS - seconds, WAIT_SECONDS
-        time.sleep(every)
+        # Many checks start a process. A long wait polls less often, and leaves the processors to the servers.
+        time.sleep(every and max(every, min((time.monotonic() - began) / 20, POLL_SECONDS_MAX)))
+
+
+def wait_idle(sockets, seconds=WAIT_SECONDS):
+    """Waits until three rounds in a row find no pending work (background.py). Work that arrives in a region can cause more work there."""
+    pending = []
+
+    def is_idle():
+        pending[:] = background.find_pending(sockets) or background.find_pending(sockets) or background.find_pending(sockets)
+        return not pending
+    try:
+        eventually(is_idle, seconds, what="the end of the background work")
+    except AssertionError as error:
+        raise AssertionError(f"{error}: {'; '.join(pending)}") from None
 
 
 def create_client(service, **options):
@@ -115,17 +132,16 @@ class Cluster:
     """A node is named as `redoubt fault` names it: "us-east-1" in regions of one node, "us-east-1/0" and so on in larger ones, where
     "us-east-1" means all nodes of the region (or its node 0, as an endpoint)."""
 
-    def __init__(self, regions=REGIONS, keep=False, options=(), nodes=1, spares=0):
+    def __init__(self, regions=REGIONS, options=(), nodes=1, spares=0):
         """`options` go to `redoubt dev`, which writes the configurations. `spares`: so many nodes a region may add_node() later."""
         self.regions = list(regions)
         self.n_nodes = nodes
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-test-"))
+        self.folder = evidence.create("cluster-")
         self.data = self.folder / "data"
         self.port = free_base_port(len(self.regions), nodes + spares)
         self.processes = {}  # node: what runs
         self.paused = set()
         self.binaries = {}  # node: the program that it is, where that is another one than BINARY
-        self.keep = keep
         self.prepare(*options)
         fields = next(line for line in (self.data / "credentials").read_text().splitlines()
                       if line and not line.startswith("#")).split()
@@ -277,15 +293,39 @@ class Cluster:
         leader = self.wait_leader(region)
         return [node for node in self.nodes_of(region) if node in self.processes and node not in self.paused and node != leader]
 
+    def can_reach_home(self):
+        """Returns false if a new region cannot get its identities, because no node of the first region runs."""
+        return any(node in self.processes and node not in self.paused for node in self.nodes_of(self.regions[0]))
+
+    def why_not_ready(self, node):
+        """Returns the reason that /readyz gives, or None for a node that is ready."""
+        try:
+            urllib.request.urlopen(self.metrics_endpoint(node) + "/readyz", timeout=2).close()
+            return None
+        except urllib.error.HTTPError as error:
+            return error.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            return str(error)
+
+    def has_started(self, node):
+        """Returns true if the node is ready, or lacks only identities that it cannot get."""
+        return self.health(node)[0] == 200 or (not self.can_reach_home() and "copied the identities" in (self.why_not_ready(node) or ""))
+
     def wait_ready(self, name, seconds=START_SECONDS):
-        """Every running node of the region, or this one, serves, which means that there is a leader."""
+        """Waits until every running node of the region, or this one, has started."""
         def ready(node):
             assert self.processes[node].poll() is None, \
                 f"{node} ended with {self.processes[node].returncode}:\n{self.tail(node)}"
-            return self.health(node)[0] == 200
+            return self.has_started(node)
         for node in self.nodes_of(name):
             if node in self.processes and node not in self.paused:
                 eventually(lambda node=node: ready(node), seconds, what=f"health of {node}")
+
+    def wait_idle(self, seconds=WAIT_SECONDS):
+        """Waits until the running regions have finished their background work. They must run the current release."""
+        wait_idle({region: [self.node_data(node) / "admin.sock" for node in self.nodes_of(region) if node in self.processes and node not in self.paused]
+                   for region in self.regions}, seconds)
+        return self
 
     def kill(self, name, signal_number=signal.SIGKILL):
         """Ends what runs of these nodes. Returns an exit status that is not 0, if there is one."""
@@ -326,18 +366,10 @@ class Cluster:
         """What the running nodes of these regions do to their calls to others, {region: rows of net/link_faults.h}; the rest is healthy.
         Their configuration has `[node] faults = true`."""
         for node in [node for node in self.nodes_of() if node in self.processes and node not in self.paused]:
-            door = http.client.HTTPConnection("localhost", timeout=5)
-            door.sock = socket.socket(socket.AF_UNIX)
-            door.sock.settimeout(5)
-            try:
-                door.sock.connect(str(self.node_data(node) / "admin.sock"))
-                door.request("POST", "/v1/faults", json.dumps({"links": links.get(self.region_of(node), [])}))
-                answer = door.getresponse()
-                assert answer.status == 200, f"{node}: {answer.status} {answer.read()}"
-            except (OSError, http.client.HTTPException):
-                pass  # it has only just been started, or is cut off: it is told the next time
-            finally:
-                door.close()
+            # A node that does not answer has only just been started, or is cut off. It is told the next time.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                status, answer = background.post(self.node_data(node) / "admin.sock", "/v1/faults", {"links": links.get(self.region_of(node), [])})
+                assert status == 200, f"{node}: {status} {answer}"
 
     def close(self):
         processes = list(self.processes.values())
@@ -349,8 +381,7 @@ class Cluster:
                 process.kill()
                 process.wait()
         release_ports(self.port)
-        if not self.keep:
-            shutil.rmtree(self.folder, ignore_errors=True)
+        evidence.discard(self.folder)
 
     def __enter__(self):
         return self
@@ -361,7 +392,9 @@ class Cluster:
                 for node in self.nodes_of():
                     if self.log_path(node).exists():
                         print(f"--- log of {node}\n{self.tail(node, 3000)}")
-                for process in self.processes.values():
+                for node, process in self.processes.items():
+                    if process.poll() is not None:
+                        print(f"{node} ended with {process.returncode}")
                     process.kill()
                     process.wait()
                 self.processes.clear()

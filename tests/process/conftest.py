@@ -8,6 +8,7 @@ from unittest import mock
 
 import pytest
 
+import evidence
 from cluster import BINARY, Cluster
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "python"))
@@ -18,7 +19,7 @@ pytest_plugins = ["pytest_redoubt.plugin"]
 @pytest.fixture(scope="module")
 def running():
     with Cluster() as cluster:
-        yield cluster.start()
+        yield cluster.start().wait_idle()
 
 
 @pytest.fixture
@@ -48,12 +49,18 @@ def own_redoubt():
 
 @pytest.fixture(scope="session", autouse=True)
 def sanitizers_are_silent():
-    """`redoubt dev` restarts a node that a sanitizer has ended, so a test could pass although the node's output has a report."""
+    """`redoubt dev` restarts a node that a sanitizer has ended, so a test could pass although the node's output has a report.
+    The output goes to a named file, so that a failed case keeps it."""
     from pytest_redoubt.process import Process
     stop = Process.stop
 
+    def open_log(mode, prefix):
+        return open(evidence.create(prefix) / "dev.log", mode)
+
     def stop_and_check(process):
         stop(process)
+        evidence.discard(pathlib.Path(process._log.name).parent)
         assert not re.search(r"\w+Sanitizer|: runtime error: ", process.output()), process.output()
-    with mock.patch.object(Process, "stop", stop_and_check), mock.patch("pytest_redoubt.process.OUTPUT_BYTES", 1 << 24):
+    with (mock.patch.object(Process, "stop", stop_and_check), mock.patch("pytest_redoubt.process.OUTPUT_BYTES", 1 << 24),
+          mock.patch("pytest_redoubt.process.tempfile", mock.Mock(TemporaryFile=open_log))):
         yield

@@ -5,11 +5,11 @@ import re
 import shlex
 import signal
 import subprocess
-import tempfile
 
 import botocore.config
 
-from cluster import BINARY, PORT_STEP, REGIONS, START_SECONDS, create_client, eventually, free_base_port
+import evidence
+from cluster import BINARY, PORT_STEP, REGIONS, START_SECONDS, create_client, eventually, free_base_port, wait_idle
 
 
 def read_env(folder):
@@ -23,8 +23,8 @@ class Dev:
     def __init__(self, nodes=1, regions=REGIONS, folder=None):
         """`folder`: a data folder that is there already; its regions are kept."""
         self.nodes, self.regions = nodes, list(regions)
-        self.temporary = None if folder else tempfile.TemporaryDirectory(prefix="redoubt-dev-")
-        self.folder = pathlib.Path(folder or pathlib.Path(self.temporary.name) / "data")
+        self.temporary = None if folder else evidence.create("dev-")
+        self.folder = pathlib.Path(folder or self.temporary / "data")
         self.port = free_base_port(len(self.regions), nodes)
         self.program, self.process = [BINARY], None
         self.log = self.folder.parent / "dev.log"
@@ -75,7 +75,7 @@ class Dev:
                 self.stop()
         finally:
             if self.temporary:
-                self.temporary.cleanup()
+                evidence.discard(self.temporary)
 
     # -- faults --
 
@@ -111,6 +111,15 @@ class Dev:
         assert head.split() == ["NODE", "STATE", "PID", "ROLE", "API"]
         return {name: (state, None if pid == "-" else int(pid), None if role == "-" else role, endpoint)
                 for name, state, pid, role, endpoint in (row.split() for row in rows)}
+
+    def sockets(self):
+        running = [name for name, row in self.list().items() if row[0] == "running"]
+        return {region: [self.folder / name / "data" / "admin.sock" for name in running if name.partition("/")[0] == region]
+                for region in self.regions}
+
+    def wait_idle(self):
+        """Waits until the running regions have finished their background work."""
+        wait_idle(self.sockets())
 
     def roles(self, region):
         return {name: row[2] for name, row in self.list().items() if name.partition("/")[0] == region}

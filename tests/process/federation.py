@@ -3,7 +3,7 @@ import json
 import re
 import subprocess
 
-from cluster import DOOR_OFFSETS, PORT_STEP, Cluster
+from cluster import DOOR_OFFSETS, PORT_STEP, Cluster, eventually
 
 
 class Federation(Cluster):
@@ -15,6 +15,10 @@ class Federation(Cluster):
             text = config.read_text()
             assert "[peers]" in text
             config.write_text(re.sub(r"(?ms)^\[peers\]\n.*?(?=^\[|\Z)", "", text))
+
+    def can_reach_home(self):
+        """A region gets no identities before it is a peer of the home."""
+        return False
 
     def region_command(self, name, verb, *arguments, fails=False):
         """`redoubt region VERB` with the configuration of a node; what it printed."""
@@ -49,4 +53,5 @@ class Federation(Cluster):
             for region in self.regions:
                 if region != at:
                     self.add(self.node(at), region)
+        eventually(lambda: all(self.health(node)[0] == 200 for node in self.processes), what="the identities in every region")
         return self

@@ -69,6 +69,6 @@ def failover(cluster: Cluster, to: str, name: str = GROUP, at: str = "") -> Any:
 def deployment(regions: Sequence[str] = REGIONS, **options: Any) -> Iterator[Cluster]:
     """Yields running regions with the settled group GROUP of the secrets PREFIX*. The first region is its primary."""
     with Cluster(regions, **options) as cluster:
-        cluster.start()
+        cluster.start().wait_idle()
         create(cluster)
         yield cluster

@@ -67,7 +67,7 @@ class Machines:
         """The regions of one node of a cluster that is prepared, running."""
         with cls(cluster.folder, {region: cluster.node_folder(region) for region in cluster.regions}, cluster.environment()) as machines:
             machines.start(*cluster.regions)
-            eventually(lambda: all(cluster.health(region)[0] == 200 for region in cluster.regions), START_SECONDS, what="all regions")
+            eventually(lambda: all(cluster.has_started(region) for region in cluster.regions), START_SECONDS, what="all regions")
             yield machines
 
     @classmethod

@@ -160,7 +160,7 @@ def test_what_was_taken_away_since_is_named(world):
     client.create_secret(Name="one", SecretString="old")
     run(world, EAST, "node", "token", *config)
     sts = world.client(EAST, service="sts", access_key=kept["AccessKeyId"], secret_key=kept["SecretAccessKey"])
-    session = eventually(lambda: sts.get_session_token()["Credentials"], what="a session key")
+    session = sts.get_session_token()["Credentials"]
     run(world, EAST, "user", "sign-out", "same", "--account", ACCOUNT, *config)
     changed = world.client(EAST, service="iam").get_user(UserName="changed")["User"]["UserId"]
     wait_safe(world, EAST)

@@ -130,12 +130,7 @@ def reads(cluster, region, key):
 
 
 def session_of(cluster, region, key):
-    """None while a new region's leader has made no key for sessions yet."""
-    try:
-        return client(cluster, "sts", region, key).get_session_token()["Credentials"]
-    except botocore.exceptions.ClientError as error:
-        assert error.response["Error"]["Code"] == "ServiceUnavailable", error
-        return None
+    return client(cluster, "sts", region, key).get_session_token()["Credentials"]
 
 
 def end_sessions(cluster, node):
@@ -170,7 +165,7 @@ def test_one_set_of_users_for_two_regions():
         soon(cluster, key, "open")
         # A session that one region gave out is good in the other.
         for region in cluster.regions:
-            session = eventually(lambda: session_of(cluster, region, key), what="a session")
+            session = session_of(cluster, region, key)
             soon(cluster, session, "open")  # at once, but for sessions of the very first second
 
         west.detach_user_policy(UserName="alice", PolicyArn=policy)
@@ -189,14 +184,14 @@ def test_all_sessions_end():
         for region in cluster.regions:
             client(cluster, "secretsmanager", region).create_secret(Name="db", SecretString="open")
         root = {"AccessKeyId": cluster.access_key, "SecretAccessKey": cluster.secret_key}
-        old = eventually(lambda: session_of(cluster, EAST, root), what="a session")
+        old = session_of(cluster, EAST, root)
         soon(cluster, old, "open")
         for asked in cluster.regions:  # it happens at the home
             end_sessions(cluster, asked)
             assert reads(cluster, EAST, old) == "UnrecognizedClientException"
             soon(cluster, old, "UnrecognizedClientException")
             for region in cluster.regions:
-                new = eventually(lambda: session_of(cluster, region, root), 5, what="another session")
+                new = session_of(cluster, region, root)
                 soon(cluster, new, "open")
             old = new
 

@@ -3,9 +3,11 @@ import socket
 
 import pytest
 
+import background
 from clock import Clock
-from cluster import Cluster, eventually
+from cluster import Cluster, create_client, eventually
 from databases import free_port
+from dev import Dev
 from settings import edit
 
 REGION = "us-east-1"
@@ -27,6 +29,33 @@ def test_a_node_can_be_stopped_while_it_is_starting():
         for _ in range(3):
             cluster.start(wait=False)
             cluster.stop(REGION)  # fails unless the exit status is 0
+
+
+def test_waiting_for_background_work():
+    east, west = "us-east-1", "eu-west-1"
+    with Dev(regions=[east, west]) as dev:
+        dev.start()
+        keys = {name.lower(): dev.env()[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+        dev.fault("delay", east, west, "200ms")
+        dev.client(east).create_secret(Name="db", SecretString="s1", AddReplicaRegions=[{"Region": west}])
+        dev.wait_idle()
+        assert dev.client(west).get_secret_value(SecretId="db")["SecretString"] == "s1"
+
+        iam = create_client("iam", region_name=east, endpoint_url=dev.endpoint(east), **keys)
+        iam.create_user(UserName="ann")
+        key = iam.create_access_key(UserName="ann")["AccessKey"]
+        dev.wait_idle()
+        sts = create_client("sts", region_name=west, endpoint_url=dev.endpoint(west), aws_access_key_id=key["AccessKeyId"],
+                            aws_secret_access_key=key["SecretAccessKey"])
+        assert sts.get_caller_identity()["Arn"].endswith("user/ann")
+
+        dev.fault("partition", east, west)
+        iam.create_user(UserName="bob")
+        assert background.find_pending(dev.sockets()) == [f"{west} does not have the current identities"]
+        dev.client(east).put_secret_value(SecretId="db", SecretString="s2")
+        assert background.find_pending(dev.sockets())[0] == f"db has not replicated from {east} to {west}"
+        dev.fault("kill", west)
+        dev.wait_idle()
 
 
 def test_a_free_port_stays_reserved_for_its_server():

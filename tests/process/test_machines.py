@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from app_commands import refusal, run
 from certificates import Certificate, rsa_key, send, trust_policy
-from cluster import BINARY, eventually
+from cluster import BINARY
 from enrolment import Host, invite, parts_of, public_key
 from pytest_redoubt import Redoubt
 
@@ -44,7 +44,6 @@ class Site:
         self.account = instance.client(service="sts").get_caller_identity()["Account"]
         instance.client().create_secret(Name="app/db", SecretString="password", AddReplicaRegions=[{"Region": r} for r in instance.regions[1:]])
         instance.client().create_secret(Name="app/db-admin", SecretString="other")
-        eventually(lambda: instance.client(service="sts", retries=5).get_session_token(), what="the region's session key")
         invite(self.env, "first", "--secret", "app/db")
         instance.wait()
 

@@ -108,17 +108,11 @@ def alice(running):
     iam.create_role(RoleName="Reader", AssumeRolePolicyDocument=trust({"AWS": f"arn:aws:iam::{ACCOUNT}:user/Alice"}))
     iam.put_role_policy(RoleName="Reader", PolicyName="reads", PolicyDocument=allow("secretsmanager:GetSecretValue"))
     client(running, "secretsmanager").create_secret(Name="db", SecretString="open")
-    eventually(lambda: own_session(running, keys), what="a session")
     return keys
 
 
 def own_session(running, keys):
-    """None at first: a new region's leader has yet to make the key of session tokens."""
-    try:
-        return client(running, "sts", keys).get_session_token(DurationSeconds=900)["Credentials"]
-    except ClientError as error:
-        assert error.response["Error"]["Code"] == "ServiceUnavailable", error
-        return None
+    return client(running, "sts", keys).get_session_token(DurationSeconds=900)["Credentials"]
 
 
 def reader(running, alice, **more):
@@ -189,7 +183,7 @@ def is_known(sts):
 
 def test_another_user_of_the_same_name(running):
     keys = user_new(running, "carol")
-    session = eventually(lambda: own_session(running, keys), what="a session")
+    session = own_session(running, keys)
     iam = client(running, "iam")
     iam.delete_access_key(UserName="carol", AccessKeyId=keys["AccessKeyId"])
     iam.delete_user(UserName="carol")

@@ -227,7 +227,7 @@ def test_a_policy_that_withholds_iam_does_not_change_trust_anchors(instance, api
 
 
 def test_a_session_token_cannot_become_permanent_access(instance, api):
-    keys = eventually(lambda: instance.client(EAST, "sts", retries=5).get_session_token(), what="the region's session key")["Credentials"]
+    keys = instance.client(EAST, "sts").get_session_token()["Credentials"]
     session, anchor = instance.client(EAST, "rolesanywhere", credentials=keys), new_anchor(api)["trustAnchorId"]
     assert session.get_trust_anchor(trustAnchorId=anchor)
     assert "GetSessionToken" in refusal(DENIED, session.update_trust_anchor, trustAnchorId=anchor, source=source())

@@ -297,8 +297,8 @@ static void test_answers_keep_their_members(void **state) {
          "{age_ms:n,applied:n,commit:n,disk_free:n,disk_full:b,first:n,installing:b,last:n,leader:"
          "s,level:n,log_bytes:n,members:[{address:s,connected:b,disk_full:b,heard_ago_ms:n,id:s,"
          "installing:b,leader:b,level_max:n,live:b,match:n,outdated:b,sealed:b,self:b,twin:b,voter:"
-         "b}],node:s,outdated:b,queued_bytes:n,ready:b,region:s,role:s,sealed:b,snapshot:n,term:n,"
-         "voter:b}",
+         "b}],node:s,not_ready:s,outdated:b,queued_bytes:n,ready:b,region:s,role:s,sealed:b,"
+         "snapshot:n,term:n,voter:b}",
          "{applied:n,commit:n,disk_full:b,first:n,installing:b,last:n,level:n,log_bytes:n,members:["
          "{address:s,connected:b,disk_full:b,id:s,installing:b,leader:b,level_max:n,live:b,match:n,"
          "outdated:b,sealed:b,self:b,twin:b,voter:b}],node:s,outdated:b,queued_bytes:n,ready:b,"

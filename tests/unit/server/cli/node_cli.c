@@ -297,7 +297,8 @@ static void make_group(void) {
 static void write_status(struct buf *out, const char *region, const char *more) {
     struct admin_status status;
 
-    admin_status_fill(&status, region, &listener.group);
+    status = (struct admin_status){.status = listener.group};
+    (void)snprintf(status.region, sizeof(status.region), "%s", region);
     buf_append_u8(out, '{');
     json_struct_write_members(out, &admin_status_json, &status);
     buf_append_str(out, more);
