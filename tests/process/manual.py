@@ -2,8 +2,7 @@
 
 A comment `# on NAME` or `# in NAME` behind a command says at which machine that command and the next ones are typed. These programs are
 stand-ins: sudo and runuser run their command as the test's user (sudo without the variables of AWS, as the real one), chown and install change
-no owner, scp copies between the folders, and systemctl starts and stops the machine's server. Debian's AWS CLI gets the endpoint that newer ones
-read from the environment."""
+no owner, scp copies between the folders, and systemctl starts and stops the machine's server. `aws` is the current AWS CLI."""
 import contextlib
 import pathlib
 import random
@@ -27,13 +26,11 @@ CHANGES = (COPIED, page.TIME, r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC", page.DURATI
 # Said only when a command has to wait.
 WAITING = r"(?m)^.*(: waiting\.|are being checked: .*)$"
 STAND_INS = {
-    "sudo": '[ "$1" = -u ] && shift 2\nunset $(env | grep -o "^AWS_[A-Z_]*")\nexec "$@"',
     "chown": 'shift && ls "$@" >/dev/null',
     "runuser": '[ "$1 $2 $3" = "-u redoubt --" ] && shift 3 && exec "$@"',
     "install": 'exec /usr/bin/install $(echo "$@" | sed "s/ -o redoubt -g redoubt//")',
     "scp": 'exec cp -p "$@"',
     "systemctl": '[ "$*" = daemon-reload ]',
-    "aws": 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"',
     "redoubt": 'case $1 in init|join) set -- "$@" --dir "${REDOUBT_CONFIG%/*}";; esac\nexec "$MACHINE_BINARY" "$@"',
 }
 
@@ -53,7 +50,8 @@ class Machines:
         self.spellings = []  # (pattern, replacement) for the page's hosts and ports
         self.input = "/dev/null"  # what a reader types when a command asks
         self.typed = []
-        (folder / "bin").mkdir()
+        page.put_aws_cli(folder)
+        page.stand_in_for_sudo(folder)
         for name, text in STAND_INS.items():
             self.stand_in(name, text)
         for place in folders.values():
@@ -85,6 +83,8 @@ class Machines:
 
     def __exit__(self, kind, value, trace):
         for name, server in self.servers.items():
+            if server.poll() is not None:
+                print(f"{name} ended with {server.returncode}")
             server.kill()
             server.wait()
             if kind is not None:
@@ -92,8 +92,7 @@ class Machines:
         self.shell.close()
 
     def stand_in(self, name, text):
-        (self.folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-        (self.folder / "bin" / name).chmod(0o755)
+        page.put_program(self.folder, name, text)
 
     def export(self, **variables):
         self.shell.run("export " + " ".join(f"{name}='{value}'" for name, value in variables.items()))

@@ -4,10 +4,17 @@ import re
 import subprocess
 import time
 
+from tools import find_aws_cli
+
 MARK = "--- that was it"
 # What is another one on each machine and each time.
 TIME = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z"
 DURATION = r"\b[\d.]+ (ms|s|min)\b"
+# The real sudo passes on only the variables of --preserve-env. Three more stay, which keep a command away from this machine's own credentials.
+SUDO = """kept=AWS_CONFIG_FILE,AWS_SHARED_CREDENTIALS_FILE,AWS_EC2_METADATA_DISABLED
+case $1 in --preserve-env=*) kept=$kept,${1#*=}; shift;; -u) shift 2;; esac
+for name in $(env | grep -oE '^(AWS|VAULT|REDOUBT_ENDPOINT)\\w*'); do case ,$kept, in *,$name,*) ;; *) unset $name;; esac; done
+"""
 
 
 def blocks(text):
@@ -45,11 +52,23 @@ def without(text, changes):
     return text
 
 
-def stand_in_for_sudo(folder, config):
-    """Writes a `sudo` for the Shell in `folder`. Its commands use `config` by default, and do not see the endpoint of the caller."""
-    (folder / "bin" / "sudo").write_text('#!/bin/sh\ncase $1 in --preserve-env=*) shift;; esac\n'
-                                         f'exec env -u AWS_ENDPOINT_URL -u AWS_ENDPOINT_URL_SECRETS_MANAGER REDOUBT_CONFIG={config} "$@"\n')
-    (folder / "bin" / "sudo").chmod(0o755)
+def put_program(folder, name, text):
+    """Writes a shell script that the Shell in `folder` finds before any other program of that name."""
+    (folder / "bin").mkdir(exist_ok=True)
+    (folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
+    (folder / "bin" / name).chmod(0o755)
+
+
+def put_aws_cli(folder, program=None):
+    """Provides `aws`, by default the current release. It gets its arguments as they were typed. A line without any endpoint would go to AWS, so
+    the script refuses it."""
+    put_program(folder, "aws", f'''case "$AWS_ENDPOINT_URL $*" in *http://* | *https://* | *--profile*) exec {program or find_aws_cli()} "$@";; esac
+echo "This line names no endpoint." >&2; exit 1''')
+
+
+def stand_in_for_sudo(folder, config=None):
+    """Provides a `sudo` that runs its command as the test's user. The command uses `config` by default."""
+    put_program(folder, "sudo", SUDO + (f"export REDOUBT_CONFIG={config}\n" if config else "") + 'exec "$@"')
 
 
 class Shell:

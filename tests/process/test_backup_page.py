@@ -32,12 +32,11 @@ class Place:
         self.good = ""  # the time to go back to
         self.port = free_base_port(1)  # of the drill
         self.dev = None
-        for name in ("nas", "media", "bin"):
+        for name in ("nas", "media"):
             (self.folder / name).mkdir()
-        for name, text in (("redoubt", f'exec {BINARY} "$@"'), ("aws", 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"'),
-                           ("chown", '[ "$*" = "-R redoubt: /var/lib/redoubt" ]')):
-            (self.folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-            (self.folder / "bin" / name).chmod(0o755)
+        page.put_program(self.folder, "redoubt", f'exec {BINARY} "$@"')
+        page.put_program(self.folder, "chown", '[ "$*" = "-R redoubt: /var/lib/redoubt" ]')
+        page.put_aws_cli(self.folder)
         page.stand_in_for_sudo(self.folder, cluster.config(EAST))
         self.systemctl("start")
         self.shell = Shell(self.folder)
@@ -51,7 +50,7 @@ class Place:
         """With this machine's paths and times."""
         for path, there in (("/etc/redoubt", "."), ("/mnt/nas", "nas"), ("/media/disk", "media")):
             text = text.replace(path, str(self.folder / there))
-        text = text.replace("2026-12-23 14:05", self.good).replace("rsa_keygen_bits:4096", "rsa_keygen_bits:2048")
+        text = text.replace("2026-12-23 14:05", self.good)
         return re.sub(r"^redoubt dev", f"redoubt dev --port {self.port}", text)
 
     def type(self, command):

@@ -8,7 +8,7 @@ import pytest
 
 from cluster import BINARY
 from dev import Dev
-from page import Shell, blocks, shows, steps
+from page import Shell, blocks, put_aws_cli, shows, steps
 
 REGIONS = ("us-east-1", "eu-west-1")
 PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "faults.md").read_text()
@@ -20,7 +20,7 @@ LOOKS = ("get-secret-value", "describe-secret")  # asked again until they show w
 def place(tmp_path_factory):
     """A folder with a running dev in redoubt-data, and `redoubt` on the path."""
     folder = tmp_path_factory.mktemp("page")
-    (folder / "bin").mkdir()
+    put_aws_cli(folder)
     (folder / "bin" / "redoubt").symlink_to(BINARY)
     with Dev(regions=REGIONS, folder=folder / "redoubt-data") as dev:
         dev.start()

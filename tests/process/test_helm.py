@@ -51,17 +51,15 @@ class Site:
         self.is_broken = False
         (self.folder / "values.yaml").touch()
         (self.folder / "packaging").symlink_to(CHART.parents[1])
-        (self.folder / "bin").mkdir()
+        page.put_aws_cli(self.folder)
         kubectl, helm = plane.programs["kubectl"], plane.programs["helm"]
-        scripts = {"aws": 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"',
-                   # Without the pause between two pods, an update is faster and harder. The API server validates in any case.
-                   "helm": 'case $1 in install|upgrade) set -- "$@" --set minReadySeconds=0 --disable-openapi-validation;; esac\n'
+        # Without the pause between two pods, an update is faster and harder. The API server validates in any case.
+        scripts = {"helm": 'case $1 in install|upgrade) set -- "$@" --set minReadySeconds=0 --disable-openapi-validation;; esac\n'
                            f'exec {helm} "$@" --timeout {SECONDS}s',
                    "kubectl": f'case $1 in exec|logs|port-forward) exec setpriv --pdeathsig=KILL {sys.executable} {HERE / "kubelet.py"} {kubectl} '
                               f'{kubelet.folder} "$@";; esac\nexec {kubectl} "$@"'}
         for name, text in scripts.items():
-            (self.folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-            (self.folder / "bin" / name).chmod(0o755)
+            page.put_program(self.folder, name, text)
         self.shell = page.Shell(self.folder)
         self.shell.run(f"export HOME={self.folder} KUBECONFIG={self.folder}/kubeconfig NO_PROXY='*' no_proxy='*'; unset REQUESTS_CA_BUNDLE")
 

@@ -1,4 +1,4 @@
-"""The pages that need a current AWS CLI or Vault are true: their commands are typed as they stand there (manual.py).
+"""The pages that need `redoubt dev` or Vault are true: their commands are typed as they stand there (manual.py).
 docs/keys.md and docs/clients.md."""
 import json
 
@@ -7,16 +7,16 @@ import pytest
 
 from cluster import ACCOUNT, REGIONS
 from manual import DOCS, Machines, sections
-from tools import Place, find_tool
+from tools import Place, find_aws_cli, find_tool
 from vault_server import Vault
 
 
 @pytest.fixture(scope="module")
 def place():
-    aws, vault = find_tool("AWS CLI", "aws", "awscli", "python"), find_tool("HashiCorp Vault", "vault", "vault")
+    vault = find_tool("HashiCorp Vault", "vault", "vault")
+    find_aws_cli()  # a Place has no network for the installation
     with Place() as dev, Machines(dev.home, {"laptop": dev.home}, dev.env()) as machines:
         (dev.home / "redoubt-data").symlink_to(dev.folder)
-        machines.stand_in("aws", f'PATH="{aws.parent}:$PATH" exec aws "$@"')
         machines.stand_in("vault", f'exec {vault} "$@"')
         yield dev, machines
 

@@ -26,19 +26,19 @@ class Place:
     def __init__(self, here, there):
         self.folder = here.node_folder(HERE)
         self.cloud = there.endpoint(THERE)
-        (self.folder / "bin").mkdir()
         key = there.client(THERE)._request_signer._credentials.get_frozen_credentials()
-        for name, text in (("redoubt", f'exec {BINARY} "$@"'), ("aws", 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"'),
-                           ("kubectl", f"echo {shlex.quote(json.dumps(MANIFESTS))}")):
-            (self.folder / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-            (self.folder / "bin" / name).chmod(0o755)
+        page.put_program(self.folder, "redoubt", f'exec {BINARY} "$@"')
+        page.put_program(self.folder, "kubectl", f"echo {shlex.quote(json.dumps(MANIFESTS))}")
+        page.put_aws_cli(self.folder)
+        (self.folder / "config").write_text(f"[default]\nregion = {THERE}\n")
         (self.folder / "aws").write_text(f"[default]\naws_access_key_id = {key.access_key}\naws_secret_access_key = {key.secret_key}\n")
         (self.folder / "passphrase").write_text("correct horse battery staple\n")
         (self.folder / ".env").write_text("API_KEY=k-123\nDB_PASSWORD='two words'\n")
         (self.folder / "passwords.csv").write_text("name,url,username,password\nmail,https://mail.example,ann,a\nwiki,https://wiki.example,ann,b\n")
         page.stand_in_for_sudo(self.folder, here.config(HERE))
         self.shell = page.Shell(self.folder)
-        for name, value in {"AWS_SHARED_CREDENTIALS_FILE": self.folder / "aws", "AWS_REGION": THERE, "AWS_ENDPOINT_URL": self.cloud}.items():
+        for name, value in {"AWS_SHARED_CREDENTIALS_FILE": self.folder / "aws", "AWS_CONFIG_FILE": self.folder / "config",
+                            "AWS_ENDPOINT_URL": self.cloud}.items():
             self.shell.run(f"export {name}={value}")
 
     def enter(self, command):

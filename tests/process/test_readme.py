@@ -1,4 +1,5 @@
 """README.md and docs/try.md, its longer tour, are true: their commands are typed as they stand there, and come to the output that they show."""
+import contextlib
 import pathlib
 import re
 import time
@@ -7,7 +8,7 @@ import pytest
 
 from cluster import BINARY, REGIONS
 from dev import Dev
-from page import Shell, shows, steps, without
+from page import Shell, put_aws_cli, shows, steps, without
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 WHOLE = (ROOT / "README.md").read_text()
@@ -20,18 +21,15 @@ CHANGES = (r"(?<=app/db-)\w{6}", r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", r
            r"\b(leader|follower)\b")
 
 
-@pytest.fixture
-def place(tmp_path, request):
-    """A clone in which `cluster/up` runs, as its reader has it; Debian's AWS CLI is of those that need the endpoint in each line."""
-    for name, text in (("build/redoubt", f'exec {BINARY} "$@"'), ("bin/aws", 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"')):
-        (tmp_path / name).parent.mkdir()
-        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
-        (tmp_path / name).chmod(0o755)
-    with Dev(nodes=request.param, regions=REGIONS, folder=tmp_path / "redoubt-data") as dev:
+@contextlib.contextmanager
+def clone(folder, nodes=1, aws=None):
+    """Yields a shell in a clone in which `cluster/up` runs."""
+    (folder / "build").mkdir()
+    (folder / "build" / "redoubt").symlink_to(BINARY)
+    put_aws_cli(folder, aws)
+    with Dev(nodes=nodes, regions=REGIONS, folder=folder / "redoubt-data") as dev, contextlib.closing(Shell(folder)) as shell:
         dev.start()
-        shell = Shell(tmp_path)
         yield shell
-        shell.close()
 
 
 def plain(text):
@@ -55,25 +53,28 @@ def follow(shell, typed):
         assert came_true, f"$ {command}\n{output}\n--- the page says\n{expected}"
 
 
-@pytest.mark.parametrize("place", [1], indirect=True)
-def test_readme(place):
-    typed = [step for step in steps(README) if step[0] != "cluster/up"]
+@pytest.mark.parametrize("aws", ["/usr/bin/aws", pytest.param(None, marks=pytest.mark.tier_full)], ids=["debian", "current"])
+def test_readme(tmp_path, aws):
+    typed = steps(README)
     assert len(typed) > 2
-    follow(place, typed)
+    with clone(tmp_path, aws=aws) as shell:
+        follow(shell, typed)
 
 
-@pytest.mark.parametrize("place", [1], indirect=True)
-def test_regions_and_users(place):
+@pytest.mark.tier_full
+def test_regions_and_users(tmp_path):
     first, *typed = steps(ONE_NODE)
     assert first[0] == "cluster/up" and len(typed) > 20
-    follow(place, typed)
+    with clone(tmp_path) as shell:
+        follow(shell, typed)
 
 
-@pytest.mark.parametrize("place", [3], indirect=True)
-def test_nodes_and_links(place):
+@pytest.mark.tier_full
+def test_nodes_and_links(tmp_path):
     typed = steps(THREE_NODES)
     assert len(typed) == 6
-    follow(place, typed)
+    with clone(tmp_path, nodes=3) as shell:
+        follow(shell, typed)
 
 
 def test_the_ways_to_install_are_those_of_their_pages():

@@ -10,7 +10,7 @@ import pytest
 import databases
 from cluster import BINARY, eventually
 from dev import Dev
-from page import DURATION, TIME, Shell, blocks, shows, steps, without
+from page import DURATION, SUDO, TIME, Shell, put_aws_cli, put_program, blocks, shows, steps, without
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 PAGE = (DOCS / "rotation.md").read_text()
@@ -21,16 +21,12 @@ ACTS = ("create-secret", "rotate-secret", "promote", "kill", "CREATE ROLE", "rot
 
 @pytest.fixture
 def place(tmp_path):
-    """Where the reader is, once a database runs and `redoubt dev`. Debian's AWS CLI needs the endpoint in each line."""
+    """The reader has a database and `redoubt dev` running. `sudo redoubt` is typed on a node of the region that is left at the end."""
     with databases.Postgres() as server, Dev(folder=tmp_path / "redoubt-data") as dev:
-        programs = {"redoubt": f'exec {BINARY} "$@"',
-                    "aws": 'exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL_SECRETS_MANAGER" "$@"',
-                    "sudo": f'[ "$1 $2" = "-u postgres" ] && shift 2 && PGHOST=127.0.0.1 PGUSER={databases.ADMIN} PGDATABASE=postgres '
-                            f'PGPASSWORD="{databases.ADMIN_PASSWORD}" exec "$@"'}
-        (tmp_path / "bin").mkdir()
-        for name, text in programs.items():
-            (tmp_path / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-            (tmp_path / "bin" / name).chmod(0o755)
+        put_aws_cli(tmp_path)
+        put_program(tmp_path, "redoubt", f'exec {BINARY} "$@"')
+        put_program(tmp_path, "sudo", f'[ "$1 $2" = "-u postgres" ] && export PGHOST=127.0.0.1 PGUSER={databases.ADMIN} PGDATABASE=postgres '
+                                      f'PGPASSWORD="{databases.ADMIN_PASSWORD}"\n{SUDO}REDOUBT_CONFIG={dev.folder}/{WEST}/redoubt.conf exec "$@"')
         dev.start()
         typed = Shell(tmp_path)
         typed.run(f"export PGPORT={server.port}")
@@ -55,8 +51,6 @@ def test_every_command(place):
     assert len(typed) >= 18
     for command, expected in typed:
         command = command.replace("5432", str(server.port))
-        if command.startswith("sudo redoubt"):  # typed on a node of the region that is left at the end
-            command = command.replace("sudo redoubt", "redoubt", 1).split(" #")[0] + f" --config redoubt-data/{WEST}/redoubt.conf"
         until = time.monotonic() + SECONDS
         came_true, output = is_true(shell, command, expected)
         while not came_true and not any(act in command for act in ACTS) and time.monotonic() < until:

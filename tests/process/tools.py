@@ -19,6 +19,7 @@ from programs import find_program
 HERE = pathlib.Path(__file__).resolve().parent / "tools"
 NEW_NETWORK = 0x40000000  # CLONE_NEWNET
 SECONDS = 200
+AWS_CLI_VERSION = "2.36.47"
 
 
 @functools.cache
@@ -35,6 +36,11 @@ def find_tool(what, name, *packages):
         return find_program(name, *packages)
     except LookupError as error:
         lacks(f"{what}: {error}")
+
+
+def find_aws_cli():
+    """Returns the path of the pinned, current AWS CLI. Debian's is too old to read an endpoint from the environment."""
+    return find_tool("AWS CLI", "aws", f"awscli={AWS_CLI_VERSION}", "python=3.12")
 
 
 class Place(Dev):
