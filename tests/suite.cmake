@@ -24,6 +24,10 @@ endif()
 # The cost of unit tests, fuzz corpora and structural lint. They start before all other tests, because most of them take less than a second.
 set(SUITE_FIRST 1000)
 
+# This file lists the tests that .ci/run runs in at least one build, for lint/promises.py.
+set(SUITE_IN_CI ${CMAKE_BINARY_DIR}/tests-in-ci.txt)
+file(WRITE ${SUITE_IN_CI} "")
+
 function(suite_test name)
   cmake_parse_arguments(PARSE_ARGV 1 test "" "RELEASE;DEV;TSAN;CLANG;TIMEOUT;COST" "COMMAND;PROGRAMS;PACKAGES;ENVIRONMENT")
   add_test(NAME ${name} COMMAND ${test_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -34,6 +38,9 @@ function(suite_test name)
   endif()
   if(test_TSAN)
     list(APPEND labels threads)
+  endif()
+  if("${test_RELEASE} ${test_DEV} ${test_TSAN}" MATCHES "quick|full")
+    file(APPEND ${SUITE_IN_CI} "${name}\n")
   endif()
 
   list(GET test_COMMAND 0 program)
@@ -54,17 +61,25 @@ function(suite_test name)
 endfunction()
 
 # suite_pytest(NAME FILE [OPTIONS pytest-option...] ...) runs a pytest file as one test, and takes the other arguments of suite_test().
-# The file's cases with the mark tier_full or tier_all become the tests NAME.full and NAME.all, which run in that tier.
+# The file's marked cases become tests of their own: NAME.slow, NAME.full and NAME.all. pytest.ini describes the marks.
 function(suite_pytest name file)
   cmake_parse_arguments(PARSE_ARGV 2 test "" "RELEASE;DEV;TSAN" "OPTIONS;PACKAGES")
   set(pytest ${PYTHON} -m pytest -q ${file} ${test_OPTIONS})
   set(shared ${test_UNPARSED_ARGUMENTS} PACKAGES python3-pytest ${test_PACKAGES})
-  suite_test(${name} COMMAND ${pytest} -m "not tier_full and not tier_all" RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})
+  suite_test(${name} COMMAND ${pytest} -m "not slow and not tier_full and not tier_all"
+             RELEASE "${test_RELEASE}" DEV "${test_DEV}" TSAN "${test_TSAN}" ${shared})
 
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(STRINGS ${file} marks REGEX "mark\\.(slow|tier_)")
+  set(sanitized "")
+  if(test_DEV)
+    set(sanitized all)
+  endif()
+  if(marks MATCHES "mark\\.slow")
+    suite_test(${name}.slow COMMAND ${pytest} -m "slow and not tier_all" RELEASE full DEV "${sanitized}" ${shared})
+  endif()
   foreach(tier full all)
-    file(STRINGS ${file} marks REGEX "mark\\.tier_${tier}")
-    if(marks)
+    if(marks MATCHES "mark\\.tier_${tier}")
       set(builds "")
       foreach(build RELEASE DEV)
         if(test_${build})

@@ -6,7 +6,10 @@ suite_test(lint/format COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/house.py fo
 foreach(what status_messages manual comments)
   suite_test(lint/${what} COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${what}.py RELEASE quick COST ${SUITE_FIRST})
 endforeach()
-suite_pytest(lint/comments_test ${CMAKE_CURRENT_SOURCE_DIR}/test_comments.py RELEASE quick COST ${SUITE_FIRST})
+suite_test(lint/promises COMMAND ${PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/promises.py ${SUITE_IN_CI} RELEASE quick COST ${SUITE_FIRST})
+foreach(what comments promises)
+  suite_pytest(lint/${what}_test ${CMAKE_CURRENT_SOURCE_DIR}/test_${what}.py RELEASE quick COST ${SUITE_FIRST})
+endforeach()
 
 # These compare the program with botocore's model of the service, with the pages that it generates, and with the metrics that it counts.
 foreach(what operations_vs_botocore generated_pages metrics_page)

@@ -37,16 +37,10 @@ endif()
 
 # A file runs in the tier full unless one of these lists names it. A single case can have a higher tier than its file (tests/suite.cmake).
 set(QUICK any_node backup crash golden health lost_regions readme replication roundtrip versions wire)
-set(ALL backup_drill cut_off helm history_groups history_regions import_vault install kit_downloads manual_tools monitoring moving_page packages tools_ansible tools_keys tools_models
-    tools_sdks tools_tofu tools_tofu_groups tools_vault guarantees soak)
-# These files would take the tier full beyond 30 minutes. Run them before a release, and when you change their subject.
-list(APPEND ALL backup_moments backup_secrets database_mariadb databases dev_nodes faults_page history_machines history_members link_faults manual_nodes
-    root_key_away rotation_databases rotation_page runbooks_machines runbooks_quorum snapshot)
-list(APPEND ALL backup_holes cloud_lag cloud_region kit_guide kit_start moving runbooks setup_trust)
-list(APPEND ALL machines_deployed signing_helper)
-list(APPEND ALL agent_systemd)
+# Only the tests of packaging and of other projects' tools may stay outside CI.
 set(CLIENTS tools_go tools_java tools_python tools_rust)
-list(APPEND ALL portable ${CLIENTS})
+set(ALL helm install kit_downloads packages portable
+    signing_helper tools_ansible tools_keys tools_models tools_sdks tools_tofu tools_tofu_groups tools_vault ${CLIENTS})
 
 # A file runs under AddressSanitizer and UndefinedBehaviorSanitizer unless this list names it. These files measure time, take long, or need what
 # the sanitizers change: locked memory and resource limits. The quick tier always runs the program that ships.
@@ -60,9 +54,10 @@ set(WITHOUT_SANITIZERS agent_systemd back_in_time backup backup_drill backup_mom
 set(SANITIZED_LATE backup_restore console crashpoints federation golden history identities metrics node_prepare setup snapshot)
 list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers compare group_majority_commands identity_home kit_clock kit_holds kit_seed
     limited_rights lockouts machines overwritten)
-# These files also run under ThreadSanitizer, in the tier all: a region of three nodes with writes, settings that change during requests, the leader's background
-# checks, waiting watchers, and the tests' helpers.
-set(WITH_THREADS any_node feed harness kit_front reload status)
+list(APPEND SANITIZED_LATE backup_holes cloud_lag cloud_region cut_off kit_start machines_deployed moving moving_page setup_trust)
+# These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
+# checks, waiting watchers, the tests' helpers, and failover groups.
+set(WITH_THREADS any_node feed harness kit_front reload status failover_groups group_automatic group_home group_majority group_pipeline)
 
 # The Debian packages that a file needs besides the common ones.
 set(COMMON_PACKAGES python3-boto3 awscli libfaketime openssl)
@@ -101,17 +96,19 @@ needs("python3-pip;python3-venv;maven;default-jdk-headless" kit_downloads)
 needs(nginx-light history_groups)
 needs("iproute2;golang-go;ca-certificates" soak)
 needs("build-essential;debhelper;rpm;mmdebstrap;systemd;systemd-container;skopeo;umoci" packages portable)
+needs("mmdebstrap;systemd;systemd-container;iproute2;mount" agent_systemd)
 needs("lintian;curl;jq" packages)
 needs("cpio;iproute2;mount;qemu-user-static;python3-pip;softhsm2;opensc;postgresql;mariadb-server-core;mariadb-client-core;cracklib-runtime" portable)
 
 # The longest files start first, so that none is left running alone at the end. These are their seconds beside other tests on two cores.
 set(COST_OF_MOST 20)
-set(COSTS packages=900 portable=800 tools_rust=300 tools_go=300 history_groups=400 upgrade=150 groups=60 every_administration=70 callers=50 crashpoints=280 databases=130 helm=130 history_members=105 console=100
-    history_regions=80 tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 monitoring=75 lost_regions=70 directory=70 rotation_databases=70
-    backup_restore=120 setup=110 snapshot=100 root_key=65 backup=60 failing_memory=60 runbooks_machines=60 runbooks_quorum=60 import_vault=60 link_faults=55 root_key_away=55
-    budget=50 cloud_lag=50 backup_secrets=50 cloud_region=50 dev_nodes=45 history=45 history_machines=45 kms=60 metrics=55 golden=50 jobs=40 identities=40 federation=40 audit=40
-    canary=40 backup_moments=40 faults_page=40 manual_nodes=40 rotation_faults=40 sandbox=40 crash=25 harness=3 health=3 versions=3 wire=3
-    guarantees=700 soak=250)
+set(COSTS packages=900 portable=800 console=900 guarantees=800 group_automatic=650 upgrade=600 monitoring=300 tools_go=300 tools_rust=300 databases=250
+    crashpoints=210 soak=200 backup_secrets=160 budget=150 snapshot=140 agent_systemd=130 group_drill=130 helm=130 backup_targets=120 history_members=120
+    directory=110 feed=100 history_regions=100 root_key_away=100 rotation_databases=100 backup_restore=95 database_mariadb=95 group_rotation=95
+    canary=90 cloud_region=90 kit_holds=90 kit_start=90 setup=90 sign_in=90 import_vault=85 machines_deployed=85 dev_nodes=80 root_key=80
+    tools_ansible=80 tools_sdks=80 tools_tofu=80 tools_vault=80 every_administration=75 link_faults=75 help=70 kms=70 lost_regions=70 runbooks_quorum=70
+    audit=65 runbooks_machines=65 backup=60 history_groups=60 status_links=60 failover_groups=55 faults_page=55 federation=55 identity_home=55
+    manual_regions=55 rotation_faults=55 golden=50 sandbox=50 surface=50 crash=25 harness=3 health=3 versions=3 wire=3)
 
 set(PROGRAMS redoubt redoubt_crash redoubt_ahead_1 redoubt_ahead_2 failing_disk slow_disk load credentials_program target_program moments_program)
 if(TARGET redoubt_failing_memory)
@@ -145,7 +142,7 @@ foreach(source ${PROCESS_SOURCES})
     list(APPEND more DEV ${tier})
   endif()
   if(what IN_LIST WITH_THREADS)
-    list(APPEND more TSAN all)
+    list(APPEND more TSAN full)
   endif()
 
   set(cost ${COST_OF_MOST})
@@ -154,7 +151,7 @@ foreach(source ${PROCESS_SOURCES})
   endif()
   if(what MATCHES "^(packages|portable)$") # these share a build that compiles the program three times
     list(APPEND more TIMEOUT 5400)
-  elseif(what MATCHES "^(tools_go|tools_rust|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
+  elseif(what MATCHES "^(tools_go|tools_rust|upgrade|group_automatic|history_groups|guarantees|soak|console)$") # these build, wait for many failovers, or check a hundred views
     list(APPEND more TIMEOUT 2400)
   endif()
   suite_pytest(process/${what} ${source} ${more} COST ${cost} PROGRAMS ${PROGRAMS}

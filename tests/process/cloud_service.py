@@ -21,12 +21,10 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import urllib.parse
@@ -34,6 +32,7 @@ import urllib.request
 
 import botocore.config
 
+import evidence
 from cluster import ACCOUNT, Cluster, create_client, eventually
 from databases import free_port
 from machine import lacks
@@ -180,7 +179,7 @@ class Service:
 
     def __init__(self, upstream, key):
         self.upstream, self.key, self.proxy = upstream, key, Proxy(upstream)
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-cloud-"))
+        self.folder = evidence.create("cloud-")
         self.credentials = self.write_key()
 
     def write_key(self, key=None, name="credentials"):
@@ -216,7 +215,7 @@ class Service:
 
     def __exit__(self, *_):
         self.proxy.close()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        evidence.discard(self.folder)
 
 
 class Deployment(Service):

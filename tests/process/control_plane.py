@@ -6,13 +6,12 @@ import json
 import os
 import pathlib
 import secrets
-import shutil
 import ssl
 import subprocess
-import tempfile
 import urllib.error
 import urllib.request
 
+import evidence
 from cluster import eventually
 from machine import lacks
 from netns import Network, ip
@@ -49,7 +48,7 @@ class ControlPlane:
         self.network = Network(PODS_MOST)
         self.address = f"{self.network.subnet}.254"
         self.url, self.token, self.contexts = f"https://{self.address}:6443", secrets.token_hex(16), contexts
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-kubernetes-"))
+        self.folder = evidence.create("kubernetes-")
         self.authority = self.folder / "apiserver.crt"
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "KUBECONFIG": str(self.folder / "kubeconfig")}
         self.processes = []
@@ -67,7 +66,7 @@ class ControlPlane:
             process.kill()
             process.wait()
         self.network.close()
-        shutil.rmtree(self.folder)
+        evidence.discard(self.folder)
 
     def spawn(self, name, *arguments):
         with open(self.folder / f"{name}.log", "wb") as log:

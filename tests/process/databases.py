@@ -14,9 +14,9 @@ import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import time
 
+import evidence
 from machine import lacks
 from programs import find_sources
 
@@ -64,7 +64,7 @@ class Server:
 
     def __init__(self, port=None, tls=True):
         self.port, self.tls, self.process = port or free_port(), tls, None
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-database-"))
+        self.folder = evidence.create("database-")
         self.data, self.log = self.folder / "data", self.folder / "log"
         self.ca = self.folder / "ca.pem"
         self.as_user = {"user": "nobody", "group": "nogroup", "extra_groups": []} if os.geteuid() == 0 else {}
@@ -113,7 +113,7 @@ class Server:
             os.killpg(self.process.pid, signal.SIGKILL)
             self.process.wait(START_SECONDS)
             self.process = None
-        shutil.rmtree(self.folder, ignore_errors=True)
+        evidence.discard(self.folder)
 
     def run(self, sql, user=ADMIN, password=ADMIN_PASSWORD):
         """What the statements print, a list of rows of texts."""

@@ -14,15 +14,8 @@ from botocore.credentials import Credentials
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 
-from tools import find_tool
-
 LOCAL, REMOTE = "arn:aws:signin:::devtools/same-device", "arn:aws:signin:::devtools/cross-device"
 LOGIN_POLICY = "arn:aws:iam::aws:policy/SignInLocalDevelopmentAccess"
-
-
-def aws_cli():
-    """Returns the path of the current AWS CLI. It is a download, so the test belongs to the tier all."""
-    return find_tool("AWS CLI", "aws", "awscli", "python")
 
 
 def text64(data):

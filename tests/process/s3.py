@@ -13,10 +13,8 @@ says so.
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
-import tempfile
 import time
 import urllib.request
 
@@ -24,6 +22,7 @@ import boto3
 import botocore.config
 import botocore.exceptions
 
+import evidence
 from databases import free_port, make_certificates
 from machine import lacks
 from programs import find_program
@@ -50,7 +49,7 @@ class S3:
         self.port, self.tls_port, self.master_port = free_port(), free_port(), free_port()
         self.inner = {part: free_port() for part in ("master", "volume", "filer", "s3")}
         self.endpoint, self.tls_endpoint = f"http://127.0.0.1:{self.port}", f"https://localhost:{self.tls_port}"
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-s3-"))
+        self.folder = evidence.create("s3-")
         self.log, self.ca = self.folder / "log", self.folder / "ca.pem"
         self.credentials, self.reader = self.write_key("keeper"), self.write_key("reader")
 
@@ -130,7 +129,7 @@ class S3:
 
     def close(self):
         self.stop()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        evidence.discard(self.folder)
         for part, port in self.inner.items():  # it has no setting for where these are
             pathlib.Path(f"/tmp/seaweedfs-{part}-grpc-{port}.sock").unlink(missing_ok=True)
 

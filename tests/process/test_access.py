@@ -9,6 +9,8 @@ from botocore.exceptions import ClientError
 
 from cluster import ACCOUNT, create_client
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 ANN = f"arn:aws:iam::{ACCOUNT}:user/ann"
 POLICY = {"Version": "2012-10-17", "Statement": [
     {"Sid": "Team", "Effect": "Allow", "Action": ["secretsmanager:*SecretValue", "secretsmanager:DescribeSecret", "secretsmanager:CreateSecret"],

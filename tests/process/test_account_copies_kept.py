@@ -7,6 +7,8 @@ from backups import backup, burn, configure, wait_safe
 from clients import Refused, Sdk
 from cluster import Cluster, eventually
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 
 @pytest.fixture(scope="module")
 def cluster():

@@ -3,14 +3,13 @@ import array
 import contextlib
 import json
 import os
-import pathlib
 import secrets
 import socket
 import subprocess
-import tempfile
 
 import pytest
 
+import evidence
 from app_commands import refusal, run, without
 from cluster import BINARY, WAIT_SECONDS, Cluster, eventually, wait_in_sync
 from enrolment import Host, invite
@@ -34,8 +33,7 @@ def read_all(connection):
 
 class Agent(contextlib.AbstractContextManager):
     def __init__(self, env, *options):
-        self.temporary = tempfile.TemporaryDirectory(prefix="redoubt-agent-")  # a socket's path must be short
-        self.folder = pathlib.Path(self.temporary.name)
+        self.folder = evidence.create("agent-")  # a socket's path must be short
         self.env = {**without(env, "REDOUBT_ENDPOINTS", "NOTIFY_SOCKET"), "REDOUBT_MACHINE_DIR": str(self.folder / "machine"),
                     "NOTIFY_SOCKET": str(self.folder / "notify")}
         self.command = [BINARY, "agent", "--socket", self.folder / "secrets", "--state", self.folder / "state", "--systemctl",
@@ -68,7 +66,7 @@ class Agent(contextlib.AbstractContextManager):
         finally:
             print(self.log())
             self.kill()
-            self.temporary.cleanup()
+            evidence.discard(self.folder)
 
     def log(self):
         return (self.folder / "log").read_text()
@@ -212,7 +210,7 @@ def test_two_values_within_one_start_cause_a_restart(agent, api):
     eventually(lambda: agent.restarts("web.service") > before)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_restart_is_repeated_for_a_unit_that_was_still_starting(agent, api):
     """Some versions of systemd ignore try-restart while a unit is activating."""
     api.create_secret(Name="slow", SecretString='{"password": "1", "empty": ""}')
@@ -225,7 +223,7 @@ def test_a_restart_is_repeated_for_a_unit_that_was_still_starting(agent, api):
     assert agent.load("web.service", "slow#password", "slow#empty") == [b"2", b""]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_agent_follows_its_machine_through_new_endpoints_and_a_revocation(tmp_path):
     with Cluster([EAST, WEST]) as cluster:
         east = cluster.start().client(EAST)
@@ -301,7 +299,7 @@ def test_wrong_usage(region):
     assert "the agent has no socket" in refusal(env, "agent")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_refused_restart_is_retried(region, api):
     api.create_secret(Name="often", SecretString="1")
     with Agent(region.environment()) as agent:
@@ -313,7 +311,7 @@ def test_a_refused_restart_is_retried(region, api):
         eventually(lambda: agent.restarts("web.service") >= 2)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_more_units_than_workers_start_at_once(agent, api):
     api.create_secret(Name="crowd", SecretString="1")
     units = [f"unit{i}.service" for i in range(100)]
@@ -324,7 +322,7 @@ def test_more_units_than_workers_start_at_once(agent, api):
     eventually(lambda: all(agent.restarts(unit) for unit in units), every=0.5)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_more_secrets_than_the_feed_takes_are_polled(agent, api):
     names = [f"many{i}" for i in range(257)]
     for name in names:
@@ -336,7 +334,7 @@ def test_more_secrets_than_the_feed_takes_are_polled(agent, api):
     eventually(lambda: agent.restarts("web.service"), 60)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_lagging_replica_restarts_nothing_and_a_promoted_one_is_followed():
     with Cluster([EAST, WEST]) as cluster:
         east, west = cluster.start().client(EAST), cluster.client(WEST)

@@ -30,6 +30,8 @@ from botocore.exceptions import ClientError
 from cluster import ACCOUNT, DOOR_OFFSETS, Cluster, create_client, eventually, wait_in_sync
 from wire import FORM_TYPE, JSON_TYPE, Signer, address, send, stamp
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 THEIRS = "999999999999"  # the attacker's account
 THEIR_KEY = {"AccessKeyId": "AKIATHEIRS", "SecretAccessKey": "the-secret-of-another-root"}
 EAST, WEST = "us-east-1", "us-west-2"
@@ -177,14 +179,7 @@ def test_keys_that_sign_nothing_look_alike(running):
 
 
 def session_of(running, keys, region=EAST):
-    """A new region's leader makes the first key of session tokens within a moment."""
-    def ask():
-        try:
-            return client(running, "sts", keys, region).get_session_token()["Credentials"]
-        except ClientError as error:
-            assert error.response["Error"]["Code"] == "ServiceUnavailable", error
-            return None
-    return eventually(ask, what="a session")
+    return client(running, "sts", keys, region).get_session_token()["Credentials"]
 
 
 # --- another account ---

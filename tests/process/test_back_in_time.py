@@ -8,8 +8,12 @@ import shutil
 
 import botocore.exceptions
 
+import pytest
+
 from cluster import Cluster, eventually, statuses
 from runbook import SEED, join, new_token, wait_voter
+
+pytestmark = pytest.mark.never_repeated("a history checker")
 
 REGIONS = ["us-east-1", "eu-west-1"]
 SECRETS = 3  # of each region

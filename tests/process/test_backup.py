@@ -183,7 +183,7 @@ def test_a_damaged_backup_is_found_and_replaced(prepared):
     eventually(lambda: "proof_error" not in status(prepared), what="a proof of it")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_silent_bucket_is_in_nobodys_way(prepared):
     """A server that takes connections and says nothing: clients do not notice, a stop is quick, and what was written arrives later."""
     with S3() as server:

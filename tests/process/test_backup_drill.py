@@ -20,6 +20,8 @@ from runbook import content
 from s3 import S3
 from worker import Worker
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 DRILLS = int(os.environ.get("REDOUBT_DRILLS") or 2)
 DRILLS_OF_CLUSTER = 10  # then new regions
 CLIENTS = 3  # of each region

@@ -11,11 +11,15 @@ import uuid
 
 import botocore.exceptions
 
+import pytest
+
 from backups import backup, configure, wait_safe
 from cluster import BINARY, Cluster
 from nemesis import ELECTION_SECONDS, seconds
 from runbook import NO_ANSWER, REGION, SEED
 from worker import Worker
+
+pytestmark = pytest.mark.never_repeated("a history checker")
 
 PROGRAM = pathlib.Path(os.environ.get("REDOUBT_BUILD") or pathlib.Path(BINARY).parent) / "tests/process/moments_program"
 MOMENTS = int(os.environ.get("REDOUBT_MOMENTS") or 40)

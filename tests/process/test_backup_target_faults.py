@@ -165,7 +165,7 @@ def test_config_check_tries_a_bucket(config, bucket):
     assert status == 1 and "cannot write s3://strict/" in findings and "AccessDenied" in findings, findings
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_config_check_refuses_a_bucket_that_does_not_answer(config, bucket):
     status, findings = check(config, target=f"s3://strict?endpoint=http://127.0.0.1:{free_port()}", credentials=bucket.credentials)
     assert status == 1 and "cannot list s3://strict/" in findings, findings
@@ -222,7 +222,7 @@ def test_a_hung_mount_does_not_block_a_stop(disk):
         del cluster.processes[REGION]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_hung_mount_is_reported_and_used_again(disk, tmp_path):
     def accepts(target, name):
         with contextlib.suppress(Refused):

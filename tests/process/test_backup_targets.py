@@ -84,7 +84,7 @@ def server():
         yield started
 
 
-@pytest.fixture(params=["folder", *(pytest.param(kind, marks=pytest.mark.tier_all) for kind in ("bucket", "prefix"))])
+@pytest.fixture(params=["folder", *(pytest.param(kind, marks=pytest.mark.slow) for kind in ("bucket", "prefix"))])
 def target(request, tmp_path):
     """One of each kind, new."""
     if request.param == "folder":
@@ -132,7 +132,7 @@ def test_objects(target, tmp_path):
     assert target.do("list", "eu-west-1/") in (["backups/"], ["backups/", "log/"])
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_bucket_with_other_things_in_it(server, tmp_path):
     bucket, path = server.make_bucket("shared"), tmp_path / "object"
     path.write_bytes(b"x")
@@ -147,7 +147,7 @@ def test_a_bucket_with_other_things_in_it(server, tmp_path):
     assert sorted(server.names(bucket)) == sorted(others)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_bucket_with_object_lock(server, tmp_path):
     """A removal hides an object from lists, and the bucket keeps the locked version."""
     path, client = tmp_path / "object", server.client()
@@ -164,7 +164,7 @@ def test_a_bucket_with_object_lock(server, tmp_path):
     assert len(client.list_object_versions(Bucket="locked", Prefix="eu-west-1/1")["Versions"]) == 1
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_many_objects(server, tmp_path):
     """More than a page of a list has, and all in order."""
     bucket, names = server.make_bucket("many"), [f"{number:08x}-0" for number in range(2500)]
@@ -176,7 +176,7 @@ def test_many_objects(server, tmp_path):
         assert target.do("list", "eu-west-1/") == ["log/"]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_what_the_server_refuses(server, tmp_path):
     bucket, path = server.make_bucket("refusing"), tmp_path / "object"
     path.write_bytes(bytes(5_000_000))
@@ -202,7 +202,7 @@ def test_what_the_server_refuses(server, tmp_path):
             target.do("list")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_keys(server, tmp_path):
     """Read anew for each call; from nowhere else than the file, or the environment."""
     place = server.place(server.make_bucket("keys"))
@@ -231,7 +231,7 @@ def test_keys(server, tmp_path):
             Target(place, file)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_tls(server, tmp_path):
     bucket = server.make_bucket("sealed")
     with Target(server.place(bucket, endpoint=server.tls_endpoint, ca=server.ca), server.credentials) as target:
@@ -259,7 +259,7 @@ def test_tls(server, tmp_path):
     ("ftp://bucket", "a target must be"), ("file:///mnt/backups", "the path of a folder"), ("", "no backup target"),
     ("~/backups", "~"), ("/etc/redoubt/~/backups", "~"), ("/etc/redoubt/nas:/backups", "a local folder"), ("s3:/bucket/prefix", "s3://BUCKET"),
     ("file:/mnt/backups", "a local folder")])
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_bad_places(server, place, words):
     with refused(INVALID, words) as caught:
         Target(place, server.credentials)
@@ -487,7 +487,7 @@ def between(server):
         yield started
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_what_passes_is_tried_again(server, between, tmp_path):
     bucket, path, back = server.make_bucket("passing"), tmp_path / "object", tmp_path / "back"
     path.write_bytes(os.urandom(3_000_000))
@@ -508,7 +508,7 @@ def test_what_passes_is_tried_again(server, between, tmp_path):
         assert len(between.calls) == 6
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_what_does_not_pass_is_told_at_once(server, between, tmp_path):
     bucket = server.make_bucket("lasting")
     cases = [(refusal(301, "PermanentRedirect"), IO, "different region"), (lambda handler: Between.say(handler, 307), IO, "different region"),
@@ -525,7 +525,7 @@ def test_what_does_not_pass_is_told_at_once(server, between, tmp_path):
             assert len(between.calls) == 1
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_lists_that_are_none(server, between):
     """A list that lacks something would let a new history begin, or leave out what a restore needs."""
     page = "<ListBucketResult><Contents><Key>eu-west-1/{}</Key></Contents><IsTruncated>true</IsTruncated>{}</ListBucketResult>"
@@ -543,7 +543,7 @@ def test_lists_that_are_none(server, between):
         assert "continuation-token=a%2Bb%2Fc%3D%26&" in between.calls[1][1]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_call_that_stands_still_is_over(server, between, tmp_path):
     """After 20 seconds, and the next attempt is on another connection; until then there was the one."""
     path = tmp_path / "object"
@@ -559,7 +559,7 @@ def test_a_call_that_stands_still_is_over(server, between, tmp_path):
         assert len(between.callers) == 2
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_waiting_ends_when_it_is_cancelled(server, between, tmp_path):
     bucket = server.make_bucket("waiting")
     for faults in ([stall], [refusal(503, "SlowDown")] * 9):
@@ -574,7 +574,7 @@ def test_waiting_ends_when_it_is_cancelled(server, between, tmp_path):
     between.faults.clear()
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_server_that_is_away(server, tmp_path):
     """And comes back while it is tried again."""
     path = tmp_path / "object"
@@ -595,7 +595,7 @@ def test_a_server_that_is_away(server, tmp_path):
                 target.do("list")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_an_interrupted_put_leaves_what_was_there(server, tmp_path):
     path, back = tmp_path / "object", tmp_path / "back"
     path.write_bytes(b"before")

@@ -230,7 +230,7 @@ def test_a_member_that_lacks_a_secret_of_its_group_says_so(redoubt):
     assert not browse(redoubt, region=WEST, Prefix="ops/")["Incomplete"]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_failing_folder_is_listed_beyond_the_limit_of_folders(redoubt):
     east = redoubt.client(EAST)
     for number in range(1500):  # the scan needs several turns for these

@@ -19,6 +19,7 @@ from machine import lacks
 
 REGION = "us-east-1"
 SECRETS = {"new": 300, "old": 100}
+TURNS_MAX = 6  # a turn can meet a periodic job of the node, which is likelier on a busy machine
 VERSIONS = 50  # of an old secret
 # One request at a time, so each has a write and a signature of the audit trail to itself, and each put a log entry.
 BUDGETS = {  # what bench/load does, to which secrets: thousands of instructions outside those libraries, and in them
@@ -92,9 +93,13 @@ def test_budget(server, what, folder):
     server.load(what, folder, 16)  # the first read of a day is a write, and the caches are empty
     # A node does some things by the clock, and a busy machine takes longer: that is taken off. What is left of chance only adds.
     idle, _, idle_seconds = min(server.count("idle", lambda: time.sleep(1)) for _ in range(2))
-    turns = [server.count(f"{what}-{folder}", lambda: server.load(what, folder)) for _ in range(2)]
-    counted = (min(own - idle * seconds / idle_seconds for own, _, seconds in turns) / SECRETS[folder],
-               min(cryptography for _, cryptography, _ in turns) / SECRETS[folder])
+    turns = []
+    for _ in range(TURNS_MAX):
+        turns.append(server.count(f"{what}-{folder}", lambda: server.load(what, folder)))
+        counted = (min(own - idle * seconds / idle_seconds for own, _, seconds in turns) / SECRETS[folder],
+                   min(cryptography for _, cryptography, _ in turns) / SECRETS[folder])
+        if all(count < 1.1 * budget for count, budget in zip(counted, BUDGETS[what, folder])):
+            break
     print(f"{what} {folder}: {counted[0]:.1f} and {counted[1]:.1f} thousand instructions")
     for count, budget in zip(counted, BUDGETS[what, folder]):
         assert 0.8 * budget < count < 1.1 * budget

@@ -14,6 +14,8 @@ from runbook import members
 from test_attacks import at_the_peer_door
 from test_identities import Shell
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 EAST, WEST = "us-east-1", "eu-west-1"  # EAST is the identities' home
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}
 

@@ -29,6 +29,8 @@ from functions import Functions
 from runbook import join, new_token, region
 from wire import FORM_TYPE, Signer, form, send
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 EAST, REPLICAS = "us-east-1", ["us-west-2", "eu-west-1"]
 LOG_ENTRIES = 16  # the fewest; a group of one keeps none behind a snapshot
 

@@ -14,6 +14,8 @@ import feed
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 from test_limited_rights import EAST, GUEST, allow, call, client, deny, document, key_of, make_user, refusal
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 GET, PUT, CREATE, DELETE = (f"secretsmanager:{name}" for name in ("GetSecretValue", "PutSecretValue", "CreateSecret", "DeleteSecret"))
 DB = f"arn:aws:secretsmanager:*:{ACCOUNT}:secret:db/*"
 ALLOWED, DENIED, POSSIBLE = "Allowed", "Denied", "Possible"
@@ -55,12 +57,7 @@ def is_allowed(function, **members):
 
 
 def session(cluster, key, operation, **members):
-    def issue():
-        try:
-            return key_of(getattr(client(cluster, "sts", key), operation)(**members)["Credentials"])
-        except ClientError as error:
-            assert error.response["Error"]["Code"] == "ServiceUnavailable"  # a new region has no session key yet
-    return eventually(issue)
+    return key_of(getattr(client(cluster, "sts", key), operation)(**members)["Credentials"])
 
 
 @pytest.mark.parametrize("statements, boundary", [
@@ -180,7 +177,7 @@ def test_limits_and_the_audit_trail(running):
     assert events[0]["requestParameters"] == {"checks": [{"action": GET, "resource": "db/main"}]}
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_node_without_a_quorum_answers():
     with Cluster([EAST], nodes=3) as cluster:
         _, key = make_user(cluster.start(), allow("redoubt:ReadStatus"))

@@ -13,6 +13,7 @@ from cluster import BINARY, Cluster
 from dev import Dev
 from npm import installed_client
 from releases import release_binary
+from seed import IS_LONG
 from test_canary import paths_below
 
 SCENARIOS = {path.stem: path.read_text() for path in sorted((pathlib.Path(__file__).parent / "browser" / "scenarios").glob("*.mjs"))}
@@ -50,23 +51,18 @@ def test_playwright_accepts_the_node_of_debian_12():
     assert lock["packages"]["node_modules/playwright-core"]["engines"]["node"] == ">=18"
 
 
-def test_views(worker):
-    """Checks each view in one size and theme."""
-    worker("views", is_thorough=False)
-
-
-@pytest.mark.tier_all
 @pytest.mark.parametrize("part", [part for part, text in SCENARIOS.items() if re.search(r"\bview\(", text)])
-def test_views_in_all_sizes_and_themes(worker, part):
-    worker("views", part=part, is_thorough=True)
+def test_views(worker, part):
+    """The views take turns in the sizes and themes. A long run checks each view in all of them."""
+    worker("views", part=part, in_all_looks=IS_LONG)
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.tier_all] if is_slow else []) for name, is_slow in TESTS])
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] if is_slow else []) for name, is_slow in TESTS])
 def test_scenario(worker, name):
     worker("test", id=name)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_region_of_a_former_release():
     """0.2.0 is the last release without the operations that were added for the console."""
     folder, _ = installed_client("browser")

@@ -10,8 +10,12 @@ import uuid
 
 import botocore.exceptions
 
+import pytest
+
 from cluster import REGIONS, Cluster, eventually, statuses
 from seed import SEED
+
+pytestmark = pytest.mark.never_repeated("a check for lost data")
 
 ROUNDS = int(os.environ.get("REDOUBT_KILL_ROUNDS", "15"))
 WRITES_PER_SECRET = 150

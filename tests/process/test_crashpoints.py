@@ -23,6 +23,8 @@ from clock import Clock
 from cluster import Cluster, eventually, wait_in_sync
 from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, members, status, wait_voter
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CRASH_BINARY = os.environ.get("REDOUBT_CRASH_BINARY") or str(pathlib.Path(harness.BINARY).with_name("redoubt_crash"))
 POINTS = re.findall(r"(?m)^X\((\w+),", (ROOT / "base/crashpoint.def").read_text())

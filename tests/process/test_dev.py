@@ -7,12 +7,12 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 
 import boto3
 import pytest
 from botocore.exceptions import ClientError
 
+import evidence
 from clock import Clock
 from cluster import BINARY, START_SECONDS, eventually, free_base_port
 from dev import Dev, read_env
@@ -36,7 +36,7 @@ def client(env, region, service="secretsmanager"):
 
 
 def test_dev_from_first_start_to_second():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder, port = pathlib.Path(temporary) / "data", free_base_port(3)
         dev = start_dev(folder, port)
         try:
@@ -106,7 +106,7 @@ def test_dev_from_first_start_to_second():
 
 
 def test_the_home_of_users_stays_where_it_was():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         for regions, home in (("us-west-2", "us-west-2"), ("us-east-1,us-west-2", "us-west-2"), ("us-east-1,us-west-2", "us-west-2"),
                               ("us-east-1,eu-west-1", "us-east-1")):
@@ -115,7 +115,7 @@ def test_the_home_of_users_stays_where_it_was():
 
 
 def test_the_regions_die_with_dev():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         dev = start_dev(folder, free_base_port(3))
         eventually((folder / "env").exists, START_SECONDS, what="the env file")
@@ -127,7 +127,7 @@ def test_the_regions_die_with_dev():
 
 
 def test_a_second_dev_is_told_what_is_in_its_way():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder, port = pathlib.Path(temporary) / "data", free_base_port(3)
         first = start_dev(folder, port)
         try:
@@ -155,7 +155,7 @@ def test_files_are_prepared_with_an_empty_credentials_file(tmp_path):
 
 
 def test_a_folder_that_others_can_write_to_gets_no_keys():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         folder.mkdir()
         for mode in (0o777, 0o1777, 0o770):
@@ -168,7 +168,7 @@ def test_a_folder_that_others_can_write_to_gets_no_keys():
 
 
 def test_a_file_in_the_way_is_not_written_to():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder, victim = pathlib.Path(temporary) / "data", pathlib.Path(temporary) / "victim"
         assert prepare(folder).returncode == 0
         victim.write_text("mine")
@@ -183,7 +183,7 @@ def test_a_file_in_the_way_is_not_written_to():
 
 
 def test_plain_http_needs_an_address_of_this_machine():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         assert prepare(folder).returncode == 0
         config = folder / "us-east-1" / "redoubt.conf"
@@ -232,7 +232,7 @@ def id_of(data):
 
 
 def test_regions_of_three_nodes_on_disk():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         done = prepare(folder, "--regions", "us-east-1,us-west-2", "--nodes", "3", "--port", "8001")
         assert done.returncode == 0, done.stderr
@@ -265,7 +265,7 @@ def test_regions_of_three_nodes_on_disk():
 
 
 def test_a_store_that_was_lost_is_not_made_anew():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         assert prepare(folder, "--nodes", "3", "--regions", "us-east-1").returncode == 0
         shutil.rmtree(folder / "us-east-1" / "1" / "data" / "store")
@@ -283,7 +283,7 @@ def test_a_store_that_was_lost_is_not_made_anew():
 
 
 def test_a_certificate_of_another_node_is_replaced():
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder = pathlib.Path(temporary) / "data"
         regions = ("--nodes", "3", "--regions", "us-east-1")
         assert prepare(folder, *regions).returncode == 0
@@ -298,7 +298,7 @@ def test_a_certificate_of_another_node_is_replaced():
 
 def test_certificates_are_renewed_before_they_end():
     """Which they do after two years."""
-    with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+    with evidence.temporary("dev-") as temporary:
         folder, clock = pathlib.Path(temporary) / "data", Clock(pathlib.Path(temporary))
         certificate = folder / "us-east-1" / "1" / "node.crt"
         with Dev(nodes=3, regions=["us-east-1"], folder=folder) as dev:
@@ -318,7 +318,7 @@ def test_certificates_are_renewed_before_they_end():
 def test_wrong_usage_is_told():
     for arguments in (["dev", "--regions", "nowhere"], ["dev", "--nodes", "2"], ["dev", "--nodes", "7"], ["dev", "--nodes", "3x"],
                       ["dev", "--nodes", "0"], ["dev", "--port", "62001"], ["dev", "--bind", "::1"], ["server"], ["nothing"]):
-        with tempfile.TemporaryDirectory(prefix="redoubt-dev-") as temporary:
+        with evidence.temporary("dev-") as temporary:
             done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, cwd=temporary, timeout=30)
             assert done.returncode in (1, 2) and done.stderr.strip()
 

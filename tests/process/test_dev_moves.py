@@ -52,7 +52,7 @@ def test_dev_on_another_address_of_loopback(bind, host):
     check_that_it_serves_at(bind, host)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_dev_on_an_address_that_others_reach():
     with address_beside_loopback() as address:
         check_that_it_serves_at(address, address)

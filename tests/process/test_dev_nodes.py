@@ -18,6 +18,8 @@ from dev import Dev
 from seed import SEED
 from worker import Worker
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 NODES = int(os.environ.get("REDOUBT_NODES", "3"))
 KILL_SECONDS = float(os.environ.get("REDOUBT_KILL_SECONDS", "15"))
 PATIENCE = 60  # of a client, in seconds, until it takes a region for dead

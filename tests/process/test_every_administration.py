@@ -21,6 +21,8 @@ from administrator import ask, ask_socket, error_of, make_user, records
 from cluster import ACCOUNT, BINARY, DOOR_OFFSETS, PORT_STEP, eventually, wait_in_sync
 from rotations import Region
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 EAST, WEST, THIRD = "us-east-1", "eu-west-1", "ap-south-1"  # EAST is the identities' home
 API = pathlib.Path(__file__).resolve().parents[2] / "api"
 EVERYTHING = {"Effect": "Allow", "Action": "*", "Resource": "*"}

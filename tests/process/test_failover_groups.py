@@ -350,7 +350,7 @@ def start_move(cluster, at, verb, to, name):
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_target_that_cannot_store_the_last_page_declines(moving):
     cluster, name = moving
     east = cluster.client(EAST, retries=5)
@@ -374,7 +374,7 @@ def test_a_target_that_cannot_store_the_last_page_declines(moving):
     assert groups.switchover(cluster, EUROPE, name)["is_moved"]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_slow_switchover_says_so_and_can_be_interrupted(moving):
     cluster, name = moving
     cluster.spoil({EAST: [{"region": EUROPE, "to": {"cut": True}}]})  # the target can still call the primary
@@ -394,7 +394,7 @@ def test_a_slow_switchover_says_so_and_can_be_interrupted(moving):
     assert value(cluster, EUROPE, f"{name}/a") == "second"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ("switchover", "failover"))
 def test_two_moves_at_once_leave_one_primary(moving, verb):
     cluster, name = moving

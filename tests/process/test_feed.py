@@ -150,7 +150,7 @@ def test_a_write_wakes_only_its_watchers_and_a_disconnect_releases_the_rest(site
     site.waiting(0)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_long_backlog_comes_in_pages(site):
     watcher, names = site.watcher(Prefix="many/").begin(), [f"many/{i}" for i in range(210)]
     site.create(*names)
@@ -279,7 +279,7 @@ def test_a_watcher_without_its_right_key_or_session_learns_nothing_more(site):
     assert watchers[0].poll() == {"gone": "Value"}
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_large_watchers_crowd_out_nobody(site):
     """The server ignores an unknown member, but keeps it in memory while the request waits."""
     def watch(name, cursor, padding):
@@ -308,7 +308,7 @@ def test_large_watchers_crowd_out_nobody(site):
     site.waiting(0)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["backup", "disk"])
 def test_a_cursor_from_a_lost_time_gives_a_reset(source):
     with Cluster([US]) as cluster:
@@ -339,7 +339,7 @@ def test_a_cursor_from_a_lost_time_gives_a_reset(source):
         assert late.poll() == early.poll() == {"db": "Value"}
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_watchers_leave_room_and_a_shutdown_releases_them():
     with Cluster([US]) as cluster:
         site = Site(cluster.start(files=1024))
@@ -445,7 +445,7 @@ def test_the_primary_withholds_a_change_until_a_majority_has_it(regions):
     assert watcher.receive() == {"app/held": "Value"} or time.monotonic() > began + 2
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_withheld_change_repeats_no_other_change(regions):
     """Writes that wait for a paused node tend to share a log entry."""
     client, names = regions.client(US), ["plain/1", "plain/2", "plain/3", "plain/4", "app/shared-entry", "plain/5"]
@@ -468,7 +468,7 @@ def test_a_withheld_change_repeats_no_other_change(regions):
     regions.wait()
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_failover_loses_no_change_and_reports_a_discarded_one():
     with Redoubt.launch(regions=[US, EU], program=BINARY) as redoubt:
         command(redoubt, "failover-group", "create", "apps", "--prefix", "app/", "--regions", f"{US},{EU}")
@@ -492,7 +492,7 @@ def test_a_failover_loses_no_change_and_reports_a_discarded_one():
         assert former.poll() == {"app/lost": "Value", "app/new": "Value"}
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_wait_ends_with_its_session():
     with Redoubt.launch(regions=[US], program=BINARY) as redoubt:
         session = redoubt.client(US, "sts", retries=5).get_session_token(DurationSeconds=900)["Credentials"]
@@ -561,7 +561,7 @@ def test_the_command_polls_a_server_without_a_feed(regions):
     regions.clear_errors()
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_command_stays_below_the_timeout_of_a_proxy(site):
     waits = queue.Queue()
 
@@ -591,7 +591,7 @@ def test_the_example_of_the_manual(site):
         assert running.line() == "Value app/db"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_nodes_share_cursors_and_the_command_fails_over():
     with Cluster([US, EU], nodes=3) as cluster:
         cluster.start(US, f"{EU}/0", f"{EU}/1")

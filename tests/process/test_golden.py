@@ -24,6 +24,8 @@ from cluster import LEVEL, Cluster, eventually, wait_in_sync
 from golden import EAST, FUNCTION, GOLDEN, POLICY, TAGS, WEST, WINDOW_DAYS, Folder
 from runbook import members, region_json, status
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 
 def value(client, name, **which):
     return client.get_secret_value(SecretId=name, **which)["SecretString"]

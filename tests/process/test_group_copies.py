@@ -174,7 +174,7 @@ def test_a_replica_follows_a_switchover(cluster):
     eventually(lambda: OUTSIDE not in statuses(west, "moved/adopted"), what="the promotion in another member")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_deposed_primary_cannot_change_a_replica(cluster):
     groups.create(cluster, "deposed", "deposed/", REGIONS)
     east, west = cluster.client(EAST), cluster.client(WEST)
@@ -206,7 +206,7 @@ def test_a_deposed_primary_cannot_change_a_replica(cluster):
     assert links(cluster, EAST, "deposed/kept") == links(cluster, EAST, "deposed/removed") == []
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_former_primary_drops_a_link_that_it_never_delivered(cluster):
     groups.create(cluster, "late", "late/", REGIONS)
     try:
@@ -224,7 +224,7 @@ def test_a_former_primary_drops_a_link_that_it_never_delivered(cluster):
     assert value_in(cluster, OUTSIDE, "late/key") == "two"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_replica_in_aws_follows_a_switchover(cluster):
     groups.create(cluster, "cloud", "cloud/", REGIONS)
     with cloud_service.Deployment() as service:
@@ -244,7 +244,7 @@ def test_a_replica_in_aws_follows_a_switchover(cluster):
         eventually(lambda: not service.client().list_secrets()["SecretList"], what="the removal of the replica")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_former_primary_feeds_a_region_of_an_older_release():
     with Cluster([EAST, WEST, OUTSIDE]) as cluster:
         cluster.binaries[OUTSIDE] = release_binary("0.2.0")
@@ -308,7 +308,7 @@ def test_copies_follow_a_switchover_with_the_permissions_of_each_writer(cluster)
     first.here.secretsmanager("DeleteSecret", SecretId=name)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_copy_obeys_the_session_policy_and_the_role(cluster):
     name = "roles/key"
     groups.create(cluster, "roles", "roles/", REGIONS)
@@ -335,7 +335,7 @@ def test_a_copy_obeys_the_session_policy_and_the_role(cluster):
     copy.wait("four")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_copies_follow_a_failover(cluster):
     name, token = "lost/key", str(uuid.uuid4())
     cluster.client(EAST).create_secret(Name=name, SecretString="shared", KmsKeyId=KEY)
@@ -356,7 +356,7 @@ def test_copies_follow_a_failover(cluster):
     deposed.wait("new")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_copy_is_adopted_and_released_with_its_secret(cluster):
     name = "adopted/key"
     primary = cluster.client(EAST).create_secret(Name=name, SecretString="one", KmsKeyId=KEY)["ARN"]
@@ -375,7 +375,7 @@ def test_a_copy_is_adopted_and_released_with_its_secret(cluster):
     local.wait("three")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_copy_is_not_created_in_the_primary_of_its_own_accounts_group(cluster):
     name = "both/key"
     cluster.client(EAST).create_secret(Name=name, SecretString="one", KmsKeyId=KEY)
@@ -404,7 +404,7 @@ def test_a_replica_key_for_the_primary_encrypts_its_values(cluster):
         assert value_in(cluster, EAST, "keys/own") == "one"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_restore_never_falls_back_to_the_default_key(cluster):
     groups.create(cluster, "restored", "restored/", REGIONS)
     east, name = cluster.client(EAST), "restored/key"
@@ -430,7 +430,7 @@ def test_a_restore_never_falls_back_to_the_default_key(cluster):
     assert {region: cluster.client(region).describe_secret(SecretId=name).get("KmsKeyId") for region in keys} == keys
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_an_import_never_falls_back_to_the_default_key(cluster):
     groups.create(cluster, "imported", "imported/", REGIONS)
     name = "imported/key"

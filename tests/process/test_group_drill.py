@@ -103,7 +103,7 @@ def test_each_member_checks_its_own_keys_and_functions(deployment):
     await_problems(cluster, "own", {EUROPE: {"keys": "failed", "replication": "failed", "majority": "failed"}, WEST: {"majority": "failed"}})
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_member_that_stays_recovering_because_of_a_missing_key_is_not_ready():
     with Cluster() as cluster:
         cluster.start()
@@ -148,7 +148,7 @@ def test_the_drill_needs_its_own_action_in_every_member(deployment):
     assert missing.returncode == 1 and "failover group named missing" in missing.stderr
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_lag_and_lost_members_are_never_ready():
     with Cluster(nodes=3) as cluster:
         cluster.start()
@@ -169,7 +169,7 @@ def test_lag_and_lost_members_are_never_ready():
         await_problems(cluster, groups.GROUP, {EAST: {"answer": "unknown"}, WEST: alone, EUROPE: {**alone, "recovery": "failed"}}, WEST)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_region_outside_the_group_runs_the_drill_and_a_large_check_is_bounded(deployment):
     cluster, functions = deployment
     groups.create(cluster, "many", "many/", (EAST, WEST))
@@ -185,7 +185,7 @@ def test_a_region_outside_the_group_runs_the_drill_and_a_large_check_is_bounded(
     assert details(report, WEST, "functions").count("is not configured") == 10 and "not listed: 246" in details(report, WEST, "functions")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [databases.Postgres, databases.MariaDb])
 def test_each_member_probes_each_database_once_without_a_real_user(kind):
     with kind() as server, Cluster() as cluster:
@@ -222,7 +222,7 @@ def test_each_member_probes_each_database_once_without_a_real_user(kind):
         assert not any(word in json.dumps(report) for word in ("the-password", "localhost", str(server.port)))
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_access_rules_and_a_master_outside_the_group(deployment):
     cluster, _ = deployment
     with databases.Postgres() as server:
@@ -241,7 +241,7 @@ def test_access_rules_and_a_master_outside_the_group(deployment):
         assert "pg_hba.conf" in details(await_problems(cluster, "db", {**without_master, EAST: {"databases": "unknown"}}), EAST, "databases")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_silent_databases_end_the_check_in_time():
     with socket.create_server(("127.0.0.1", 0)) as silent, Cluster([EAST, WEST], nodes=3) as cluster:
         cluster.start()

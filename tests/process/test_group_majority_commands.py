@@ -140,7 +140,7 @@ def test_the_status_names_a_secret_that_is_not_acknowledged(cluster):
     expect(cluster)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_candidate_that_reaches_no_majority_ends_the_command():
     """The command reaches both surviving members, but they do not replicate to each other."""
     with Cluster() as cluster:
@@ -156,7 +156,7 @@ def test_a_candidate_that_reaches_no_majority_ends_the_command():
         assert "Writes need a majority" in run(cluster, WEST, *failover).stdout
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_every_member_needs_the_level():
     with Folder(pathlib.Path(__file__).parents[1] / "golden" / "level_9" / "dev.tar.xz") as folder:
         first, second = folder.start().regions
@@ -170,7 +170,7 @@ def test_every_member_needs_the_level():
         assert command(folder, first, *update)["acks"] == "majority"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_removal_succeeds_only_when_the_remaining_members_have_the_writes():
     with Cluster() as cluster:
         cluster.start()

@@ -205,7 +205,7 @@ def test_a_lost_primary_is_no_second_region(regions):
     assert [regions.value(WEST, "lost/key")] == passwords
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_deleting_the_group_lets_a_rotation_end(regions):
     try:
         token, passwords = lose_the_other_member(regions, "removed", "named")
@@ -240,7 +240,7 @@ def recover(regions, server, group, name, lost):
     return primary
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_postgres_user_survives_the_loss_of_the_primary_at_each_step(regions, postgres):
     def set_password(_, new):
         postgres.run(f"ALTER ROLE stepped PASSWORD '{json.loads(new)['password']}'")
@@ -266,7 +266,7 @@ def test_a_postgres_user_survives_the_loss_of_the_primary_at_each_step(regions, 
             regions.wait_rotated(primary, "stepped/db", token)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_single_user_follows_the_database_without_a_second_region(regions, postgres):
     client, name = regions.clients[EAST], "caught/db"
     postgres.run("CREATE ROLE caught LOGIN PASSWORD 'first'")
@@ -286,7 +286,7 @@ def test_a_single_user_follows_the_database_without_a_second_region(regions, pos
         regions.cluster.resume(EUROPE)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_deny_of_the_master_holds_in_all_members_only_if_it_names_one(regions, postgres):
     client, service = regions.clients[EAST], {"Service": "secretsmanager.amazonaws.com"}
     regions.create_group("master")
@@ -306,7 +306,7 @@ def test_a_deny_of_the_master_holds_in_all_members_only_if_it_names_one(regions,
     client.cancel_rotate_secret(SecretId="master/named")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("way, group, acks", [("single-user", "single", "1"), ("alternating-users", "alternating", "1"),
                                               ("single-user", "acknowledged", "majority")])
 def test_a_built_in_rotation_survives_the_loss_of_the_primary(regions, postgres, way, group, acks):

@@ -21,7 +21,7 @@ NAME = groups.PREFIX + "db"
 OPTIONS = {"replicas": None, "acks_1": (), "majority": ("--acks", "majority"), "automatic": ("--acks", "majority", "--automatic")}
 ELECTION_SECONDS, FAILOVER_SECONDS = 5, 10  # the page promises these limits
 
-pytestmark = pytest.mark.parametrize("mode", OPTIONS)
+pytestmark = [pytest.mark.parametrize("mode", OPTIONS), pytest.mark.never_repeated("a check for lost data")]
 
 
 class Deployment:

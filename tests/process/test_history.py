@@ -15,6 +15,8 @@ from machine import lacks
 from nemesis import REGION, SEED, Nemesis, run, seconds
 from netns import Network, NetworkCluster
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 SECONDS = seconds(20)
 
 
@@ -208,7 +210,7 @@ def network():
     made.close()
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_partitions(network):
     """A leader that is cut off answers no read from old state: its clients reach it all the time, and the judge sees what it said."""
     with NetworkCluster([REGION], network) as cluster:

@@ -21,8 +21,11 @@ from databases import free_port
 from history import NO_SECRET, OK, REFUSED, UNKNOWN, History, Operation, Violation
 from machine import lacks
 from nemesis import REGION, Client, Nemesis, Secrets, endure, final_looks, judge_is_awake, same_everywhere
+from seed import IS_LONG
 
-SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200))
+pytestmark = pytest.mark.never_repeated("a history checker")
+
+SWITCHOVERS = int(os.environ.get("REDOUBT_SWITCHOVERS", 200 if IS_LONG else 30))
 CLIENTS = 4
 NGINX = "/usr/sbin/nginx"
 RELAYED = "+"  # follows the name of a node that lacked the secret, and passed a read to the signing region

@@ -11,6 +11,8 @@ import pytest
 from seed import SEED
 from timing import late
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 SECONDS = 6
 FOLDER = pathlib.Path(__file__).parent
 

@@ -13,6 +13,8 @@ from history import OK, History
 from nemesis import REGION, Client, Nemesis, run, seconds
 from runbook import PATIENCE, status
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 SECONDS = seconds(6)
 
 # -- a slow disk --

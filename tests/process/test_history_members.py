@@ -10,11 +10,15 @@ import time
 
 import botocore.exceptions
 
+import pytest
+
 from cluster import BINARY, Cluster, eventually
 from history import History
 from nemesis import NO_ANSWER, REGION, SEED, STUCK_SECONDS, Nemesis, run, seconds
 from runbook import PATIENCE
 from worker import Worker
+
+pytestmark = pytest.mark.never_repeated("a history checker")
 
 SECONDS = seconds(6)
 SPARES = 2

@@ -14,6 +14,8 @@ from nemesis import Nemesis, endure, seconds
 from netns import Network, NetworkCluster
 from stories import Story, Teller, Visitor, World, judge, judge_story, settle
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 SECONDS = seconds(60)
 REGIONS = HOME, AWAY, OTHER = "us-east-1", "us-west-2", "eu-west-1"
 TELLERS, VISITORS = 4, 6

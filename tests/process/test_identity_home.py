@@ -182,7 +182,7 @@ def test_a_deactivation_survives_a_home_that_goes_back_in_time(running, tmp_path
     eventually(lambda: not any(knows(running, region, key) for region in REGIONS), 10, what="the key is inactive everywhere")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_two_concurrent_moves_leave_one_home(running):
     print(f"REDOUBT_SEED={SEED}")
     chance, names = random.Random(SEED), set()
@@ -203,7 +203,7 @@ def test_two_concurrent_moves_leave_one_home(running):
         await_home(running, home, names)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("victim", ["command", "node"])
 def test_a_move_whose_command_is_killed_blocks_nothing(running, victim):
     home, names = move(running, EAST, EAST)["home"], set()
@@ -224,7 +224,7 @@ def test_a_move_whose_command_is_killed_blocks_nothing(running, victim):
         await_home(running, to, names)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_forced_move_replaces_a_move_that_cannot_finish():
     with Cluster(list(REGIONS)) as cluster:
         for config in map(cluster.config, REGIONS):

@@ -66,7 +66,7 @@ def test_a_use_in_another_region_arrives_and_outlives_that_region():
         assert last_used(iam, key)["Region"] == WEST
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_silent_region_makes_never_and_old_dates_uncertain():
     with Redoubt.launch(regions=[EAST, WEST]) as instance:
         iam = instance.client(EAST, "iam")
@@ -85,7 +85,7 @@ def test_a_silent_region_makes_never_and_old_dates_uncertain():
         assert last_used(iam, old)["Region"] == EAST
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_use_at_a_follower_outlives_the_leader_and_the_follower():
     with Cluster([EAST], nodes=3) as cluster:
         leader = cluster.start().wait_leader(EAST)
@@ -103,7 +103,7 @@ def test_a_use_at_a_follower_outlives_the_leader_and_the_follower():
         assert last_used(iam, key) == used and used["ServiceName"] == "sts"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_region_of_a_former_release_is_unheard_and_keeps_working():
     with Cluster([EAST, WEST]) as cluster:
         cluster.binaries[WEST] = release_binary("0.2.0")

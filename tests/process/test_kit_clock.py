@@ -378,7 +378,7 @@ def test_a_jump_makes_no_member_of_a_group_silent(kit, functions):
     assert advance(kit, "1d", timeout="5s") == {}  # The call does not wait for a heartbeat that cannot arrive.
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_three_nodes_and_a_group_with_automatic_failover(functions):
     with with_function(launch(functions, regions=(EAST, WEST, THIRD), nodes=3), functions) as kit:
         set_to_noon(kit)

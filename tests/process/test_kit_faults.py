@@ -190,7 +190,7 @@ def test_silent_clients_and_a_hanging_node_stall_nothing(redoubt):
         assert waiting.recv(1000).startswith(f"ok {EAST} <-> {WEST}: cut".encode())
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.redoubt(regions=[EAST], nodes=3)
 def test_start_waits_for_a_leader_only_if_there_can_be_one(redoubt):
     client = redoubt.client(EAST)

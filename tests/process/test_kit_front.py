@@ -201,7 +201,7 @@ def test_commands_and_the_console_reach_the_named_region(redoubt):
     redoubt.client(WEST).put_secret_value(SecretId="a", SecretString="promoted")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.redoubt(regions=[EAST], nodes=3)
 def test_a_region_of_three_nodes_survives_one(redoubt):
     """An election may fail a request, but only with an answer: the front chooses no dead or paused node."""
@@ -289,7 +289,7 @@ def test_foreign_pages_are_refused_on_every_port(redoubt):
         assert send(redoubt.endpoint, "POST", "/_redoubt/faults", headers={"Host": host})[0] == 200
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_in_a_browser(redoubt):
     redoubt.client(WEST).create_secret(Name="kept", SecretString="x")
     settings = {"ENDPOINT": redoubt.endpoint, **chromium_settings(),

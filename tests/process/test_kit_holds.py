@@ -385,7 +385,7 @@ def test_a_failed_link_shows_its_message(redoubt):
     assert (value(redoubt), value(redoubt, name="late"), statuses(redoubt)[EU]) == ("v2", "v1", "InSync")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_replication_resumes_without_a_retry_delay(redoubt):
     create(redoubt)
     redoubt.wait()
@@ -401,7 +401,7 @@ def test_replication_resumes_without_a_retry_delay(redoubt):
         assert value(redoubt) == f"round {round_}"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_changes_past_the_limit_are_merged(redoubt):
     us, eu = redoubt.client(US), redoubt.client(EU)
     create(redoubt)
@@ -455,7 +455,7 @@ def test_a_secret_of_a_group_is_held(redoubt):
     assert (value(redoubt, EU, "app/db"), value(redoubt, AP, "app/db")) == ("v3", "v2")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_held_change_is_not_part_of_a_majority(redoubt):
     create_group(redoubt, "--acks", "majority", "--automatic")
     create(redoubt, "app/db", regions=())
@@ -480,7 +480,7 @@ def test_a_held_change_is_not_part_of_a_majority(redoubt):
     assert value(redoubt, US, "app/db") == "v3"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_failover_loses_the_held_changes_of_a_killed_primary(redoubt):
     create_group(redoubt)
     create(redoubt, "app/db", regions=())
@@ -502,7 +502,7 @@ def test_a_failover_loses_the_held_changes_of_a_killed_primary(redoubt):
     assert "app/db" in command(redoubt, US, "failover-group", "conflicts", "apps")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_random_holds_match_a_model(redoubt):
     """The model has the number of the primary's latest change, and of the change that each replica must show."""
     print("seed", SEED)

@@ -209,7 +209,7 @@ def test_only_a_test_node_takes_a_given_access_key():
         assert all(answer["AccessKey"][member] != ALICE[member] for member in ALICE)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_seed_outlasts_the_loss_of_a_quorum(tmp_path):
     seed = {"secrets": {f"s{i}": f"v{i}" for i in range(20000)}}
     with launch(tmp_path, json.dumps(seed), regions=TWO[:1], nodes=3) as instance, concurrent.futures.ThreadPoolExecutor() as pool:

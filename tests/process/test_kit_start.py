@@ -21,6 +21,7 @@ from pytest_redoubt import ControlError, Redoubt
 from cluster import BINARY, START_SECONDS, eventually
 from dev import read_env, state_of
 from timing import within
+from seed import IS_LONG
 
 EAST, WEST = REGIONS = ["us-east-1", "eu-west-1"]
 pytestmark = pytest.mark.redoubt(regions=REGIONS)
@@ -196,7 +197,7 @@ def test_a_reset_works_after_somebody_has_signalled_the_helper_processes(redoubt
         assert names(redoubt, WEST) == []
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_signal_to_the_launcher_while_it_forks_leaves_no_stray_process(how):
     """The launcher forks the standbys right after a reset. The signal comes as soon as the dev process has adopted the first one."""
@@ -228,7 +229,7 @@ def usage(redoubt):
     return memory_kib, table_sizes, disk_kib
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_resets_leak_nothing(redoubt):
     """The processes forbid debugging, so only the size of their tables of descriptors is visible."""
     client = redoubt.client()
@@ -273,8 +274,9 @@ def test_the_ports_of_a_killed_node_stay_reserved(redoubt):
     assert names(redoubt) == []
 
 
-@pytest.mark.parametrize("starts", [8, pytest.param(100, marks=pytest.mark.tier_all)])
-def test_eight_instances_at_once(starts):
+def test_eight_instances_at_once():
+    starts = 100 if IS_LONG else 16
+
     def use(number):
         with launch(regions=REGIONS) as redoubt:
             client = redoubt.client(WEST)

@@ -311,7 +311,7 @@ def test_regions_that_cannot_share_a_key():
             assert code == "UnsupportedOperationException" and re.search("not share (its|their) identities", message)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_primary_must_be_a_peer_of_every_replica():
     with Cluster(REGIONS) as cluster:
         edit(cluster.config(B), peers={C: None})
@@ -331,7 +331,7 @@ def test_the_primary_must_be_a_peer_of_every_replica():
         eventually(lambda: key_failures(cluster, B) == [C], every=0.1, what="the failure in the status")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_restored_primary_and_a_new_root_key():
     with Cluster((A, B)) as cluster:
         cluster.start()
@@ -367,7 +367,7 @@ def test_a_restored_primary_and_a_new_root_key():
         assert len({1, version_of(before), version_of(after)}) == 3
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_followers_and_new_leaders():
     with Cluster((A, B), nodes=3) as cluster:
         cluster.start()
@@ -386,7 +386,7 @@ def test_followers_and_new_leaders():
         assert [event["userIdentity"]["arn"] for event in events(cluster, B, "CreateKey", key)] == [ROOT]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_replica_replaces_the_primary_of_a_removed_region():
     with Cluster(REGIONS) as cluster:
         cluster.start()
@@ -403,7 +403,7 @@ def test_a_replica_replaces_the_primary_of_a_removed_region():
         assert layout(cluster, A, key) == ("REPLICA", B, {A})
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_both_regions_need_the_level():
     with Folder(GOLDEN / "level_9" / "dev.tar.xz") as folder:
         folder.start()

@@ -14,6 +14,8 @@ import administrator
 from administrator import ask, error_of
 from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_in_sync
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 EAST, WEST = "us-east-1", "eu-west-1"
 GUEST = "210987654321"
 MANAGED = "arn:aws:iam::aws:policy/"

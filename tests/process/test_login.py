@@ -19,12 +19,12 @@ from botocore.exceptions import ClientError
 from administrator import records
 from browser_tests import chromium_settings
 from cluster import ACCOUNT, BINARY, Cluster, eventually, wait_for_lower_level
-from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, aws_cli, log_in, post, send
+from logins import LOCAL, LOGIN_POLICY, REMOTE, DpopKey, Login, log_in, post, send
 from npm import installed_client
 from pytest_redoubt import Redoubt
 from releases import release_binary
 from test_sessions import ISSUER, PROVIDER, Provider, allow, trust
-from tools import find_tool
+from tools import find_aws_cli, find_tool
 
 EAST, WEST = "us-east-1", "eu-west-1"
 ARN = f"arn:aws:iam::{ACCOUNT}"
@@ -81,7 +81,6 @@ class Deployment:
         self.nodes = [cluster.endpoint(node) for node in cluster.nodes_of(EAST)]
         self.root = {"AccessKeyId": cluster.access_key, "SecretAccessKey": cluster.secret_key}
         self.iam = client(self.east, "iam", self.root)
-        eventually(lambda: outcome(client(self.east, "sts", self.root).get_session_token) == "ok", what="a session key")
         new_role(self.iam, "worker", {"AWS": ACCOUNT}, ["sts:AssumeRole", "sts:TagSession", "sts:SetSourceIdentity"])
         new_role(self.iam, "staff", {"Federated": PROVIDER}, "sts:AssumeRoleWithWebIdentity")
         self.alice = self.user("iam:GetUser")
@@ -296,7 +295,7 @@ def test_logins_and_sign_outs_need_no_home(place):
     assert during.refresh(place.east)[0] == 200
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_region_of_a_former_release_refuses_logins_and_keeps_working():
     with Cluster([EAST, WEST]) as cluster:
         cluster.binaries[WEST] = release_binary("0.2.0")
@@ -305,7 +304,7 @@ def test_a_region_of_a_former_release_refuses_logins_and_keeps_working():
         iam.create_user(UserName="alice")
         iam.put_user_policy(UserName="alice", PolicyName="own", PolicyDocument=allow(["secretsmanager:ListSecrets", "signin:*"]))
         key = iam.create_access_key(UserName="alice")["AccessKey"]
-        session = eventually(lambda: client(east, "sts", key).get_session_token()["Credentials"], what="a session key")
+        session = client(east, "sts", key).get_session_token()["Credentials"]
         eventually(lambda: state_of(west, session, WEST) == "ok", what="the user and the session key in the former region")
         wait_for_lower_level(cluster, EAST, WEST)
         # The former region would refuse every request of a user who has a policy that it does not know.
@@ -378,10 +377,10 @@ def in_browser(address, key, button):
                           text=True, timeout=120, check=True).stdout
 
 
-@pytest.mark.tier_all
+@pytest.mark.tier_all  # it runs the newest boto3
 @pytest.mark.parametrize("options", [[], ["--remote"]])
 def test_the_aws_cli_logs_in_and_boto3_refreshes(kit, tmp_path, options):
-    aws, python = aws_cli(), find_tool("boto3 with the CRT", "python", "boto3", "awscrt", "python")
+    aws, python = find_aws_cli(), find_tool("boto3 with the CRT", "python", "boto3", "awscrt", "python")
     key, nowhere = new_user(kit.client(service="iam")), "http://127.0.0.1:9"
     env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "AWS_ENDPOINT_URL": kit.endpoint, "AWS_DEFAULT_REGION": EAST, "BROWSER": "true",
            "AWS_EC2_METADATA_DISABLED": "true", "HTTP_PROXY": nowhere, "HTTPS_PROXY": nowhere, "NO_PROXY": "127.0.0.1", "PYTHONUNBUFFERED": "1"}

@@ -13,7 +13,8 @@ import pytest
 
 from app_commands import refusal, run, without
 from cluster import BINARY, Cluster, eventually
-from logins import LOGIN_POLICY, approve, aws_cli, send
+from logins import LOGIN_POLICY, approve, send
+from tools import find_aws_cli
 
 REGION = "us-east-1"
 
@@ -177,15 +178,15 @@ def test_a_declined_or_foreign_login_stores_nothing(region, env, tmp_path):
     assert not (tmp_path / ".aws").exists()
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_each_tool_uses_and_refreshes_the_login_of_the_other(region, env, tmp_path):
     env, cache = {**env, "AWS_ENDPOINT_URL": region.endpoint(REGION), "AWS_REGION": REGION}, cache_of(region, tmp_path)
     log_in_remotely(region, env, BINARY, "login")
     former = expire(cache)
-    identity = subprocess.run([aws_cli(), "sts", "get-caller-identity"], env=env, capture_output=True, text=True, timeout=120)
+    identity = subprocess.run([find_aws_cli(), "sts", "get-caller-identity"], env=env, capture_output=True, text=True, timeout=120)
     assert json.loads(identity.stdout or "{}").get("Arn") == region.alice and expire(cache) != former, identity.stderr
     run(env, "logout")
-    log_in_remotely(region, env, aws_cli(), "login")
+    log_in_remotely(region, env, find_aws_cli(), "login")
     former = expire(cache)
     assert run(env, "secret", "get", "db").stdout == b"1" and expire(cache) != former
     assert b"ended on the server" in run(env, "logout").stdout

@@ -11,6 +11,8 @@ from cluster import eventually, statuses, wait_in_sync
 from federation import Federation
 from runbook import join, new_token, region_command, region_json, wait_voter
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 EAST, WEST, EU = "us-east-1", "us-west-2", "eu-west-1"
 
 

@@ -185,6 +185,7 @@ def test_a_wrong_clock_is_not_taken_for_an_expired_certificate(encrypted, tmp_pa
     assert "Signature" in message and "Revoke" not in message
 
 
+@pytest.mark.tier_all
 def test_the_aws_cli_and_the_signing_helper_use_the_identity(encrypted, tmp_path):
     try:
         helper = find_signing_helper()

@@ -73,7 +73,7 @@ def test_switch_over_there_and_back():
         assert re.search(rf"app/mail +{WEST} .* UTC +1 ", machines.run(f"sudo redoubt region rejoin # in {EAST}"))
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_failover_groups():
     manual = sections("failover-groups.md")
     with Cluster() as cluster, Machines.of(cluster) as machines:

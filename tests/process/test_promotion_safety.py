@@ -10,6 +10,8 @@ from cluster import Cluster, eventually, wait_in_sync
 from functions import Functions, Template
 from runbook import region_command, region_json
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 EAST, WEST, EU = "us-east-1", "us-west-2", "eu-west-1"
 STEPS = ["createSecret", "setSecret", "testSecret", "finishSecret"]
 

@@ -309,7 +309,7 @@ def test_a_path_is_exclusive_and_leftovers_are_removed(env):
 
 
 @as_root
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_without_room_in_memory(env, api, tmp_path):
     def after(setup):
         return ["unshare", "--mount", "sh", "-ec", f'{setup}; exec "$@"', "sh"]
@@ -467,7 +467,7 @@ def test_a_read_that_failed_is_repeated_without_another_change(regions, env, api
         assert program.line() == "new"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_program_outlives_its_region_and_never_goes_back():
     with Cluster([EAST, WEST]) as regions:
         regions.start()

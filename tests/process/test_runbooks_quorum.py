@@ -9,6 +9,8 @@ import pytest
 from cluster import eventually
 from runbook import REGION, SEED, Load, assert_same_on, join, members, new_token, put_some, region, stale_client, status, wait_voter
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 SLOW_MS = 2000  # an election timeout of the node that knows most: any other that may lead does so before
 
 

@@ -250,7 +250,7 @@ def test_who_may_read(two):
     assert found["role/apps/app"]["key_conditions"] and found[guest]["kind"] == "named"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_thousands_of_principals_come_in_pages():
     with Cluster([EAST]) as cluster:
         one = Deployment(cluster.start())
@@ -265,7 +265,7 @@ def test_thousands_of_principals_come_in_pages():
         assert len(pages) == 3
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_nodes_are_merged_and_a_silent_one_is_named():
     with Cluster([EAST], nodes=3) as cluster:
         three = Deployment(cluster.start())

@@ -131,7 +131,7 @@ def test_an_administrative_command_takes_a_node_of_its_region(regions, nowhere):
     assert "exactly one URL" in refusal(env, "key", "seal")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_paused_region_costs_a_bounded_time(regions):
     env = listing(regions, regions.endpoint(EAST), regions.endpoint(WEST))
     regions.pause(EAST)
@@ -157,7 +157,7 @@ def test_reads_fall_back_to_a_replica_and_writes_do_not(regions):
     assert "stray" not in [row["Name"] for row in regions.client(WEST).list_secrets()["SecretList"]]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_failover_group_is_written_after_its_primary_is_lost():
     with Cluster([EAST, WEST]) as cluster:
         cluster.start()

@@ -19,6 +19,8 @@ import pytest
 from cluster import BINARY, eventually, wait_in_sync
 from test_setup import ASIA, EAST, EUROPE, WEST, Machine, client, exported, redoubt
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 ACCOUNT = "123456789012"
 
 

@@ -17,6 +17,8 @@ from cluster import Cluster, eventually
 from runbook import NO_ANSWER, REGION, SEED, Load, assert_same_on, wait_voter
 from timing import within
 
+pytestmark = pytest.mark.never_repeated("a check for lost data")
+
 LIBRARY = os.environ.get("REDOUBT_FAILING_DISK_LIBRARY") or str(pathlib.Path(harness.BINARY).parent / "tests/process/libfailing_disk.so")
 AT_ONCE = 5.0  # seconds; a busy machine, not a measure
 WHAT = {"write": "cannot write", "sync": "cannot sync the log"}

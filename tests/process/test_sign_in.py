@@ -1,5 +1,5 @@
-"""The console's sign-in by the authorization code flow (docs/console.md). The real provider is a download, so its tests belong to the tier all.
-A mock provider stands in for it in the tier full, and supplies the bad ID tokens."""
+"""The console's sign-in by the authorization code flow (docs/console.md). The tests use a real provider from npm, and a mock
+provider that supplies the bad ID tokens."""
 import base64
 import concurrent.futures
 import hashlib
@@ -20,11 +20,12 @@ from administrator import make_user, records
 from browser_tests import PICTURES, chromium_settings
 from cluster import ACCOUNT, BINARY, Cluster, eventually
 from identity_provider import IdentityProvider
-from logins import aws_cli, post
+from logins import post
 from npm import installed_client
 from pytest_redoubt import Redoubt
 from test_sessions import Provider, client
 from timing import within
+from tools import find_aws_cli
 
 EAST, WEST, OTHER = "us-east-1", "eu-west-1", "210987654321"
 SECRET = "s3cret:+%/&=~"
@@ -182,7 +183,7 @@ def real(site):
     return site.provider
 
 
-@pytest.fixture(params=["mock", pytest.param("real", marks=pytest.mark.tier_all)])
+@pytest.fixture(params=["mock", pytest.param("real", marks=pytest.mark.slow)])
 def source(request, site):
     return site.mock if request.param == "mock" else request.getfixturevalue("real")
 
@@ -198,14 +199,14 @@ def test_a_sign_in_works_across_nodes_and_names_the_person(site, source):
     assert login["requestParameters"] == {"roleArn": role("operator"), "roleSessionName": "ann@example.org"}
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_provider_allows_only_the_code_flow(site, real):
     url = site.start()["url"]
     assert (query_of(url)["scope"], query_of(url)["code_challenge_method"]) == ("openid profile email groups", "S256")
     assert site.provider.authorize(url.replace("response_type=code", "response_type=id_token"), "ann")["error"] == "unsupported_response_type"
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_confidential_client(site, real):
     assert site.arn(site.post("finish", **site.response(real, "ann", OTHER))) == f"arn:aws:sts::{OTHER}:assumed-role/operator/ann@example.org"
     site.secret_file.write_text("wrong")
@@ -285,7 +286,7 @@ def test_a_response_counts_only_for_its_own_sign_in(site, source):
     assert not [text for text in (mine["code"], mine["ticket"], SECRET) if text in written]
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_replayed_code(site, real):
     response = site.response(real, "ann")
     assert_refused(site.post("finish", **{**response, "issuer": ""}), "does not come from")  # This provider promises to name itself.
@@ -293,7 +294,7 @@ def test_a_replayed_code(site, real):
     assert_refused(site.post("finish", node=2, **response), "invalid_grant")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_wrong_redirect_addresses(site, real):
     for address in ("", "http://example.org/console/", "https://example.org/", "https://example.org/?/console/", "https://example.org/#/console/"):
         assert_refused(site.post("start", issuer=site.provider.issuer, account=ACCOUNT, redirect_uri=address), "must be the console's address", 400)
@@ -305,7 +306,7 @@ def test_wrong_redirect_addresses(site, real):
     assert_refused(site.post("start", issuer="https://example.org", account=ACCOUNT), "does not have that identity provider", 404)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_sts_refuses_a_token_of_the_consoles_client(site, real):
     """A person can run the flow of a public client alone, and would then choose the name."""
     verifier = "v" * 43
@@ -384,18 +385,18 @@ def test_signing_in_and_out_in_a_browser(site, source):
     play(site, "person", PROVIDER="Mock" if source is site.mock else "Example")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("scenario", ["refusals", "approval"])
 def test_in_a_browser(site, real, scenario):
     key = make_user(str(site.cluster.config(EAST)), ACCOUNT, scenario, {})
     play(site, scenario, KEY_ID=key[0], KEY_SECRET=key[1])
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 @pytest.mark.parametrize("tool", ["aws", "redoubt"])
 @pytest.mark.parametrize("options", [[], ["--remote"]])
 def test_a_command_line_acts_under_the_persons_name(site, real, tmp_path, nowhere, tool, options):
-    program, name = aws_cli() if tool == "aws" else BINARY, f"made-by-{tool}{len(options)}"
+    program, name = find_aws_cli() if tool == "aws" else BINARY, f"made-by-{tool}{len(options)}"
     env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "AWS_ENDPOINT_URL": site.nodes[0], "AWS_DEFAULT_REGION": EAST, "BROWSER": "true",
            "AWS_EC2_METADATA_DISABLED": "true", "HTTP_PROXY": nowhere, "HTTPS_PROXY": nowhere, "NO_PROXY": "127.0.0.1", "PYTHONUNBUFFERED": "1"}
     with subprocess.Popen([program, "login", *options], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
@@ -419,14 +420,14 @@ def test_a_command_line_acts_under_the_persons_name(site, real, tmp_path, nowher
     assert refused.returncode != 0 and ("ExpiredToken" if tool == "aws" else "signed out") in refused.stderr, refused.stderr
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_claims_that_only_the_userinfo_endpoint_has(site, real):
     real.stop()
     real.start(site.clients, PEOPLE, claims_in_token=False)
     assert site.arn(site.post("finish", **site.response(real, "ann"))).endswith("/operator/ann@example.org")
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_sign_in_outlives_the_home_of_the_identities(site):
     with Cluster([EAST, WEST]) as cluster:
         regions = Site(cluster, site.provider, site.mock)
@@ -439,7 +440,7 @@ def test_a_sign_in_outlives_the_home_of_the_identities(site):
         assert regions.post("finish", **regions.response(site.mock, "ann"))[0] == 200
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_node_stops_while_the_provider_hangs(site):
     site.mock.release.clear()
     with Cluster([EAST]) as cluster, concurrent.futures.ThreadPoolExecutor(9) as pool:

@@ -9,6 +9,8 @@ from administrator import ask
 from cluster import ACCOUNT, Cluster, create_client
 from test_iam import hold_against_model
 
+pytestmark = pytest.mark.never_repeated("a check of access")
+
 ARN = f"arn:aws:iam::{ACCOUNT}:"
 SECRET = f"arn:aws:secretsmanager:us-east-1:{ACCOUNT}:secret:"
 READ, PUT, DELETE = (f"secretsmanager:{name}" for name in ("GetSecretValue", "PutSecretValue", "DeleteSecret"))

@@ -35,6 +35,8 @@ from soak_history import (PORCUPINE, Record, SavedHistory, check_file, check_lin
 from soak_nemesis import STALL_SECONDS, Faults, SoakCluster
 from test_history import CREATED, LINEARIZABLE, NOT_LINEARIZABLE, any_operation, explained
 
+pytestmark = pytest.mark.never_repeated("a history checker")
+
 SECONDS = seconds(120)
 PAUSE_SECONDS = 0.3  # the longest pause of a client between two operations
 RECENT_SECRETS = 12  # clients still read so many secrets, because a failover could bring back an old state of a retired one

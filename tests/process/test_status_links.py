@@ -98,7 +98,7 @@ def test_a_bad_period_is_refused(deployment, seconds):
     assert code == 400, answer
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_an_idle_link_between_two_other_regions_is_cut(healthy):
     healthy.spoil({WEST: [{"region": EU, "to": CUT, "from": CUT}], EU: [{"region": WEST, "to": CUT, "from": CUT}]})
     status = wait_for_links(healthy, {(WEST, EU): "unreachable", (EU, WEST): "unreachable"})
@@ -107,13 +107,13 @@ def test_an_idle_link_between_two_other_regions_is_cut(healthy):
     eventually(lambda: broken_connections(read_status(healthy)) == [])
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_cut_in_one_direction(healthy):
     healthy.spoil({WEST: [{"region": EU, "to": CUT}], EU: [{"region": WEST, "from": CUT}]})
     wait_for_links(healthy, {(WEST, EU): "unreachable", (EU, WEST): "unanswered"})
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_witness_relays_the_report_of_a_region_that_is_cut_off(healthy):
     healthy.spoil({EAST: [{"region": EU, "to": CUT, "from": CUT}], EU: [{"region": EAST, "to": CUT, "from": CUT}]})
     wait_for_links(healthy, {(EAST, EU): "unreachable", (EU, EAST): "unreachable"})
@@ -124,7 +124,7 @@ def test_a_witness_relays_the_report_of_a_region_that_is_cut_off(healthy):
     assert len(broken_connections(status)) == 1
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_no_report_is_relayed_to_a_region_that_was_removed():
     with regions_with_faults() as cluster:
         wait_for_links(cluster, {})
@@ -135,7 +135,7 @@ def test_no_report_is_relayed_to_a_region_that_was_removed():
         assert region_of(status, EU)["reached_by"] == WEST and status["relayed_regions"] == []
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_probes_do_not_grow_with_the_number_of_callers(healthy):
     def calls():
         return healthy.metric(EAST, 'redoubt_peer_calls_done_total{outcome="ok"}')
@@ -145,7 +145,7 @@ def test_probes_do_not_grow_with_the_number_of_callers(healthy):
     assert calls() - before <= 10 + 8 * (time.monotonic() - began)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_polling_does_not_repeat_the_scan_of_another_region():
     def scanned_ms(**members):
         return region_of(read_status(cluster, WEST, **members), EAST)["checks"]["counted_ms"]
@@ -161,7 +161,7 @@ def test_polling_does_not_repeat_the_scan_of_another_region():
         assert len(scans) <= 2 + 2 * (time.monotonic() - began)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_the_history_adds_up_the_nodes_and_shows_when_one_is_missing():
     def points():
         return region_of(read_status(cluster, f"{EAST}/0", history_seconds=300), EAST)["history"]["points"]
@@ -188,7 +188,7 @@ def test_the_history_adds_up_the_nodes_and_shows_when_one_is_missing():
         eventually(lambda: points()[-1]["nodes"] == 2, every=0.3)
 
 
-@pytest.mark.tier_all
+@pytest.mark.slow
 def test_a_former_release_is_reachable_and_has_no_history():
     with Cluster([EAST, WEST]) as cluster:
         cluster.binaries[WEST] = release_binary("0.2.0")

@@ -15,13 +15,11 @@ import concurrent.futures
 import http.client
 import json
 import os
-import pathlib
-import shutil
 import subprocess
-import tempfile
 import threading
 import time
 
+import evidence
 from databases import free_port, make_certificates
 from machine import lacks
 from programs import find_program
@@ -38,7 +36,7 @@ class Vault:
             lacks(f"HashiCorp Vault: {error}")
         self.port, self.tls_port = free_port(), free_port()
         self.address, self.tls_address = f"http://127.0.0.1:{self.port}", f"https://localhost:{self.tls_port}"
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="redoubt-vault-"))
+        self.folder = evidence.create("vault-")
         self.ca, self.log = self.folder / "ca.pem", self.folder / "log"
         self.process, self.token, self.key, self.connections = None, None, None, threading.local()
 
@@ -85,7 +83,7 @@ class Vault:
         if self.process is not None:
             self.process.kill()
             self.process.wait()
-        shutil.rmtree(self.folder, ignore_errors=True)
+        evidence.discard(self.folder)
 
     def call(self, method, path, body=None, token=None):
         """What it answers, as JSON; None: 404. Each thread has a connection of its own."""

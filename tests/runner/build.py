@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import subprocess
+import tempfile
 import time
 import xml.etree.ElementTree as ElementTree
 from collections.abc import Iterator
@@ -35,7 +36,14 @@ class Result:
     outcome: str  # "passed", "failed" or "skipped"
     skips: list[str]  # where and why cases were skipped
     late: list[str]  # the time limits that the test missed while other tests ran
-    cause: list[str]  # the lines of the output that are most likely to explain a failure
+    cause: list[str]  # the lines of the output and of the logs that are most likely to explain a failure
+    cases: list[str]  # the cases of a pytest file that have failed or were late, and may be repeated
+    final: list[str]  # the other failed cases, each with the reason against a repetition
+    folder: str  # holds the output and the files of a test that has failed
+
+    def may_repeat(self) -> bool:
+        """tests/conftest.py decides for each case. A test without such a decision was killed, or is no pytest file."""
+        return self.outcome == "failed" and self.name.startswith("process/") and bool(self.cases) and not self.final
 
 
 def call(what: str, *command: str | pathlib.Path) -> str:
@@ -57,6 +65,18 @@ def find_cause(output: str) -> list[str]:
     return [line[:CAUSE_WIDTH] for line in errors[:CAUSE_LINES] or output.strip().splitlines()[-CAUSE_LINES:]]
 
 
+def notes(kind: str, output: str) -> list[str]:
+    """Returns the lines of one kind that tests/conftest.py has printed."""
+    return re.findall(rf"(?m)^{kind}: (.*)", output)
+
+
+def save_output(output: str) -> str:
+    """Writes a failed test's output into the folder that the test has kept, or into a new one. Returns the folder."""
+    folder = next(filter(os.path.isdir, notes("FOLDER", output)), None) or tempfile.mkdtemp(prefix="redoubt-")
+    pathlib.Path(folder, "output.txt").write_text(output)
+    return folder
+
+
 def read_result(case: ElementTree.Element) -> Result:
     """ctest also calls a test skipped when its program is missing or its fixture has failed. Those are failures."""
     skipped, output = case.find("skipped"), case.findtext("system-out", "")
@@ -65,7 +85,9 @@ def read_result(case: ElementTree.Element) -> Result:
     else:
         outcome = "passed" if case.get("status") == "run" else "failed"
     skips = re.findall(r"(?m)^SKIPPED (?:\[\d+\] )?(.*)", output.replace(f"{os.getcwd()}/", ""))
-    return Result(case.attrib["name"], outcome, list(dict.fromkeys(skips)), re.findall(r"\bLATE: (?!\{)(.*)", output), find_cause(output))
+    cause = find_cause(output) + [line[:CAUSE_WIDTH] for line in notes("LOG", output)[:CAUSE_LINES]]
+    return Result(case.attrib["name"], outcome, list(dict.fromkeys(skips)), re.findall(r"\bLATE: (?!\{)(.*)", output), cause,
+                  notes("REPEAT", output), notes("FINAL", output), save_output(output) if outcome == "failed" else "")
 
 
 class Build:
@@ -126,9 +148,11 @@ class Stage:
     def run(self) -> list[Result]:
         return self.ctest(["-j", str(TESTS_AT_ONCE), *self.options], {"REDOUBT_CROWDED": "1"})
 
-    def run_alone(self, names: list[str]) -> list[Result]:
-        """Runs one test at a time. A missed time limit now fails the test."""
-        return self.ctest(["-j", "1", "-R", f"^({'|'.join(map(re.escape, names))})$"], {})
+    def run_alone(self, earlier: Result) -> Result:
+        """Repeats the cases that have failed or were late, while no other test runs. A missed time limit now fails the test."""
+        cases = earlier.cases if all(earlier.cases) else []  # a limit that was missed outside any case has an empty name
+        results = self.ctest(["-j", "1", "-R", f"^{re.escape(earlier.name)}$"], {"REDOUBT_TEST_CASES": json.dumps(cases)})
+        return next(result for result in results if result.name == earlier.name)
 
     def ctest(self, options: list[str], environment: dict[str, str]) -> list[Result]:
         report = self.folder / "Testing" / "report.xml"

@@ -1,8 +1,8 @@
 """Installs what the chosen tests need, builds them, runs them through ctest, and ends with one summary.
 
   tests/run                     the quick tier
-  tests/run full                also sanitizers, all process tests on loopback, the console, databases, former releases and linters
-  tests/run all                 also packages, Helm, third-party tools, namespaces, the newest SDKs, fresh seeds, live fuzzing and planted bugs
+  tests/run full                also every other test of Redoubt's own behaviour, the sanitizers and the linters
+  tests/run all                 also packaging, third-party tools, more runs under sanitizers, fresh seeds, live fuzzing and planted bugs
   tests/run -R unit/storage     the matching tests of any tier, in the first build that has some
   tests/run full -R api/        the matching tests of that tier, in every build that runs them
 
@@ -15,11 +15,13 @@ import signal
 import sys
 from collections.abc import Iterator
 
-from build import Build, BuildError, Stage
+from build import Build, BuildError, Result, Stage
 from summary import Summary
 
 TIERS = ("quick", "full", "all")
-PRESETS = {"release": "quick", "dev": "full", "tsan": "all", "clang": "all"}  # each build, and the lowest tier that uses it
+PRESETS = {"release": "quick", "dev": "full", "tsan": "full", "clang": "all"}  # each build, and the lowest tier that uses it
+REPETITIONS = 2
+REPEATED_MAX = 8  # when more tests fail, chance is not the cause, and repeating them would take hours
 SELECTORS = ("-R", "--tests-regex", "-L", "--label-regex", "-I", "--tests-information", "--rerun-failed")
 
 
@@ -70,10 +72,23 @@ def run(stages: list[Stage], summary: Summary) -> None:
         except BuildError as error:
             print(error, flush=True)
             summary.add_error(stage, str(error).splitlines()[0])
-    for stage in stages:
-        if late := summary.late_tests(stage):
-            print(f"== {stage.title}: these tests missed a time limit beside other tests, and now run alone", flush=True)
-            summary.add(stage, stage.run_alone(late))
+    for stage, result in summary.late_tests():
+        print(f"== {result.name} ({stage.title}) missed a time limit beside other tests, and now runs alone", flush=True)
+        summary.add(stage, [stage.run_alone(result)])
+    failed = summary.failed_tests()
+    for stage, result in failed if len(failed) <= REPEATED_MAX else []:
+        if result.may_repeat():
+            print(f"== {result.name} ({stage.title}) has failed, and now runs alone, up to {REPETITIONS} times", flush=True)
+            repeat(stage, result, summary)
+
+
+def repeat(stage: Stage, first: Result, summary: Summary) -> None:
+    for _ in range(REPETITIONS):
+        result = stage.run_alone(first)
+        if result.outcome != "passed":
+            summary.add_failed_repetition(first, result)
+            return
+    summary.add_flaky(stage, first, result)
 
 
 def main() -> int:

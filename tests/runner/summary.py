@@ -5,6 +5,11 @@ import time
 from build import Result, Stage
 
 
+def describe_failure(stage: Stage, result: Result) -> list[str]:
+    return [f"{result.name} ({stage.title})", *(f"  | {line}" for line in result.cause), *(f"  final: {line}" for line in result.final),
+            f"  kept: {result.folder}"]
+
+
 class Summary:
     def __init__(self, is_strict: bool) -> None:
         """With `is_strict`, a skip is a failure."""
@@ -13,6 +18,7 @@ class Summary:
         self.results: dict[tuple[Stage, str], Result] = {}
         self.errors: list[str] = []
         self.repeated: list[str] = []
+        self.flaky: list[str] = []
 
     def add(self, stage: Stage, results: list[Result]) -> None:
         """The result of a test that ran again alone replaces its first result."""
@@ -24,9 +30,18 @@ class Summary:
     def add_error(self, stage: Stage, message: str) -> None:
         self.errors.append(f"{stage.title}: {message}")
 
-    def late_tests(self, stage: Stage) -> list[str]:
-        """A test that has failed for another reason gets no second run."""
-        return [name for (its_stage, name), result in self.results.items() if its_stage is stage and result.late and result.outcome != "failed"]
+    def add_flaky(self, stage: Stage, first: Result, last: Result) -> None:
+        self.flaky += describe_failure(stage, first)
+        self.results[stage, first.name] = last
+
+    def add_failed_repetition(self, first: Result, again: Result) -> None:
+        first.final += [*again.final, f"it was repeated alone, and {again.outcome}" + (f": {again.folder}" if again.folder else "")]
+
+    def late_tests(self) -> list[tuple[Stage, Result]]:
+        return [(stage, result) for (stage, _), result in self.results.items() if result.late and result.outcome != "failed"]
+
+    def failed_tests(self) -> list[tuple[Stage, Result]]:
+        return [(stage, result) for (stage, _), result in self.results.items() if result.outcome == "failed"]
 
     def counts(self) -> collections.Counter[str]:
         counts = collections.Counter(result.outcome for result in self.results.values())
@@ -42,10 +57,11 @@ class Summary:
             reasons = result.skips or (["no reason was given"] if result.outcome == "skipped" else [])
             skipped += [f"{name} ({stage.title}): {reason}" for reason in reasons]
             if result.outcome == "failed":
-                failed += [f"{name} ({stage.title})", *(f"  | {line}" for line in result.cause)]
+                failed += describe_failure(stage, result)
         minutes, seconds = divmod(round(time.monotonic() - self.began), 60)
         lines = [f"\n== summary after {minutes} min {seconds} s"]
         for heading, entries in (("Missed a time limit beside other tests, and ran again alone:", self.repeated),
+                                 ("Flaky: failed once, and then passed twice alone. Find the cause:", self.flaky),
                                  ("Skipped, which is a failure in this run:" if self.is_strict else "Skipped:", skipped), ("Failed:", failed)):
             if entries:
                 lines += [heading, *(f"  {entry}" for entry in entries)]

@@ -10,12 +10,22 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SHARED = ("run", "suite.cmake", "conftest.py", "pytest.ini", "runner/main.py", "runner/build.py", "runner/summary.py", "process/timing.py",
-          "process/seed.py", "unit/support/skip.h", "unit/support/timing.h")
+          "process/seed.py", "process/evidence.py", "process/repeats.py", "unit/support/skip.h", "unit/support/timing.h")
 PRESETS = {"version": 6, "configurePresets": [
     {"name": name, "generator": "Ninja", "binaryDir": f"${{sourceDir}}/{folder}", "cacheVariables": variables}
     for name, folder, variables in (("release", "build", {}), ("dev", "build-dev", {"REDOUBT_SANITIZE": "address"}),
                                     ("tsan", "build-tsan", {"REDOUBT_SANITIZE": "thread"}), ("clang", "build-clang", {"REDOUBT_FUZZ": "ON"}))]}
 PYTEST = "suite_pytest(process/it ${CMAKE_SOURCE_DIR}/tests/process/test_it.py RELEASE quick)"
+PREAMBLE = """import os, subprocess, time
+import pytest
+import evidence
+from seed import SEED
+from timing import assert_duration
+def count(name):
+    with open('runs', 'a') as file:
+        file.write(name + ' ')
+    return open('runs').read().split().count(name)
+"""
 CMOCKA = """add_executable(it it.c)
 target_include_directories(it PRIVATE .)
 target_link_libraries(it cmocka)
@@ -24,7 +34,8 @@ suite_test(unit/it COMMAND it RELEASE quick)"""
 
 class Project:
     def __init__(self, folder):
-        self.folder = folder
+        self.folder, self.temporary = folder, folder / "tmp"
+        self.temporary.mkdir()
         for name in SHARED:
             self.write(f"tests/{name}", "")
             shutil.copy(ROOT / "tests" / name, folder / "tests" / name)
@@ -41,9 +52,9 @@ class Project:
         self.write("CMakeLists.txt", "\n".join(["cmake_minimum_required(VERSION 3.25)", f"project(small {language})", "enable_testing()",
                                                 "include(tests/suite.cmake)", *lines, ""]))
 
-    def define_pytest(self, text):
-        self.write("tests/process/test_it.py", f"import os\nimport pytest\nfrom seed import SEED\nfrom timing import assert_duration\n{text}\n")
-        self.define(PYTEST)
+    def define_pytest(self, text, name="process/it", options="RELEASE quick"):
+        self.write("tests/process/test_it.py", f"{PREAMBLE}{text}\n")
+        self.define(PYTEST.replace("process/it", name).replace("RELEASE quick", options))
 
     def define_cmocka(self, *bodies, more=()):
         cases = "".join(f"static void case_{i}(void **state) {{ {body} }}\n" for i, body in enumerate(bodies))
@@ -55,8 +66,8 @@ class Project:
     def run(self, *arguments, status=0, **settings):
         """Returns the summary, or all output when the run ended without one."""
         environment = {name: value for name, value in os.environ.items() if name != "CI" and not name.startswith(("REDOUBT_", "PYTEST_"))}
-        done = subprocess.run([self.folder / "tests" / "run", *arguments], env={**environment, **settings}, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=300)
+        done = subprocess.run([self.folder / "tests" / "run", *arguments], env={**environment, "TMPDIR": str(self.temporary), **settings},
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
         self.output = done.stdout
         assert done.returncode == status, done.stdout
         return done.stdout.rpartition("== summary")[2]
@@ -65,6 +76,10 @@ class Project:
         """Returns "TITLE: TEST TEST..." for each stage of the last run."""
         stages = re.findall(r"(?ms)^== ([^:\n]+): \d+ tests$(.*?)(?=^== )", self.output)
         return [f"{title}: " + " ".join(sorted(re.findall(r"Test +#\d+: (\S+)", text))) for title, text in stages]
+
+    def runs(self):
+        """Returns the names that the cases have passed to count(), in order."""
+        return (self.folder / "runs").read_text().split()
 
     def installed(self):
         return set((self.folder / "installed").read_text().split())
@@ -78,7 +93,7 @@ def project(tmp_path):
 @pytest.fixture
 def tiered(project):
     project.define("suite_test(a/quick COMMAND true RELEASE quick DEV full PACKAGES small)",
-                   "suite_test(a/full COMMAND true RELEASE full TSAN all PACKAGES browser)",
+                   "suite_test(a/full COMMAND true RELEASE full TSAN full PACKAGES browser)",
                    "suite_test(a/all COMMAND true RELEASE all PACKAGES chart)",
                    "if(REDOUBT_FUZZ)", "suite_test(a/live COMMAND true CLANG all)", "endif()")
     return project
@@ -88,11 +103,11 @@ def test_each_tier_adds_tests_and_packages(tiered):
     assert tiered.run().endswith("1 passed, 0 failed, 0 skipped\n")
     assert tiered.ran() == ["quick, release: a/quick"] and tiered.installed() == {"small"}
     assert not (tiered.folder / "build-dev").exists()
-    rest = ["full, release: a/full", "full, dev: a/quick"]
+    rest = ["full, release: a/full", "full, dev: a/quick", "full, tsan: a/full"]
     tiered.run("full", "--rest")
     assert tiered.ran() == rest and tiered.installed() == {"small", "browser", "lld"}
     tiered.run("all")
-    assert tiered.ran() == ["quick, release: a/quick", *rest, "all, release: a/all", "all, tsan: a/full", "all, clang: a/live"]
+    assert tiered.ran() == ["quick, release: a/quick", *rest, "all, release: a/all", "all, clang: a/live"]
 
 
 def test_selections(tiered):
@@ -103,7 +118,7 @@ def test_selections(tiered):
     tiered.run("full", "-R", "a/quick")
     assert tiered.ran() == ["quick, release: a/quick", "full, dev: a/quick"]
     tiered.run(REDOUBT_TEST_PRESETS="tsan")
-    assert tiered.ran() == ["all, tsan: a/full"]
+    assert tiered.ran() == ["full, tsan: a/full"]
     tiered.run("-R", "a/all", REDOUBT_TEST_PRESETS="dev tsan")
     assert tiered.ran() == ["dev: a/all", "tsan: a/all"]
 
@@ -116,13 +131,13 @@ def test_mistakes_are_named(tiered):
 
 def test_a_failure_does_not_end_the_run(project):
     project.define("suite_test(a/bad COMMAND false RELEASE quick)", "suite_test(a/good COMMAND true DEV full)")
-    assert project.run("full", status=1).endswith("Failed:\n  a/bad (quick, release)\n1 passed, 1 failed, 0 skipped\n")
+    assert re.search(r"Failed:\n  a/bad \(quick, release\)\n    kept: \S+\n1 passed, 1 failed, 0 skipped\n$", project.run("full", status=1))
 
 
 def test_the_summary_repeats_the_cause_of_a_failure(project):
     project.define_pytest("@pytest.fixture\ndef tape(): print('noise\\n' * 50); raise OSError('no tape ' * 99)\ndef test_it(tape): pass")
     summary = project.run(status=1)
-    assert "OSError: no tape" in summary and "test_it.py::test_it" in summary and "noise" not in summary and len(summary) < 800
+    assert "OSError: no tape" in summary and "test_it.py::test_it" in summary and "noise" not in summary and len(summary) < 1000
     project.define('suite_test(a/bad COMMAND sh -c "seq 100 && false" RELEASE quick)')
     assert re.findall(r"\| (\d+)", project.run(status=1)) == [str(number) for number in range(93, 101)]
 
@@ -157,6 +172,85 @@ def test_a_missed_time_limit_is_measured_again_alone(project, language, crowded,
         project.define_cmocka(f'assert_duration(getenv("REDOUBT_CROWDED") ? {crowded} : {alone}, 1, 2);')
     summary = project.run(status=status)
     assert summary.partition("Failed:")[0].count(" took 3") == (1 if crowded == 3 else 0) and f"{1 - status} passed, {status} failed" in summary
+
+
+def test_a_failed_case_keeps_its_folders_and_the_summary_has_the_logs(project):
+    project.define_pytest("""
+def serve(name):
+    with evidence.temporary(name) as folder:
+        (folder / 'node.log').write_text('level=info event=noise\\nlevel=warn event=slow n=1\\nlevel=warn event=slow n=2\\nlevel=error event=disk\\n')
+@pytest.fixture(scope='module')
+def shared():
+    with evidence.temporary('shared') as folder:
+        yield folder
+def test_before(shared): serve('before')
+def test_it(shared, tmp_path): serve('during'); (tmp_path / 'file').touch(); assert False
+def test_after(shared): serve('after')""")
+    summary = project.run(status=1)
+    folder = pathlib.Path(re.search(r"kept: (.*)", summary)[1])
+    assert sorted(path.name[:6] for path in folder.iterdir()) == ["during", "output", "shared", "tmp"]
+    assert list(folder.glob("tmp/test_it0/file")) and "assert False" in (folder / "output.txt").read_text()
+    assert re.findall(r"\| during\w+/node.log: (.*)", summary) == ["level=error event=disk", "level=warn event=slow n=2"]
+
+
+def test_a_passing_run_leaves_nothing_and_a_hung_test_keeps_its_folder(project):
+    project.define_pytest("def test_it(tmp_path): (evidence.create('node') / 'file').touch()")
+    project.run()
+    assert not list(project.temporary.iterdir())
+    project.define_pytest("def test_it(): evidence.create('node'); count('it'); time.sleep(99)", options="RELEASE quick TIMEOUT 8")
+    folder = pathlib.Path(re.search(r"kept: (.*)", project.run(status=1))[1])
+    assert list(folder.glob("node*")) and project.runs() == ["it"]
+
+
+@pytest.mark.parametrize("failing, n_runs, status", [([1], 3, 0), ([1, 2], 2, 1), ([1, 3], 3, 1)], ids=["flaky", "fails-alone", "fails-at-last"])
+def test_a_failed_process_test_is_repeated_alone_twice(project, failing, n_runs, status):
+    project.define_pytest(f"def test_it():\n    n = count('it')\n    assert ('REDOUBT_CROWDED' in os.environ) == (n == 1)\n"
+                          f"    assert n not in {failing}, 'too early'")
+    summary = project.run(status=status)
+    assert len(project.runs()) == n_runs and ("Flaky:" in summary) == (status == 0) and ("Failed:" in summary) == (status == 1)
+    assert "AssertionError: too early" in summary and pathlib.Path(re.search(r"kept: (.*)", summary)[1], "output.txt").exists()
+
+
+def test_a_repetition_runs_only_the_cases_that_can_have_caused_the_failure(project):
+    project.define_pytest("@pytest.fixture(scope='module')\ndef shared(): return []\ndef test_a(): count('a')\n"
+                          "def test_b(shared): count('b'); shared.append(1)\ndef test_c(shared): count('c'); assert not shared\n"
+                          "def test_d(shared): count('d')")
+    assert "it was repeated alone, and failed" in project.run(status=1)
+    assert project.runs() == ["a", "b", "c", "d", "b", "c"]
+
+
+NEVER_REPEATED = {  # the first run of each case fails, and a second one would pass
+    "sanitizer": "(evidence.create('n') / 'n.log').write_text('==1==ERROR: AddressSanitizer: heap-use-after-free'); raise ConnectionError",
+    "restarted-node": "(evidence.create('n') / 'dev.log').write_text('redoubt: us-east-1 ended (signal 11)'); raise ConnectionError",
+    "crashed-command": "assert subprocess.run(['sh', '-c', 'ulimit -c 0; kill -SEGV $$']).returncode == 0",
+    "history": "raise type('Violation', (AssertionError,), {})('stale read')",
+    "wrong-value": "assert {'SecretString': 'old'}['SecretString'] == 'new'",
+    "missing-secret": "raise RuntimeError('An error occurred (ResourceNotFoundException)')",
+    "no-error": "pytest.raises(KeyError, int)",
+    "hidden-by-the-clean-up": "exec('try: assert 0, \"lost a write\"\\nfinally: raise TimeoutError')",
+    "marked": "request.node.add_marker(pytest.mark.never_repeated('a simulation')); raise TimeoutError",
+}
+
+
+@pytest.mark.parametrize("kind", NEVER_REPEATED)
+def test_evidence_of_a_real_fault_is_never_repeated(project, kind):
+    project.define_pytest(f"def test_flaky(): assert count('flaky') > 1\n"
+                          f"def test_it(request):\n    if count('it') == 1:\n        {NEVER_REPEATED[kind]}")
+    summary = project.run(status=1)
+    assert project.runs() == ["flaky", "it"] and re.findall(r"final: (\w+)", summary) == ["test_it"]
+
+
+def test_only_process_tests_are_repeated(project):
+    project.define_pytest("def test_it(): assert count('it') > 1", name="sim/it")
+    project.run(status=1)
+    assert project.runs() == ["it"]
+
+
+def test_slow_cases_get_sanitizers_only_in_all(project):
+    mark = "@pytest.mark." + "slow"  # written in parts, or CMake would split this file too
+    project.define_pytest(f"def test_fast(): pass\n{mark}\ndef test_slow(): pass", options="DEV full")
+    project.run("all")
+    assert project.ran() == ["full, release: process/it.slow", "full, dev: process/it", "all, dev: process/it.slow"]
 
 
 def test_marked_cases_run_in_their_tier_and_only_all_has_a_fresh_seed(project):

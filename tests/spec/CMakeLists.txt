@@ -5,11 +5,9 @@ foreach(what names_again writes both taken)
   suite_test(spec/${what} COMMAND ${CHECK} ${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
 endforeach()
 suite_test(spec/planted COMMAND ${CHECK} planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
-foreach(what switchover failovers pages snapshot majority)
-  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 5 PACKAGES spin)
-endforeach()
-foreach(what restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
+suite_test(spec/groups_planted COMMAND ${CHECK} groups_planted ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
+foreach(what switchover failovers pages snapshot majority restart three_commands rewinds failing_items late_messages restore restore_decline restore_failover
         restore_pages elections snapshot_failover majority_pages majority_restore majority_switchover majority_failing majority_reads
-        majority_late_pages majority_elections planted)
-  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE all COST 30 PACKAGES spin)
+        majority_late_pages majority_elections)
+  suite_test(spec/groups_${what} COMMAND ${CHECK} groups_${what} ${CMAKE_C_COMPILER} RELEASE full COST 30 PACKAGES spin)
 endforeach()

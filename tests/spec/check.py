@@ -35,7 +35,6 @@ CONFIGURATIONS = {
     "groups_restore": dict(SWITCHOVERS=1, RESTORES=1, WRITES=2),
     "groups_majority": dict(MAJORITY=1, FAILOVERS=2, WRITES=2),
     "groups_snapshot": dict(ELECTIONS=1, RESTORES=1, WRITES=2),
-    # The remaining configurations are larger, and run only in the tier `all`.
     "groups_restart": dict(SWITCHOVERS=1, WRITES=1, RESTARTS=1, FAILURES=1, DELAYS=1),
     "groups_three_commands": dict(SWITCHOVERS=2, FAILOVERS=1, WRITES=2),
     "groups_rewinds": dict(FAILOVERS=2, WRITES=3),

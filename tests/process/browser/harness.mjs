@@ -26,7 +26,7 @@ export function test(name, ...rest) {
   declared.tests.push({ name, run, regions: rest[0]?.regions });
 }
 
-/** Declares a test of the tier all. test_console.py tells the tiers apart by the function's name. */
+/** Declares a slow test (tests/pytest.ini). test_console.py recognizes it by the function's name. */
 export const slowTest = test;
 
 /** Declares an everyday task, which runs as the root and as a user with only the statements of `rights`.
@@ -47,7 +47,7 @@ export function task(name, { regions, prepare = () => undefined, rights, act, ch
   });
 }
 
-/** Declares a task of the tier all. */
+/** Declares a slow task. */
 export const slowTask = task;
 
 /** Declares a view or dialog for the pictures and for the checks of all views. The members of `options`:
@@ -55,8 +55,7 @@ export const slowTask = task;
  *  - open(page, t): opens a dialog or fills in a form. It runs for each size and theme, so it must be repeatable;
  *  - as: the name of one of the company's users, or null for a page that is not signed in. The default is the root;
  *  - regions, prepare(t): regions of its own, and what is done once before the view is shown;
- *  - allow: a pattern for t.allow();
- *  - isSlow: leaves the view to the tier all, as `regions` does too. */
+ *  - allow: a pattern for t.allow(). */
 export function view(name, options) {
   declared.views.push({ name, ...options });
 }

@@ -10,10 +10,10 @@ const runner = new Runner();
 const VERBS = {
   list: () => tests.map(({ id }) => id),
   test: ({ id }) => runner.runTest(tests.find((test) => test.id === id)),
-  views: ({ part, is_thorough }) =>
+  views: ({ part, in_all_looks }) =>
     runner.checkViews(
-      views.filter((view) => part === undefined || view.part === part),
-      is_thorough,
+      views.filter((view) => view.part === part),
+      in_all_looks,
     ),
 };
 

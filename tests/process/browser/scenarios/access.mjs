@@ -46,8 +46,8 @@ async function losesNoUpdate(page, mine, changeBeside, read) {
   await finish(page, "Discard");
 }
 
-view("users", { route: "access", isSlow: true });
-view("policies", { route: "access/policies", isSlow: true });
+view("users", { route: "access" });
+view("policies", { route: "access/policies" });
 view("no roles", { route: "access/roles", regions: {} });
 view("user", { route: `access/users/alice?check=secretsmanager:GetSecretValue&secret=${COMPANY.busy}` });
 view("grants", {
@@ -59,13 +59,13 @@ view("grants", {
     await finish(page, "Grant");
   },
 });
-view("group", { route: "access/groups/developers", isSlow: true });
-view("role", { route: "access/roles/deploy", isSlow: true });
-view("without rights", { route: "access/users/bob", as: "erin", isSlow: true });
-view("policy", { route: policyRoute(PAYMENTS_READ), isSlow: true });
-view("policy editor", { route: policyRoute(PAYMENTS_READ), open: (page) => button(page, "Edit").click(), isSlow: true });
-view("attach", { route: "access/users/bob", open: (page) => button(page, "Attach policy").click(), isSlow: true });
-view("new role", { route: "access/roles?form=new", isSlow: true });
+view("group", { route: "access/groups/developers" });
+view("role", { route: "access/roles/deploy" });
+view("without rights", { route: "access/users/bob", as: "erin" });
+view("policy", { route: policyRoute(PAYMENTS_READ) });
+view("policy editor", { route: policyRoute(PAYMENTS_READ), open: (page) => button(page, "Edit").click() });
+view("attach", { route: "access/users/bob", open: (page) => button(page, "Attach policy").click() });
+view("new role", { route: "access/roles?form=new" });
 
 test("a permission is explained", async (t) => {
   const page = await t.signIn({ route: "access/users/reporting-job" });

@@ -29,11 +29,11 @@ const answerWith = (page, answer) =>
       : route.fallback(),
   );
 
-view("records", { route: "audit", isSlow: true });
-view("all regions", { route: `audit?secret=${COMPANY.busy}&event=GetSecretValue&scope=all&range=24h`, isSlow: true });
+view("records", { route: "audit" });
+view("all regions", { route: `audit?secret=${COMPANY.busy}&event=GetSecretValue&scope=all&range=24h` });
 view("record", { route: "audit?user=dmitri", open: (page) => click(page, "GetSecretValue") });
-view("nothing found", { route: "audit?since=2020-01-01&until=2020-01-31", isSlow: true });
-view("no permission", { route: "audit", as: "alice", isSlow: true });
+view("nothing found", { route: "audit?since=2020-01-01&until=2020-01-31" });
+view("no permission", { route: "audit", as: "alice" });
 view("missing region", {
   regions: { company: true },
   prepare: (t) => t.regions.control("faults", { kill: EUROPE }),

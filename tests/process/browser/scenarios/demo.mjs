@@ -52,7 +52,7 @@ async function verify(page, primary = EAST) {
   assert.equal(await figure(page, "Lost"), "0");
 }
 
-view("faults", { route: "overview?faults=open", isSlow: true });
+view("faults", { route: "overview?faults=open" });
 view("two regions", { route: "overview", regions: { names: [EAST, EUROPE] } });
 
 test("three clicks show a takeover with nothing lost", { regions: PLAIN_DEV }, async (t) => {

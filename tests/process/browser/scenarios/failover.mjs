@@ -101,10 +101,9 @@ view("group", {
     await page.locator("summary", { hasText: WEST }).click();
   },
 });
-view("switchover", { route: "failover", isSlow: true, open: (page) => openDialog(page, "Switch over", "The dry run found no obstacle") });
+view("switchover", { route: "failover", open: (page) => openDialog(page, "Switch over", "The dry run found no obstacle") });
 view("settings", {
   route: `failover/${COMPANY.group}`,
-  isSlow: true,
   open: async (page) => {
     await openDialog(page, "Edit settings", "Mode");
     await dialog(page).getByText("More options").click();
@@ -112,7 +111,6 @@ view("settings", {
 });
 view("create", {
   route: "failover",
-  isSlow: true,
   open: async (page) => {
     await fillCreation(page, "search", "search/");
     await button(page, "Review").click();

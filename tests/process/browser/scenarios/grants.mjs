@@ -30,7 +30,6 @@ view("form", {
 });
 view("preview", {
   route: `access?grant=${COMPANY.longName}`,
-  isSlow: true,
   open: async (page) => {
     await page.getByLabel(/^Read and write/).check();
     await page.getByText("Preview the policy").click();

@@ -16,12 +16,12 @@ async function choose(page, menu, item) {
   await button(page.locator(":popover-open"), item).click();
 }
 
-view("list", { route: "keys", isSlow: true });
+view("list", { route: "keys" });
 view("key", { route: "keys/alias%2Fpayments" });
-view("multi-region key", { route: "keys/alias%2Fcustomer-data", isSlow: true });
-view("disabled key", { route: "keys/alias%2Flegacy", isSlow: true });
-view("new key", { route: "keys?form=new", isSlow: true });
-view("deletion", { route: "keys/alias%2Fpayments", open: (page) => choose(page, "More actions", "Schedule deletion"), isSlow: true });
+view("multi-region key", { route: "keys/alias%2Fcustomer-data" });
+view("disabled key", { route: "keys/alias%2Flegacy" });
+view("new key", { route: "keys?form=new" });
+view("deletion", { route: "keys/alias%2Fpayments", open: (page) => choose(page, "More actions", "Schedule deletion") });
 
 slowTest("a key is created, disabled, scheduled for deletion and kept", async (t) => {
   t.allow(/CreateAlias 400/);

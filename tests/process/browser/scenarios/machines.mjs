@@ -17,9 +17,9 @@ async function enrol(t, name, words) {
   await t.regions.redoubt(["machine", "enrol", "--dir", `${t.regions.folder}/${name}`, "--start", "no"], line);
 }
 
-view("list", { route: "machines", isSlow: true });
+view("list", { route: "machines" });
 view("empty", { route: "machines", regions: {} });
-view("invitation", { route: "machines?form=invite", open: (page) => fillInvitation(page), isSlow: true });
+view("invitation", { route: "machines?form=invite", open: (page) => fillInvitation(page) });
 
 slowTest("the command of the form invites a machine, and the page revokes it", { regions: {} }, async (t) => {
   const page = await t.signIn({ route: "machines?form=invite" });

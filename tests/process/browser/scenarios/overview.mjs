@@ -35,9 +35,9 @@ function breakSomething(status) {
 }
 
 view("company", { route: "overview" });
-view("one region", { isSlow: true, open: (page) => showInvented(page, [EAST]) });
-view("two regions", { isSlow: true, open: (page) => showInvented(page, [EU, EAST]) });
-view("three regions", { isSlow: true, open: (page) => showInvented(page, [EU, EAST, WEST], breakSomething) });
+view("one region", { open: (page) => showInvented(page, [EAST]) });
+view("two regions", { open: (page) => showInvented(page, [EU, EAST]) });
+view("three regions", { open: (page) => showInvented(page, [EU, EAST, WEST], breakSomething) });
 view("eight regions", { open: (page) => showInvented(page, EIGHT, breakSomething) });
 view("lost region", {
   regions: { company: true },

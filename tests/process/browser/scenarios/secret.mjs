@@ -5,15 +5,15 @@ import { dirname } from "node:path";
 import { assertNoDenials, COMPANY, EAST, EUROPE, eventually, go, MARKUP, secretArn, slowTest, test, view, WEST } from "../harness.mjs";
 import { actions, button, edit, field, finish, link, PEM, routeOf, save, secretWith, typePair } from "../support/secret_page.mjs";
 
-const opening = (name) => ({ route: routeOf("payments/prod/stripe"), isSlow: true, open: (page) => button(page, name).click() });
+const opening = (name) => ({ route: routeOf("payments/prod/stripe"), open: (page) => button(page, name).click() });
 
-view("new", { route: "new-secret?folder=payments/prod/", isSlow: true, open: (page) => button(page, "Add tag").click() });
-view("replica", { route: `${routeOf(COMPANY.longName)}?region=${EUROPE}`, isSlow: true });
-view("member", { route: `${routeOf("checkout/prod/db")}?region=${WEST}`, isSlow: true });
-view("failed replica", { route: routeOf(COMPANY.failedReplica), isSlow: true });
-view("deleted", { route: routeOf(COMPANY.deleted), isSlow: true });
-view("missing", { route: routeOf("payments/prod/typo"), isSlow: true, allow: /ResourceNotFound/ });
-view("forbidden", { route: routeOf(COMPANY.busy), isSlow: true, as: "dmitri" });
+view("new", { route: "new-secret?folder=payments/prod/", open: (page) => button(page, "Add tag").click() });
+view("replica", { route: `${routeOf(COMPANY.longName)}?region=${EUROPE}` });
+view("member", { route: `${routeOf("checkout/prod/db")}?region=${WEST}` });
+view("failed replica", { route: routeOf(COMPANY.failedReplica) });
+view("deleted", { route: routeOf(COMPANY.deleted) });
+view("missing", { route: routeOf("payments/prod/typo"), allow: /ResourceNotFound/ });
+view("forbidden", { route: routeOf(COMPANY.busy), as: "dmitri" });
 view("tags", opening("Edit the tags"));
 view("key", opening("Change the KMS key"));
 view("delete", opening("Delete"));

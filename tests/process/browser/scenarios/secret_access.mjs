@@ -8,11 +8,10 @@ const row = (within, text) => within.getByRole("row").filter({ hasText: text });
 const DESCRIBE = { Action: "secretsmanager:DescribeSecret" };
 
 view("access", { route: routeOf(COMPANY.busy, "access") });
-view("reads", { route: `${routeOf(COMPANY.busy, "access")}?show=reads`, isSlow: true });
-view("without rights", { route: routeOf(COMPANY.busy, "access"), as: "alice", isSlow: true });
+view("reads", { route: `${routeOf(COMPANY.busy, "access")}?show=reads` });
+view("without rights", { route: routeOf(COMPANY.busy, "access"), as: "alice" });
 view("policy editor", {
   route: routeOf(COMPANY.busy, "access"),
-  isSlow: true,
   async open(page) {
     await button(page, "Edit policy").click();
     await page.getByText("The policy is valid.").waitFor();

@@ -24,14 +24,14 @@ const opening = (name) => (page) => button(page, name).click();
 
 view("failed replica", { route: routeOf(COMPANY.failedReplica, "replication") });
 view("failing rotation", { route: routeOf(COMPANY.failingRotation, "rotation") });
-view("group", { route: routeOf("checkout/prod/db", "replication"), isSlow: true });
-view("no replicas", { route: routeOf(COMPANY.plain, "replication"), isSlow: true });
-view("add replica", { route: routeOf(COMPANY.plain, "replication"), open: opening("Add replica"), isSlow: true });
-view("replica", { route: inRegion(COMPANY.busy, WEST), isSlow: true });
-view("promote", { route: inRegion(COMPANY.busy, WEST), open: opening("Promote"), isSlow: true });
-view("rotation", { route: routeOf(COMPANY.rotating, "rotation"), isSlow: true });
-view("rotation off", { route: routeOf(COMPANY.plain, "rotation"), isSlow: true });
-view("set up rotation", { route: routeOf(COMPANY.plain, "rotation"), open: opening("Set up rotation"), isSlow: true });
+view("group", { route: routeOf("checkout/prod/db", "replication") });
+view("no replicas", { route: routeOf(COMPANY.plain, "replication") });
+view("add replica", { route: routeOf(COMPANY.plain, "replication"), open: opening("Add replica") });
+view("replica", { route: inRegion(COMPANY.busy, WEST) });
+view("promote", { route: inRegion(COMPANY.busy, WEST), open: opening("Promote") });
+view("rotation", { route: routeOf(COMPANY.rotating, "rotation") });
+view("rotation off", { route: routeOf(COMPANY.plain, "rotation") });
+view("set up rotation", { route: routeOf(COMPANY.plain, "rotation"), open: opening("Set up rotation") });
 
 async function create(t, members = {}) {
   const { ARN: SecretId, Name: name } = await t.api.secrets("CreateSecret", { Name: t.unique("click/s"), SecretString: "1", ...members });

@@ -21,19 +21,17 @@ async function editThreeKeys(page) {
   await typePair(page, "connect_timeout", "10");
 }
 
-view("closed", { route: routeOf(COMPANY.busy), isSlow: true });
-view("open", { route: routeOf(COMPANY.busy), isSlow: true, open: (page) => openValue(page).then(() => button(page, "Show host").click()) });
+view("closed", { route: routeOf(COMPANY.busy) });
+view("open", { route: routeOf(COMPANY.busy), open: (page) => openValue(page).then(() => button(page, "Show host").click()) });
 view("certificate", {
   route: routeOf(COMPANY.certificate),
-  isSlow: true,
   open: (page) => openValue(page).then(() => button(page, "Show certificate").click()),
 });
-view("binary", { route: routeOf(COMPANY.binary), isSlow: true, open: openValue });
+view("binary", { route: routeOf(COMPANY.binary), open: openValue });
 view("editor", { route: routeOf(COMPANY.busy), open: editThreeKeys });
-view("text editor", { route: routeOf(COMPANY.pem), isSlow: true, open: (page) => button(page, "Edit").click() });
+view("text editor", { route: routeOf(COMPANY.pem), open: (page) => button(page, "Edit").click() });
 view("generator", {
   route: routeOf(COMPANY.busy),
-  isSlow: true,
   open: (page) =>
     button(page, "Edit")
       .click()
@@ -41,7 +39,6 @@ view("generator", {
 });
 view("review", {
   route: routeOf(COMPANY.busy),
-  isSlow: true,
   async open(page) {
     await editThreeKeys(page);
     await button(page, "Review").click();

@@ -11,18 +11,17 @@ const rightsFor =
   (...names) =>
   ({ name }) => [{ Action: "secretsmanager:ListSecrets" }, { Action: actions(...names), Resource: secretArn(`${name}-*`) }];
 
-view("list", { route, isSlow: true });
-view("one", { route, isSlow: true, open: (page) => page.locator(".version-link").last().click() });
+view("list", { route });
+view("one", { route, open: (page) => page.locator(".version-link").last().click() });
 view("comparison", {
   route,
-  isSlow: true,
   open: (page) =>
     link(page, "Compare")
       .last()
       .click()
       .then(() => button(page, "Show password").click()),
 });
-view("roll back", { route, isSlow: true, open: (page) => button(page, "Roll back").last().click() });
+view("roll back", { route, open: (page) => button(page, "Roll back").last().click() });
 
 task("compare two versions", {
   prepare: (t) => secretWith(t, [OLD, NEW]),

@@ -28,21 +28,20 @@ async function act(page, action) {
 }
 
 view("list", { route: "secrets?folder=payments/" });
-view("all", { route: "secrets", isSlow: true });
-view("failing", { route: "secrets?state=Failing", isSlow: true });
-view("replicas", { route: `secrets?region=${EUROPE}&state=Replica`, isSlow: true });
-view("nothing found", { route: "secrets?search=nothing", isSlow: true });
-view("no failures", { route: "secrets?folder=ci/&state=Failing", isSlow: true });
+view("all", { route: "secrets" });
+view("failing", { route: "secrets?state=Failing" });
+view("replicas", { route: `secrets?region=${EUROPE}&state=Replica` });
+view("nothing found", { route: "secrets?search=nothing" });
+view("no failures", { route: "secrets?folder=ci/&state=Failing" });
 view("empty region", { route: "secrets", regions: {} });
 view("many folders", { route: "secrets?folder=fleet/", regions: { company: true, many: 10000 } });
-view("without a list", { route: "secrets", as: "reporting-job", isSlow: true });
-view("selection", { route: "secrets?folder=identity/", open: (page) => act(page), isSlow: true });
-view("tag dialog", { route: "secrets?folder=legacy/", open: (page) => act(page, "Tag"), isSlow: true });
-view("delete dialog", { route: "secrets?folder=ci/", open: (page) => act(page, "Delete"), isSlow: true });
+view("without a list", { route: "secrets", as: "reporting-job" });
+view("selection", { route: "secrets?folder=identity/", open: (page) => act(page) });
+view("tag dialog", { route: "secrets?folder=legacy/", open: (page) => act(page, "Tag") });
+view("delete dialog", { route: "secrets?folder=ci/", open: (page) => act(page, "Delete") });
 view("failed action", {
   route: "secrets?folder=notifications/prod/",
   allow: /DeleteSecret 400/,
-  isSlow: true,
   open: async (page) => {
     await act(page, "Delete"); // the server refuses, because these secrets have replicas
     await button(page, "Delete 3 secrets").click();
@@ -51,7 +50,6 @@ view("failed action", {
 });
 view("header search", {
   route: "secrets?folder=legacy/",
-  isSlow: true,
   open: async (page) => {
     await page.getByRole("combobox", { name: "Find a secret" }).fill("pay");
     await page.getByRole("option", { name: "Show all" }).waitFor();

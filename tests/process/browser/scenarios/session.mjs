@@ -68,7 +68,6 @@ async function showApproval(page, t) {
 view("sign-in", { as: null, open: startAfresh });
 view("sign-in-refused", {
   as: null,
-  isSlow: true,
   allow: /SignatureDoesNotMatch/,
   async open(page, t) {
     await page.route("**/about.json", (route) =>
@@ -81,7 +80,6 @@ view("sign-in-refused", {
 });
 view("roles", {
   as: null,
-  isSlow: true,
   async open(page, t) {
     const roles = ["operator", "payments-developer", "security-auditor"].map((name) => `arn:aws:iam::${ACCOUNT}:role/${name}`);
     await page.route("**/sign-in/finish", (route) => route.fulfill({ json: { ticket: "ticket", name: "ann@example.org", roles } }));
@@ -91,10 +89,9 @@ view("roles", {
     await heading(page, "Choose a role");
   },
 });
-view("approval", { as: null, isSlow: true, open: showApproval });
+view("approval", { as: null, open: showApproval });
 view("approval-code", {
   as: null,
-  isSlow: true,
   async open(page, t) {
     await showApproval(page, t);
     await button(page, "Approve").click();
@@ -103,7 +100,6 @@ view("approval-code", {
 });
 view("no-access", {
   as: null,
-  isSlow: true,
   async open(page, t) {
     await startAfresh(page, t);
     await enterKey(page, await t.user());

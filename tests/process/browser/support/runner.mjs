@@ -119,15 +119,14 @@ export class Runner {
     if (errors.length > 0) throw new Error(errors.join("\n\n"));
   }
 
-  /** Checks views with axe, for overflow and for the keyboard. A thorough check takes all looks, presses Tab and leaves pictures. */
-  checkViews(views, isThorough) {
-    const chosen = views.filter((view) => isThorough || (view.regions === undefined && !view.isSlow));
-    const looksOf = (view) => (isThorough ? LOOKS : [LOOKS[chosen.indexOf(view) % LOOKS.length]]);
-    return this.visitViews(chosen, looksOf, async (page, view, look) => {
-      if (isThorough) await pictureOfView(page, view, look);
+  /** Checks views with axe, for overflow and for the keyboard. With `inAllLooks`, it also leaves pictures. Otherwise each view gets one look. */
+  checkViews(views, inAllLooks) {
+    const looksOf = (view) => (inAllLooks ? LOOKS : [LOOKS[views.indexOf(view) % LOOKS.length]]);
+    return this.visitViews(views, looksOf, async (page, view, look) => {
+      if (inAllLooks) await pictureOfView(page, view, look);
       await assertFits(page);
       await assertAccessible(page);
-      await assertKeyboardReaches(page, { pressesTab: isThorough && look.theme === "light" });
+      await assertKeyboardReaches(page, { pressesTab: look.theme === "light" });
     });
   }
 
