@@ -17,6 +17,10 @@ set(WITH_THREADS api/http/http_admission api/http/http_aside api/http/http_limit
     cluster/raft/installer cluster/raft/node cluster/raft/standing cluster/raft/transport/transport_names cluster/root_key/root_key_manager
     crypto/keyring crypto/sigv4/credentials replication/backlog replication/shipper rotation/event_hook rotation/functions server/cli/node_cli
     server/jobs storage/engine/hot_records transfer/vault/vault_source)
+# These unit tests compute for long, mostly on random input. Their second run, under AddressSanitizer, is in the tier all.
+set(SANITIZED_LATE api/access/permissions api/admin/events_pages api/secretsmanager/list_random backup/manager/holes crypto/root_key/root_source
+    model/policy_reach model/schedule_random replication/directory_histories replication/exchange replication/lives_random storage/index
+    storage/index_build storage/view_list transfer/files/sealed_file)
 set(WITH_OPENSSL backup/manager/holes backup/recovery)
 
 file(GLOB_RECURSE UNIT_SOURCES RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit CONFIGURE_DEPENDS unit/*.c)
@@ -36,7 +40,11 @@ foreach(source ${UNIT_SOURCES})
   if(name IN_LIST WITH_OPENSSL)
     list(APPEND more PACKAGES openssl)
   endif()
-  suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV full TIMEOUT 400 COST ${SUITE_FIRST} ${more})
+  set(sanitized full)
+  if(name IN_LIST SANITIZED_LATE)
+    set(sanitized all)
+  endif()
+  suite_test(unit/${name} COMMAND ${program} RELEASE quick DEV ${sanitized} TIMEOUT 400 COST ${SUITE_FIRST} ${more})
 endforeach()
 target_link_libraries(unit_net_peer_regions PRIVATE state) # it applies the commands that change peers
 target_link_options(unit_api_admin_faults PRIVATE -Wl,--wrap=peer_client_knows,--wrap=peer_client_wake)

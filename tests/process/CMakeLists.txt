@@ -55,6 +55,7 @@ set(SANITIZED_LATE backup_restore console crashpoints federation golden history 
 list(APPEND SANITIZED_LATE administration audit_ways backup_root_key callers compare group_majority_commands identity_home kit_clock kit_holds kit_seed
     limited_rights lockouts machines overwritten)
 list(APPEND SANITIZED_LATE backup_holes cloud_lag cloud_region cut_off kit_start machines_deployed moving moving_page setup_trust)
+list(APPEND SANITIZED_LATE any_node health replication versions)
 # These files also run under ThreadSanitizer: a region of three nodes with writes, settings that change during requests, the leader's background
 # checks, waiting watchers, the tests' helpers, and failover groups.
 set(WITH_THREADS any_node feed harness kit_front reload status failover_groups group_automatic group_home group_majority group_pipeline)
