@@ -20,11 +20,11 @@ import botocore.loaders
 import botocore.session
 
 ACCESS_KEY_ID = SECRET_ACCESS_KEY = "test"
-SERVICES = ("SECRETS_MANAGER", "KMS", "IAM", "STS")
+SERVICES = ("SECRETS_MANAGER", "KMS", "IAM", "STS", "SIGNIN", "ROLESANYWHERE")
 # These variables would override the instance's keys, or make a client refuse its endpoint.
 CONFLICTING = ("AWS_PROFILE", "AWS_DEFAULT_PROFILE", "AWS_SESSION_TOKEN", "AWS_SECURITY_TOKEN", "AWS_CREDENTIAL_EXPIRATION", "AWS_ROLE_ARN",
                "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
-               "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT")
+               "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "AWS_USE_FIPS_ENDPOINT", "AWS_USE_DUALSTACK_ENDPOINT", "REDOUBT_CONFIG")
 AWS_HOST = re.compile(r"\.(amazonaws\.(com|com\.cn|eu)|api\.aws|amazonwebservices\.com\.cn)\.?$")
 
 function_region: contextvars.ContextVar[str | None] = contextvars.ContextVar("function_region", default=None)
@@ -34,6 +34,8 @@ function_region: contextvars.ContextVar[str | None] = contextvars.ContextVar("fu
 _session_lock = threading.RLock()
 # These clients got their endpoint from a redirection. The code under test may keep one for a later test, which may have another instance.
 _redirected: "weakref.WeakSet[Any]" = weakref.WeakSet()
+# A test named the endpoints of these clients itself.
+_chosen: "weakref.WeakSet[Any]" = weakref.WeakSet()
 _create_client = botocore.session.Session.create_client
 _model_files = botocore.loaders.JSONFileLoader()
 _model_files.load_file = functools.cache(_model_files.load_file)
@@ -57,9 +59,28 @@ def isolated_session() -> Any:
 def create_client(endpoint: str, ca_bundle: str | None, region: str, service: str, credentials: Mapping[str, Any] | None, config: Any) -> Any:
     keys = credentials or {"AccessKeyId": ACCESS_KEY_ID, "SecretAccessKey": SECRET_ACCESS_KEY}
     with _session_lock:
-        return _create_client(isolated_session(), service, region_name=region, endpoint_url=endpoint, verify=ca_bundle or True,
-                              aws_access_key_id=keys["AccessKeyId"], aws_secret_access_key=keys["SecretAccessKey"],
-                              aws_session_token=keys.get("SessionToken"), config=config.merge(botocore.config.Config(proxies={})))
+        client = _create_client(isolated_session(), service, region_name=region, endpoint_url=endpoint, verify=ca_bundle or True,
+                                aws_access_key_id=keys["AccessKeyId"], aws_secret_access_key=keys["SecretAccessKey"],
+                                aws_session_token=keys.get("SessionToken"), config=config.merge(botocore.config.Config(proxies={})))
+        _chosen.add(client)
+    return client
+
+
+def configured_endpoints() -> set[str]:
+    """Returns the endpoints that the environment and the files in ~/.aws give to the services of Redoubt. They may be a real server."""
+    urls = [os.environ.get(name) for name in ("AWS_ENDPOINT_URL", *(f"AWS_ENDPOINT_URL_{service}" for service in SERVICES))]
+    with contextlib.suppress(botocore.exceptions.BotoCoreError):
+        files = botocore.session.Session().full_config
+        sections = [*files["profiles"].values(), *(block.get(name.lower()) for block in files.get("services", {}).values() for name in SERVICES)]
+        urls += [section.get("endpoint_url") for section in sections if isinstance(section, dict)]
+    return {url.rstrip("/") for url in urls if url}
+
+
+_configured_at_import = configured_endpoints()
+
+
+def endpoint_variable(service_model: Any) -> str | None:
+    return os.environ.get("AWS_ENDPOINT_URL_" + re.sub(r"\W", "_", service_model.service_id).upper())
 
 
 def environment(endpoint: str, ca_bundle: str | None, region: str) -> dict[str, str]:
@@ -107,8 +128,8 @@ def environment_replaced(variables: Mapping[str, str]) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def redirected(endpoint: str, ca_bundle: str | None, region: str) -> Iterator[None]:
-    """Sends the calls of every botocore client to the instance, unless the client has an endpoint of its own outside AWS.
+def redirected(endpoint: str, ca_bundle: str | None, region: str, configured: set[str]) -> Iterator[None]:
+    """Sends the calls of every botocore client to the instance, unless the client has an endpoint of its own, outside AWS and `configured`.
 
     The environment alone is not enough. botocore before 1.31 ignores AWS_ENDPOINT_URL, and a client that a module created when it was imported
     has its endpoint and keys already.
@@ -123,18 +144,22 @@ def redirected(endpoint: str, ca_bundle: str | None, region: str) -> Iterator[No
         session = arguments.pop("self")
         if not arguments.get("region_name") and not getattr(arguments.get("config"), "region_name", None):
             arguments["region_name"] = session.instance_variables().get("region") or function_region.get()
-        service_id = session.get_service_model(arguments["service_name"]).service_id
-        url = arguments.get("endpoint_url") or os.environ.get("AWS_ENDPOINT_URL_" + re.sub(r"\W", "_", service_id).upper())
-        if url and url != endpoint and not is_aws(url):
-            return create(session, **{**arguments, "endpoint_url": url})
-        client = create(session, **{**arguments, "endpoint_url": endpoint})
-        if arguments.get("endpoint_url") != endpoint:
-            _redirected.add(client)
+        url = arguments.get("endpoint_url") or endpoint_variable(session.get_service_model(arguments["service_name"]))
+        is_chosen = url and not is_aws(url) and (url != endpoint or url == arguments.get("endpoint_url"))
+        client = create(session, **{**arguments, "endpoint_url": url if is_chosen else endpoint})
+        (_chosen if is_chosen else _redirected).add(client)
         return client
+
+    def is_astray(client: Any) -> bool:
+        url = client.meta.endpoint_url
+        if client in _redirected or is_aws(url):
+            return bool(url != endpoint)
+        is_configured = url.rstrip("/") in configured | _configured_at_import
+        return is_configured and client not in _chosen and url not in (endpoint, endpoint_variable(client.meta.service_model))
 
     def make_redirected_call(client: Any, operation_name: str, api_params: Any) -> Any:
         meta = client.meta
-        if meta.endpoint_url == endpoint or not (is_aws(meta.endpoint_url) or client in _redirected):
+        if not is_astray(client):
             return make_call(client, operation_name, api_params)
         if client not in substitutes:
             config = botocore.config.Config(retries=dict(meta.config.retries or {}), connect_timeout=meta.config.connect_timeout,

@@ -168,7 +168,7 @@ class Redoubt:
 
     def redirect(self, region: str | None = None) -> contextlib.AbstractContextManager[None]:
         """Within the block, boto3 clients and child processes reach this instance instead of AWS. The fixture does this for each test."""
-        return aws.redirected(self.endpoint, self.ca_bundle, region or self.regions[0])
+        return aws.redirected(self.endpoint, self.ca_bundle, region or self.regions[0], aws.configured_endpoints())
 
     def rotation_function(self, handler: Handler, *, name: str = "rotate", region: str | None = None) -> str:
         """Serves a Lambda handler until the next reset, and returns its RotationLambdaARN. The handler runs in a thread of this process.

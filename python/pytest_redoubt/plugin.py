@@ -9,8 +9,10 @@ import shlex
 from collections.abc import Iterator
 from typing import Any
 
+import boto3
 import pytest
 
+from . import aws
 from .errors import RedoubtError, StartError
 from .instance import Redoubt
 
@@ -145,25 +147,50 @@ def _redoubt_instances() -> Iterator[Instances]:
     instances.close()
 
 
-@pytest.fixture
-def redoubt(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, _redoubt_instances: Instances) -> Iterator[Redoubt]:
-    """Regions of Redoubt, reset before each test. During the test, boto3 clients and child processes reach them instead of AWS."""
-    try:
-        instance = _redoubt_instances.clean_instance(settings_of(request.node))
-    except RedoubtError as error:
-        raise pytest.fail.Exception(str(error), pytrace=False) from None
-    # The test may change these variables with monkeypatch too. They are restored in the right order only if monkeypatch makes all the changes.
+def pytest_runtest_setup(item: Any) -> None:
+    """Starts the redirection before the test's other fixtures, such as setup_method. pytest then also ends it after them.
+
+    pytest calls this hook before its own, which sets up the fixtures, because this plugin is registered later."""
+    definitions = item._fixtureinfo.name2fixturedefs if hasattr(item, "_fixtureinfo") else {}
+    ours, *overrides = definitions.get("redoubt") or [None]
+    if ours and ours.func.__module__ == __name__ and all("redoubt" in override.argnames for override in overrides):
+        wider = [name for name in item.fixturenames if definitions.get(name) and definitions[name][-1].scope != "function"]
+        item.fixturenames[:] = dict.fromkeys([*wider, "_redoubt_redirection", *item.fixturenames])
+
+
+def set_environment(instance: Redoubt, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The test may change these variables with monkeypatch too. They are restored in the right order only if monkeypatch makes all the changes."""
     variables = instance.environment()
     for name in os.environ.keys() - variables.keys():
         monkeypatch.delenv(name)
     for name, value in variables.items() - os.environ.items():
         monkeypatch.setenv(name, value)
 
+
+@pytest.fixture
+def _redoubt_redirection(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, _redoubt_instances: Instances) -> Iterator[Redoubt]:
+    try:
+        instance = _redoubt_instances.clean_instance(settings_of(request.node))
+    except RedoubtError as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
+    configured = aws.configured_endpoints()
+    set_environment(instance, monkeypatch)
+
     start = instance.process.output_size() if instance.process else 0
-    with instance.redirect():
+    with aws.redirected(instance.endpoint, instance.ca_bundle, instance.regions[0], configured):
         yield instance
         # A rotation function must end while boto3 is still redirected, or its next call would go to AWS.
         if not instance.remove_rotation_functions():
             instance.reset()
     if instance.process:
         request.node.add_report_section("teardown", "redoubt output", instance.process.output(start))
+
+
+@pytest.fixture
+def redoubt(monkeypatch: pytest.MonkeyPatch, _redoubt_redirection: Redoubt) -> Redoubt:
+    """Regions of Redoubt, reset before each test. During the test, boto3 clients and child processes reach them instead of AWS."""
+    # An autouse fixture may have set other keys meanwhile, as many projects do to keep their tests away from AWS.
+    if _redoubt_redirection.environment() != dict(os.environ):
+        set_environment(_redoubt_redirection, monkeypatch)
+        boto3.DEFAULT_SESSION = aws.new_session()
+    return _redoubt_redirection

@@ -80,6 +80,49 @@ def test_a_client_from_before_the_test_is_redirected(redoubt, nowhere, monkeypat
     assert redoubt.client(EU).get_secret_value(SecretId="a")["SecretString"] == "1"
 
 
+@pytest.mark.parametrize("setting", ["AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SECRETS_MANAGER", "AWS_CONFIG_FILE"])
+def test_no_call_of_a_test_reaches_the_developers_server(redoubt, tmp_path, monkeypatch, setting):
+    """This test's own instance stands for the developer's server. Only the call that names it may arrive."""
+    (tmp_path / "config").write_text(f"[default]\nendpoint_url = {redoubt.endpoint}\n")
+    for name in [name for name in os.environ if name.startswith("AWS_ENDPOINT_URL")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv(setting, str(tmp_path / "config") if setting == "AWS_CONFIG_FILE" else redoubt.endpoint)
+    status, output = run_pytest(tmp_path, {"conftest.py": """
+        import boto3, pytest
+
+        @pytest.fixture(autouse=True)
+        def stocked(monkeypatch):
+            client = boto3.client("secretsmanager")
+            client.create_secret(Name="autouse", SecretString="1")
+            monkeypatch.setenv("AWS_ACCESS_KEY_ID", "testing")
+            yield
+            client.delete_secret(SecretId="autouse")
+        """, "test_store.py": f"""
+        import boto3, pytest
+
+        # A current boto3 takes this endpoint from the setting.
+        early = boto3.client("secretsmanager", endpoint_url="{redoubt.endpoint}")
+
+        @pytest.fixture
+        def redoubt(redoubt):
+            return redoubt
+
+        class TestStore:
+            def setup_method(self):
+                early.create_secret(Name="setup", SecretString="1")
+
+            def teardown_method(self):
+                boto3.client("secretsmanager").delete_secret(SecretId="setup")
+
+            def test_store(self, redoubt):
+                early.create_secret(Name="early", SecretString="1")
+                assert {{secret["Name"] for secret in boto3.client("secretsmanager").list_secrets()["SecretList"]}} == {{"autouse", "setup", "early"}}
+                boto3.client("secretsmanager", endpoint_url="{redoubt.endpoint}").get_random_password()
+        """}, f"--redoubt-program={BINARY}", f"--redoubt-regions={US}")
+    assert status == 0, output
+    assert [request["operation"] for request in redoubt.requests()] == ["GetRandomPassword"]
+
+
 def test_a_kept_client_follows_to_the_next_instance(redoubt, nowhere):
     with Redoubt(nowhere, [US]).redirect():
         kept = boto3.client("secretsmanager")
