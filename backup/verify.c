@@ -18,6 +18,17 @@ struct verify {
     enum errc code;
 };
 
+enum errc proven_read(struct repository *repository, Redoubt__Proven **ret, struct err *err) {
+    struct buf record;
+    enum errc code;
+
+    buf_init(&record, PROVEN_MAX);
+    code = repository_get(repository, PROVEN_OBJECT, &record, err);
+    *ret = code == OK ? redoubt__proven__unpack(NULL, record.len, record.data) : NULL;
+    buf_fini(&record);
+    return object_is_unreadable(code) ? OK : code;
+}
+
 static bool was_cancelled(const struct verify *verify) {
     const atomic_bool *is_cancelled = verify->options->is_cancelled;
 
@@ -158,6 +169,21 @@ static enum errc compare(const Redoubt__Backup *backup, const char *before,
                                                 before);
 }
 
+/* The log ends before the backup. If the server has verified the backup, the log was there once,
+ * and its end has been lost since. */
+static enum errc excuse_short_log(struct verify *verify, const struct rebuilt *rebuilt,
+                                  struct err *err) {
+    Redoubt__Proven *proven = NULL;
+    const enum errc code = proven_read(verify->options->repository, &proven, err);
+
+    if (code == OK && (proven == NULL || proven->backup == NULL ||
+                       strcmp(proven->backup, verify->ret->backup) < 0)) {
+        verify->ret->log_end_ms = rebuilt->moment_ms;
+    }
+    redoubt__proven__free_unpacked(proven, NULL);
+    return code;
+}
+
 /* Checks that the previous backup plus the log yields the same state as this backup. */
 static enum errc prove_log(struct verify *verify, const Redoubt__Backup *backup, struct err *err) {
     char before[NUMBERED_NAME];
@@ -176,12 +202,18 @@ static enum errc prove_log(struct verify *verify, const Redoubt__Backup *backup,
         return code;
     }
     code = state_rebuild(&options, &rebuilt, err);
-    if (code == OK) {
-        code = compare(backup, before, &rebuilt, err);
-        engine_close(rebuilt.engine);
-        (void)!folder_remove(options.path, &ignored);
+    if (code != OK) {
+        return code;
     }
-    verify->ret->is_log_proven = code == OK;
+    if (rebuilt.index < backup->index && verify->options->may_lack_log) {
+        code = excuse_short_log(verify, &rebuilt, err);
+    }
+    if (code == OK && verify->ret->log_end_ms == 0) {
+        code = compare(backup, before, &rebuilt, err);
+        verify->ret->is_log_proven = code == OK;
+    }
+    engine_close(rebuilt.engine);
+    (void)!folder_remove(options.path, &ignored);
     return code;
 }
 

@@ -8,6 +8,15 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+/* This object names the last backup that the server has verified. */
+#define PROVEN_OBJECT "proven"
+enum { PROVEN_MAX = 1024 };
+
+/* *ret is NULL if the object is missing or unreadable, which counts as no verification. Free *ret
+ * with redoubt__proven__free_unpacked. */
+MUSTCHECK enum errc proven_read(struct repository *repository, Redoubt__Proven **ret,
+                                struct err *err);
+
 struct verify_options {
     struct repository *repository; /* all pointers are borrowed */
     const char *region;
@@ -19,6 +28,9 @@ struct verify_options {
      * if the keyring has these keys already. */
     enum errc (*hold_roots)(void *arg, struct engine *engine, struct err *err);
     void *hold_roots_arg;
+    /* A region can die after a backup is complete and before the log up to that backup is sent.
+     * Such a backup restores whole. Only the server knows that it has sent its log. */
+    bool may_lack_log;
 };
 
 struct proof {
@@ -31,6 +43,9 @@ struct proof {
     /* True if replaying the log on the previous backup gave this backup's state. False if that
      * check was skipped, because the series has no previous backup with an available root key. */
     bool is_log_proven;
+    /* If the check was skipped because of `may_lack_log`, this is the date at which the log after
+     * the previous backup ends. Otherwise it is 0. */
+    int64_t log_end_ms;
 };
 
 /* Returns ERR_CORRUPT if a check fails, and the errors of state_rebuild. */

@@ -11,10 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PROVEN_OBJECT "proven"
-
 enum {
-    RECORD_MAX = 1024,
     SCRATCH = 1024 + 32,
     FIRST_PAUSE_MS = 60 * 1000,
     LAST_PAUSE_MS = 24 * 60 * 60 * 1000,
@@ -23,29 +20,21 @@ enum {
 static enum errc read_proven(struct backup_manager *manager, struct err *err) {
     struct backup_status *status = &manager->status;
     Redoubt__Proven *proven = NULL;
-    struct buf record;
-    enum errc code;
+    const enum errc code = proven_read(manager->backups.repository, &proven, err);
 
-    buf_init(&record, RECORD_MAX);
-    code = repository_get(manager->backups.repository, PROVEN_OBJECT, &record, err);
-    if (code == OK) {
-        proven = redoubt__proven__unpack(NULL, record.len, record.data);
-    }
-    buf_fini(&record);
     manager_lock(manager);
     status->proven_ms = proven != NULL ? proven->proven_ms : 0;
     (void)snprintf(status->proven, sizeof(status->proven), "%s",
                    proven != NULL && proven->backup != NULL ? proven->backup : "");
     manager_unlock(manager);
     redoubt__proven__free_unpacked(proven, NULL);
-    /* If PROVEN_OBJECT is missing or unreadable, assume that no backup was verified. */
-    return object_is_unreadable(code) ? OK : code;
+    return code;
 }
 
 static enum errc write_proven(struct backup_manager *manager, struct proof *proof, int64_t now_ms,
                               struct err *err) {
     Redoubt__Proven proven = REDOUBT__PROVEN__INIT;
-    uint8_t bytes[RECORD_MAX];
+    uint8_t bytes[PROVEN_MAX];
     struct buf record = {.data = bytes, .cap = sizeof(bytes)};
 
     proven.backup = proof->backup;

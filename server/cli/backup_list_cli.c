@@ -3,7 +3,6 @@
 #include "backup/coverage.h"
 #include "backup/verify.h"
 #include "base/bytes.h"
-#include "base/folder.h"
 #include "base/iso_time.h"
 #include "base/print.h"
 #include "base/priority.h"
@@ -14,6 +13,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 /* --- the check of the target --- */
 
@@ -318,6 +318,7 @@ static const struct json_member proof_members[] = {
     {"values", MEMBER_COUNT, AT(values)},
     {"closed", MEMBER_COUNT, AT(closed)},
     {"log_proven", MEMBER_BOOL, AT(is_log_proven)},
+    {"log_end_ms", MEMBER_COUNT, AT(log_end_ms)},
 };
 static const struct json_struct proof_json = JSON_STRUCT(proof_members);
 #undef SELF
@@ -330,12 +331,13 @@ static enum errc verify(struct backup_source *source, struct proof *ret, struct 
                                            .keyring = source->keyring,
                                            .scratch = folder.store,
                                            .hold_roots = backup_source_hold_roots,
-                                           .hold_roots_arg = source};
-    enum errc code = folder_make(data, err);
+                                           .hold_roots_arg = source,
+                                           .may_lack_log = true};
+    /* A machine that is not a node has no data folder. */
+    enum errc code = access(data, W_OK | X_OK) == 0
+                         ? scratch_folder_take(&folder, data, "verify", "verify", err)
+                         : scratch_folder_take_temporary(&folder, "verify", err);
 
-    if (code == OK) {
-        code = scratch_folder_take(&folder, data, "verify", "verify", err);
-    }
     if (code == OK) {
         priority_lower();
         code = backup_verify(&options, ret, err);
@@ -356,10 +358,20 @@ static void print_proof(const struct proof *proof) {
         print(stdout, "Skipped %s whose KMS keys are disabled or deleted.\n",
               count_text(values, proof->closed, "value", "values"));
     }
-    print(stdout, "Replayed the log up to %s.\n%s\n", moment,
-          proof->is_log_proven
-              ? "Replaying the log on the previous backup gives the same state as this backup."
-              : "Not compared with a previous backup: none has the same log and root key.");
+    print(stdout, "Replayed the log up to %s.\n", moment);
+    if (proof->is_log_proven) {
+        print(stdout,
+              "Replaying the log on the previous backup gives the same state as this backup.\n");
+    } else if (proof->log_end_ms != 0) {
+        iso_time_ms(proof->log_end_ms, moment);
+        print(stdout,
+              "Not compared with the previous backup: the log after that backup ends at %s, as it "
+              "does when a region stops before it has sent its log. The time from then until this "
+              "backup cannot be restored.\n",
+              moment);
+    } else {
+        print(stdout, "Not compared with a previous backup: none has the same log and root key.\n");
+    }
 }
 
 static enum errc run_verify(struct cli *cli, struct err *err) {
@@ -387,7 +399,7 @@ static enum errc run_verify(struct cli *cli, struct err *err) {
     if (code == OK && cli->is_json) {
         AUTO(json_text_release) json_t *members = members_of(&proof_json, &proof);
         OUT_COPY(cli, members, "backup", "made_ms", "moment_ms", "secrets", "values", "closed",
-                 "log_proven");
+                 "log_proven", "log_end_ms");
         out_coverage(cli, &coverage);
     } else if (code == OK) {
         print_proof(&proof);

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -49,6 +50,24 @@ enum errc scratch_folder_take(struct scratch_folder *folder, const char *data, c
     folder->is_taken = true;
     full_disk_exit_removes(folder->path);
     return folder_remove(folder->store, err);
+}
+
+enum errc scratch_folder_take_temporary(struct scratch_folder *folder, const char *command,
+                                        struct err *err) {
+    const char *named = getenv("TMPDIR");
+    const char *parent = named != NULL && named[0] != '\0' ? named : "/var/tmp";
+    char path[PATH_MAX];
+    const enum errc code = folder_path(path, parent, "redoubt-XXXXXX", NULL, err);
+
+    folder->is_taken = false;
+    if (code != OK) {
+        return code;
+    }
+    if (mkdtemp(path) == NULL) {
+        return err_set(err, ERR_IO, "cannot create a temporary folder in %s: %s. Set TMPDIR",
+                       parent, strerrordesc_np(errno));
+    }
+    return scratch_folder_take(folder, parent, strrchr(path, '/') + 1, command, err);
 }
 
 void scratch_folder_leave(struct scratch_folder *folder) {

@@ -1,4 +1,4 @@
-/* A temporary folder in the node's data folder, which one command at a time may use. */
+/* A temporary folder, which one command at a time may use. */
 #ifndef SERVER_CLI_SCRATCH_FOLDER_H
 #define SERVER_CLI_SCRATCH_FOLDER_H
 
@@ -19,6 +19,9 @@ struct scratch_folder {
  * Call scratch_folder_leave afterwards, also after a failure. */
 MUSTCHECK enum errc scratch_folder_take(struct scratch_folder *folder, const char *data,
                                         const char *name, const char *command, struct err *err);
+/* Takes a new private folder in $TMPDIR, or else in /var/tmp, because /tmp is often in memory. */
+MUSTCHECK enum errc scratch_folder_take_temporary(struct scratch_folder *folder,
+                                                  const char *command, struct err *err);
 /* Removes and unlocks the folder if it was taken. Prints a failure to the standard error. */
 void scratch_folder_leave(struct scratch_folder *folder);
 

@@ -7,6 +7,7 @@ import http.client
 import http.server
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -377,6 +378,27 @@ def test_half_of_a_target(node, tmp_path, gone, words):
     for path in list((target / "us-east-1").glob(gone)):
         shutil.rmtree(path) if path.is_dir() else path.unlink()
     assert words in backup(node, "us-east-1", "verify", "--from", target, fails=True)
+
+
+def test_a_backup_whose_log_was_never_sent_is_good(node, tmp_path):
+    """The server has not verified the backup either, because its region has died."""
+    target = shutil.copytree(node.folder / "target", tmp_path / "target")
+    shutil.rmtree(target / "us-east-1" / "log")
+    (target / "us-east-1" / "proven").unlink()
+    said = backup(node, "us-east-1", "verify", "--from", target)
+    assert "is good" in said and "the log after that backup ends at" in said
+
+
+def test_a_machine_that_is_not_a_node_verifies_a_backup(node, tmp_path):
+    """The machine has only the configuration and the recovery key, and cannot create the node's data folder."""
+    config = re.sub(r"(?m)^(\w+ = (?:file:)?)[./]\S*$", r"\1/dev/null/absent", node.config("us-east-1").read_text())
+    (tmp_path / "redoubt.conf").write_text(re.sub(r"(?m)^data = .*$", "data = /dev/null/data", config))
+    (tmp_path / "scratch").mkdir()
+    done = subprocess.run([node.binary("us-east-1"), "backup", "verify", "--config", tmp_path / "redoubt.conf", "--from", node.folder / "target",
+                           "--recovery-key", node.folder / "recovery.pem"], env={**os.environ, "TMPDIR": str(tmp_path / "scratch")},
+                          capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0 and "is good" in done.stdout, done
+    assert not list((tmp_path / "scratch").iterdir())
 
 
 @pytest.mark.parametrize("words, name", [(["verify"], "verify"), (["restore-secret", "one"], "past")])
