@@ -90,6 +90,11 @@ static char *source_identity(struct arena *arena, const struct pki_certificate *
                         text);
 }
 
+/* A session's name needs two characters. No machine's name has an at sign. */
+static char *name_of_machine(struct arena *arena, const char *name) {
+    return arena_printf(arena, "%s%s", name, name[1] == '\0' ? "@machine" : "");
+}
+
 /* --- the trust policy --- */
 
 static void put(struct condition_keys *keys, const char *name, const char *const *values,
@@ -167,8 +172,9 @@ enum errc certificate_session_assume(struct op_context *context,
 
     session->source_identity = source_identity(context->arena, certificate);
     if (session->name == NULL) {
-        session->name = terms->machine != NULL ? terms->machine->machine->name
-                                               : op_lend(certificate->serial_hex);
+        session->name = terms->machine != NULL
+                            ? name_of_machine(context->arena, terms->machine->machine->name)
+                            : op_lend(certificate->serial_hex);
     }
     enum errc code = op_done(context);
 

@@ -68,6 +68,23 @@ static enum errc read_invitation(struct machine_invitation *ret, struct err *err
     return machine_invitation_read((const char *)text.data, ret, err);
 }
 
+/* Root reads any file, and a file that it replaces keeps its owner. In a folder that another user
+ * can change, that user could therefore choose the machine's key, or be given it. */
+static enum errc check_folder(const char *folder, struct err *err) {
+    struct stat status;
+
+    if (stat(folder, &status) != 0) {
+        return err_set(err, ERR_IO, "cannot read %s: %s", folder, strerrordesc_np(errno));
+    }
+    if (geteuid() != 0 || (status.st_uid == 0 && (status.st_mode & (S_IWGRP | S_IWOTH)) == 0)) {
+        return OK;
+    }
+    return err_set(err, ERR_INVALID_PARAMETER,
+                   "another user can change the files in %s, and could obtain the machine's key. "
+                   "Run the command as that user, or choose a folder that only root can write to",
+                   folder);
+}
+
 /* Other users may read the endpoints and the authorities, to use them with their own credentials.
  */
 static enum errc make_folder(const char *folder, struct err *err) {
@@ -75,7 +92,7 @@ static enum errc make_folder(const char *folder, struct err *err) {
         return folder_sync_of(folder, err);
     }
     return errno == EEXIST
-               ? OK
+               ? check_folder(folder, err)
                : err_set(err, ERR_IO,
                          "cannot create %s: %s. Run the command as root, or choose a folder with "
                          "--dir",
@@ -113,8 +130,15 @@ static enum errc check_replacement(const struct cli *cli,
 
 static enum errc find_first_key(const char *path, struct secret *ret, struct err *err) {
     AUTO(buf_fini) struct buf der;
+    struct stat status;
 
     buf_init(&der, PKI_PUBLIC_KEY_MAX);
+    if (lstat(path, &status) == 0 && (!S_ISREG(status.st_mode) || status.st_uid != geteuid())) {
+        return err_set(err, ERR_INVALID_PARAMETER,
+                       "%s was not written by this user, so somebody else may know the key. Delete "
+                       "that file, and run the command again",
+                       path);
+    }
     if (key_file_read(path, KEY_FILE_PRIVATE, MACHINE_FILE_MAX, ret, NULL) == OK &&
         pki_public_key_write(ret, &der, NULL) == OK) {
         return OK;

@@ -4,6 +4,7 @@ import concurrent.futures
 import datetime
 import itertools
 import json
+import os
 import resource
 import shutil
 import subprocess
@@ -154,6 +155,29 @@ def test_an_enrolment_whose_response_was_lost_is_repeated_with_the_same_key(site
     (host.folder / "enrolling.key").chmod(0o600)
     assert public_key(host.enrol(invitation).identity().key) == public_key(lost.key)
     assert not (host.folder / "enrolling.key").exists()
+
+
+def test_a_key_that_another_user_could_have_put_there_is_not_adopted(site, tmp_path):
+    invitation, host, planted = invite(site.env, "planted"), Host(tmp_path), tmp_path / "planted.key"
+    planted.write_text(Certificate("CN=unused").key_pem())
+    planted.chmod(0o600)
+    host.folder.mkdir()
+    (host.folder / "enrolling.key").symlink_to(planted)
+    assert "was not written by this user" in host.refusal("machine", "enrol", data=invitation.encode())
+    (host.folder / "enrolling.key").unlink()
+    if os.geteuid() == 0:
+        os.chown(planted, 65534, 65534)
+        planted.rename(host.folder / "enrolling.key")
+        assert "was not written by this user" in host.refusal("machine", "enrol", data=invitation.encode())
+        (host.folder / "enrolling.key").unlink()
+        host.folder.chmod(0o777)
+        assert "another user can change" in host.refusal("machine", "enrol", data=invitation.encode())
+        host.folder.chmod(0o755)
+    assert host.enrol(invitation).run("secret", "get", "app/db") == "password"
+
+
+def test_a_machine_may_have_a_name_of_one_letter(site, tmp_path):
+    assert Host(tmp_path).enrol(invite(site.env, "a")).run("secret", "get", "app/db") == "password"
 
 
 def test_bad_enrolments_do_not_use_up_the_invitation(site, tmp_path):
