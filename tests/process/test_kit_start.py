@@ -68,7 +68,9 @@ def files(folder):
 
 
 def node_ports(folder):
-    lines = (line for config in pathlib.Path(folder).rglob("redoubt.conf") for line in config.read_text().splitlines())
+    # The patterns leave out the trash folder, which the instance may be deleting.
+    configs = [config for pattern in ("*-[0-9]/redoubt.conf", "*-[0-9]/[0-9]/redoubt.conf") for config in pathlib.Path(folder).glob(pattern)]
+    lines = (line for config in configs for line in config.read_text().splitlines())
     addresses = [line.split()[-1].rsplit(":", 1) for line in lines if line.startswith("listen = ")]
     assert {host for host, _ in addresses} == {"127.0.0.1"}
     return [int(port) for _, port in addresses]

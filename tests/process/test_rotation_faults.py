@@ -322,6 +322,7 @@ def test_an_endpoint_is_gone_for_a_day():
 
         arn, token = region.begin("gone", days=1)
         region.wait_rotated(arn, token)
+        eventually(lambda: len(events()) == 2, what="the end of the first rotation")  # A jump of the clock would time out its last step.
         port = region.functions.server.server_port
         region.functions.close()
         due = region.next_date(arn)
