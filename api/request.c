@@ -166,8 +166,14 @@ static bool send_unserved(struct request *request, struct exchange *exchange) {
     return true;
 }
 
+/* The headers about failover groups depend on the secret. A caller who was not authorized must not
+ * learn from them whether it exists. */
+static bool may_describe_route(const struct request *request) {
+    return request->code == OK || request->is_authorized;
+}
+
 static const char *answering_region(const struct request *request) {
-    return request->is_in_group ? request->service->region : NULL;
+    return request->is_in_group && may_describe_route(request) ? request->service->region : NULL;
 }
 
 static void send_error(struct request *request, struct exchange *exchange) {
@@ -175,11 +181,12 @@ static void send_error(struct request *request, struct exchange *exchange) {
     enum errc code = request_public_error(request, &message);
     enum aws_service_id service = request->wire.service;
     char outcome[GROUP_OUTCOME];
-    struct response response = {.status = errc_http_status(code),
-                                .request_id = request->id,
-                                .region = answering_region(request),
-                                .consistency = request_consistency_header(request),
-                                .group_outcome = request_group_outcome(request, outcome)};
+    struct response response = {
+        .status = errc_http_status(code),
+        .request_id = request->id,
+        .region = answering_region(request),
+        .consistency = may_describe_route(request) ? request_consistency_header(request) : NULL,
+        .group_outcome = request_group_outcome(request, outcome)};
 
     check_declared(request, code);
     buf_reset(&request->body);
@@ -342,6 +349,10 @@ void request_start(struct exchange *exchange, const struct service *service, enu
     if (from == FROM_CLIENT) {
         exchange_client(exchange, request->origin.client, sizeof(request->origin.client));
         request->origin.is_encrypted = exchange_is_encrypted(exchange);
+    } else if (from == FROM_REGION &&
+               peer_regions_is_isolated(service->regions, exchange_peer_region(exchange))) {
+        /* Policies must not rely on what an isolated region says about its client. */
+        exchange_client(exchange, request->origin.client, sizeof(request->origin.client));
     } else {
         int64_t taken_ms = request->origin.taken_ms;
 

@@ -1,5 +1,6 @@
 #include "api/request_coverage.h"
 
+#include "api/access/authorize.h"
 #include "api/secretsmanager/list_filters.h"
 #include "model/secret_id.h"
 
@@ -93,6 +94,24 @@ static bool is_shared(const struct request *request, const Redoubt__Group *group
             group_find_member(group->config, request->signed_region) != NULL);
 }
 
+/* The route of another account's request must not show whether a secret exists that its caller may
+ * not read. The check lacks the request's parameters, so it may send a legitimate read the long
+ * way. */
+static bool may_know_of(struct request *request, const struct view *view, const char *secret_id) {
+    request_context_fill(request, view);
+    struct op_context context = request->context;
+    struct err ignored = {.code = OK};
+
+    request->context.view = NULL;
+    context.origin = NULL;
+    context.err = &ignored;
+    return authorize_secret(&context,
+                            request->op->resource == RESOURCE_SECRET
+                                ? request->op->iam_action
+                                : "secretsmanager:GetSecretValue",
+                            secret_id, NULL) == OK;
+}
+
 /* If this region has neither the secret nor its deletion, the signed region may have received the
  * secret first, or may have a secret of that name that is outside the group. */
 static enum errc cover_read(const struct view *view, const Redoubt__Group *group, const char *name,
@@ -111,7 +130,7 @@ static enum errc cover_read(const struct view *view, const Redoubt__Group *group
     return code;
 }
 
-static enum errc cover_secret(const struct request *request, const struct view *view,
+static enum errc cover_secret(struct request *request, const struct view *view,
                               const char *secret_id, enum coverage *ret) {
     struct group_lookup lookup;
     struct secret_id id;
@@ -120,6 +139,11 @@ static enum errc cover_secret(const struct request *request, const struct view *
     *ret = code == OK && is_shared(request, lookup.group) ? COVERAGE_FULL : COVERAGE_NONE;
     if (*ret == COVERAGE_FULL && request->op->class == OP_READ) {
         code = cover_read(view, lookup.group, id.name, ret);
+        if (*ret == COVERAGE_FULL &&
+            strcmp(lookup.group->config->account, request->caller->account) != 0 &&
+            !may_know_of(request, view, secret_id)) {
+            *ret = COVERAGE_LACKING;
+        }
     }
     group_lookup_fini(&lookup);
     return code;
@@ -178,8 +202,7 @@ static enum errc cover_watched_prefix(const struct request *request, const struc
     return code;
 }
 
-enum errc request_coverage(const struct request *request, const struct view *view,
-                           enum coverage *ret) {
+enum errc request_coverage(struct request *request, const struct view *view, enum coverage *ret) {
     const char *secret_id = secret_id_of(request);
     const struct shape_list *filters = filters_of(request);
     char room[LIMIT_SECRET_ID + 1];
@@ -282,7 +305,7 @@ static enum errc check_group(struct request *request, const struct view *view,
     if (code != OK || !search.has_gap) {
         return code;
     }
-    request->context.awaits_group =
+    request->context.awaits_arrival =
         group->config->acks_majority && group->has_copy && !search.has_failed;
     return err_set(&request->err, ERR_UNAVAILABLE,
                    "The list would be incomplete, because %s has not received all secrets of "

@@ -15,7 +15,7 @@ enum coverage {
 };
 
 /* Finds the coverage of a request that is signed for request->signed_region. */
-MUSTCHECK enum errc request_coverage(const struct request *request, const struct view *view,
+MUSTCHECK enum errc request_coverage(struct request *request, const struct view *view,
                                      enum coverage *ret);
 
 /* Finds the group of the secret that a write changes. The role is GROUP_OUTSIDE for a write that is

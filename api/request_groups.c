@@ -179,9 +179,11 @@ enum step_result request_stand_in(struct request *request) {
 }
 
 /* After a failover, a member does not serve the secrets that changed last until the new primary has
- * sent them again. That usually takes one round trip. A stale read never waits. */
+ * sent them again. That usually takes one round trip. Other arrivals take a second, but SDKs use up
+ * their retries in half of that. A stale read never waits. */
 bool request_awaits_state(struct request *request, enum errc code) {
-    if (code != ERR_UNAVAILABLE || !request->context.awaits_group || request->context.stale) {
+    if ((code != ERR_UNAVAILABLE && code != ERR_IDP_COMMUNICATION) ||
+        !request->context.awaits_arrival || request->context.stale) {
         return false;
     }
     if (request->copy_until_ms == 0) {

@@ -193,7 +193,7 @@ static void find_cause(const struct dependency *dependency, const Redoubt__Group
             link.region = peer->region;
             link.kms_key_id = op_lend("of the secret"); /* a pending name does not record its key */
             link.failure = peer->names[i]->failure;
-            link_failure_message(peer->names[i]->name, &link, out);
+            group_failure_message(peer->names[i]->name, &link, out);
         }
     }
 }

@@ -3,6 +3,7 @@
 #ifndef API_REQUEST_STATE_H
 #define API_REQUEST_STATE_H
 
+#include "api/access/key_questions.h"
 #include "api/forward.h"
 #include "api/protocol/wire.h"
 #include "api/request.h"
@@ -96,6 +97,10 @@ struct request {
     const struct peer_call *answer;    /* in the arena; the latest of these calls */
     unsigned
         n_answers; /* the number of these calls; from the first on, the write may have happened */
+    struct key_questions key_questions; /* these four members belong to request_keys.c */
+    struct peer_call **key_calls;       /* in the arena */
+    size_t n_key_calls;
+    uint64_t keys_asked_ms;
     /* the deadline for a new principal or a forwarded write to be replicated, or 0 */
     uint64_t copy_until_ms;
     /* These members serve changes of identities (request_home.c). */

@@ -10,6 +10,7 @@
 #include "api/request_coverage.h"
 #include "api/request_current.h"
 #include "api/request_groups.h"
+#include "api/request_keys.h"
 #include "api/request_majority.h"
 #include "api/request_regions.h"
 #include "api/request_state.h"
@@ -179,6 +180,10 @@ static enum errc check_signature(struct request *request, const struct sigv4_req
     if (code == OK && request->caller->revision != 0 && !request->caller->is_temporary) {
         used_keys_note(service->used_keys, request->caller->access_key_id, request->wire.service,
                        request->now_ms);
+    } else if (code == OK && request->caller->kind == CALLER_ROLE &&
+               request->caller->entry != NULL) {
+        used_keys_note(service->used_keys, request->caller->entry, request->wire.service,
+                       request->now_ms);
     }
     return code;
 }
@@ -291,7 +296,7 @@ enum step_result step_throttle(struct request *request) {
     const struct service *service = request->service;
     struct throttle *throttle = service->throttle;
     const char *payer = request->caller->account;
-    char network[LIMIT_ACCOUNT + 1];
+    char other[LIMIT_ACCOUNT + 1];
     enum throttle_group group;
 
     if (throttle == NULL || request_is_resumed(request)) {
@@ -299,8 +304,11 @@ enum step_result step_throttle(struct request *request) {
     }
     group = throttle_group_of(request->wire.service, request->wire.op_name);
     if (request->caller->kind == CALLER_NOBODY) {
-        throttle_payer(request->origin.client, network);
-        payer = network;
+        throttle_payer(request->origin.client, other);
+        payer = other;
+    } else if (throttle_is_by_caller(group)) {
+        throttle_caller(caller_hash(request->caller), other);
+        payer = other;
     }
     if (group != THROTTLE_NONE &&
         !throttle_admits(throttle, payer, group, world_mono_ms(service->world))) {
@@ -538,6 +546,7 @@ void request_context_fill(struct request *request, const struct view *view) {
         .probed = request->probe.name.arn,
         .probe_code = request->probe.code,
         .request_id = request->id,
+        .key_questions = request->task == NULL ? &request->key_questions : NULL,
         .watch = request->watch != NULL ? &request->watch->pass : NULL,
         .shares_identities = service->identity_home != NULL,
         .used_keys = service->used_keys,
@@ -628,6 +637,13 @@ enum step_result request_end_read(struct request *request) {
 static enum step_result end_turn(struct request *request, struct view *view, enum errc code) {
     const bool goes_on = request->context.next_turn.run != NULL;
 
+    /* Even an error could tell something that a refused caller must not learn. */
+    if ((code != OK || !goes_on) && key_questions_are_open(&request->key_questions)) {
+        view_free(view);
+        request->context.view = NULL;
+        request->context.key_uses = NULL;
+        return request_ask_about_keys(request);
+    }
     if (code == OK && !goes_on) {
         code = request->dependencies != NULL ? request_depend_on_batch(request, view) : OK;
         code = code == OK ? request_encode_reply(request, request->out) : code;

@@ -13,6 +13,9 @@ enum {
     /* Timers follow a coarse clock. One that fired before the time is up would cost a second pass.
      */
     TIMER_SLACK_MS = 20,
+    /* A refusal stays hidden until the time is up. After so many, no change wakes the request any
+     * more, so that its caller cannot make the node repeat the authorization without end. */
+    HIDDEN_REFUSALS_MAX = 3,
     /* Every pass decodes the body again. The longest list of the longest ARNs has 160 KiB. */
     BODY_MAX = 192 * 1024,
 };
@@ -74,6 +77,7 @@ enum errc request_watch_prepare(struct request *request) {
     }
     if (watch->clock.due_ms == 0) {
         watch->clock.due_ms = due_ms_of(request, now_ms);
+        watch->clock.caller = caller_hash(request->caller);
     }
     watch->group_changes = watch_hub_group_changes(hub);
     watch->pass.is_due = now_ms >= watch->clock.due_ms;
@@ -164,6 +168,7 @@ static enum errc park(struct request *request, enum watch_outcome awaits) {
     if (parked != NULL && (forwarded != NULL || request->from == FROM_CLIENT)) {
         *parked =
             (struct parked){.watcher = {.exchange = request->waiter.exchange,
+                                        .caller = watch->clock.caller,
                                         .wake_cb = on_wake,
                                         .awaits = awaits,
                                         .is_current = request->code == OK && awaits == WATCH_IDLE,
@@ -201,7 +206,8 @@ static enum errc park_if_room(struct request *request) {
     const struct watch_pass *pass = &request->watch->pass;
 
     if (pass->is_first && !pass->is_due &&
-        !watch_hub_has_room(request->service->watch_hub, request->waiter.exchange, pass->n_keys)) {
+        !watch_hub_has_room(request->service->watch_hub, request->waiter.exchange,
+                            request->watch->clock.caller, pass->n_keys)) {
         metric_add(METRIC_FEED_REFUSED, 1);
         return err_set(&request->err, ERR_THROTTLING,
                        "This node has too many waiting watchers. Try again later, or call another "
@@ -221,6 +227,9 @@ bool request_watch_skips_record(struct request *request, enum step_result *ret) 
 
     *ret = STEP_DONE;
     if (request->code != OK) {
+        if (++request->watch->clock.n_refusals > HIDDEN_REFUSALS_MAX) {
+            request->watch->pass.n_keys = 0;
+        }
         return holds_error(request) && park(request, WATCH_IDLE) == OK;
     }
     if (request->call != NULL) { /* another node has answered */

@@ -17,6 +17,8 @@
 struct watch_clock {
     uint64_t due_ms;
     uint64_t majority_due_ms;
+    uint64_t caller;     /* the result of caller_hash() */
+    unsigned n_refusals; /* the passes whose refusal was hidden */
 };
 
 struct request_watch {

@@ -1,7 +1,9 @@
 /* The steps of a write: PREPARE, AWAIT_PROBE, AWAIT_REGION, AWAIT_COMMIT and WORD. */
+#include "api/access/authorize.h"
 #include "api/access/copy_access.h"
 #include "api/identity_home.h"
 #include "api/request_groups.h"
+#include "api/request_keys.h"
 #include "api/request_majority.h"
 #include "api/request_state.h"
 #include "base/log.h"
@@ -46,7 +48,8 @@ static enum errc admit_write(struct request *request, const struct view *view) {
 }
 
 /* Lets the operation build its command in request->proposal. The operation may first need a call to
- * another region (request->region_call) or a test of a rotation function (request->probe). */
+ * another region (request->region_call), answers about the keys of other regions
+ * (request->key_questions), or a test of a rotation function (request->probe). */
 static enum errc prepare_proposal(struct request *request) {
     struct op_command command = {.message = NULL};
     struct view *view = view_new(request->service->engine);
@@ -59,6 +62,9 @@ static enum errc prepare_proposal(struct request *request) {
     if (code == OK) {
         code = request->op->prepare(&request->context, request->in, &command);
     }
+    if (code == OK && request->signed_region != NULL) {
+        code = authorize_as_primary(&request->context, request->op, request->in);
+    }
     if (code == OK && command.message != NULL) {
         code = check_level(request, view, command.type);
     }
@@ -69,7 +75,7 @@ static enum errc prepare_proposal(struct request *request) {
     request->context.view = NULL; /* the reply function uses the rest of the context */
     request->context.secret = NULL;
     request->region_call = command.call;
-    if (code != OK || command.call != NULL) {
+    if (code != OK || command.call != NULL || key_questions_are_open(&request->key_questions)) {
         return code;
     }
     if (command.probe != NULL) {
@@ -175,6 +181,10 @@ enum step_result step_prepare(struct request *request) {
     code = prepare_proposal(request);
     if (code != OK) {
         return not_prepared(request, code, is_current);
+    }
+    if (key_questions_are_open(&request->key_questions)) {
+        request->context.key_uses = NULL;
+        return request_ask_about_keys(request);
     }
     /* No command confirms this node's state before the other region acts on it. */
     if (request->region_call != NULL) {

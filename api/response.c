@@ -10,8 +10,12 @@
 
 enum { HEADERS_MAX = 640 };
 
+/* Responses carry values and credentials, and a presigned GET is cacheable by default. */
+#define NO_STORE "Cache-Control: no-store\r\n"
+
 static void headers_write(char out[HEADERS_MAX], const struct response *response) {
-    size_t len = format_text(out, HEADERS_MAX, "x-amzn-RequestId: %s\r\n", response->request_id);
+    size_t len =
+        format_text(out, HEADERS_MAX, "x-amzn-RequestId: %s\r\n" NO_STORE, response->request_id);
 
     if (response->error_type != NULL) {
         len += format_text(out + len, HEADERS_MAX - len, "x-amzn-ErrorType: %s\r\n",
@@ -106,8 +110,11 @@ void response_replace_header(struct buf *response, const char *name, const char 
 
 void response_send_bytes(struct exchange *exchange, int status, const char *content_type,
                          const void *data, size_t len) {
-    const struct http_response answer = {
-        .status = status, .content_type = content_type, .body = data, .body_len = len};
+    const struct http_response answer = {.status = status,
+                                         .content_type = content_type,
+                                         .headers = NO_STORE,
+                                         .body = data,
+                                         .body_len = len};
 
     exchange_reply(exchange, &answer);
 }
@@ -117,9 +124,7 @@ void response_send_raw(struct exchange *exchange, const uint8_t *data, size_t le
 }
 
 void response_send_no_memory(struct exchange *exchange) {
-    static const char page[] = HTTP_PAGE("out of memory");
-
-    response_send_bytes(exchange, 503, "text/html", page, sizeof(page) - 1);
+    exchange_reply_unavailable(exchange, 503, "The node is out of memory. Try again.");
 }
 
 static void send_raw(struct exchange *exchange, const struct world *world,

@@ -48,7 +48,7 @@ void response_send_bytes(struct exchange *exchange, int status, const char *cont
                          const void *data, size_t len);
 /* A short plain text, for the peer listener. */
 void response_send_text(struct exchange *exchange, int status, const char *text);
-/* 503, with a page: clients try again then (HTTP_PAGE). */
+/* Answers with a 503, which clients retry. */
 void response_send_no_memory(struct exchange *exchange);
 
 #endif

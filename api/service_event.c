@@ -126,6 +126,27 @@ void service_event_rotations(struct buf *out, const struct service *service,
     }
 }
 
+void service_event_promotions(struct buf *out, const struct service *service, const char *region,
+                              const Redoubt__Result *result) {
+    char reason[LIMIT_REGION_NAME + 32];
+    char arn[ARN_MAX];
+
+    (void)snprintf(reason, sizeof(reason), "%s has promoted its replica", region);
+    for (size_t i = 0; i < result->n_promoted; i++) {
+        const Redoubt__SecretRef *ref = result->promoted[i];
+
+        secret_arn(arn, sizeof(arn), service->region, ref->account, ref->name, ref->suffix);
+        service_event_write(out, &(struct service_event){.world = service->world,
+                                                         .service = AWS_SECRETSMANAGER,
+                                                         .name = "ReplicaPromoted",
+                                                         .region = service->region,
+                                                         .account = ref->account,
+                                                         .arn = arn,
+                                                         .reason = reason,
+                                                         .time_ms = world_wall_ms(service->world)});
+    }
+}
+
 static void write_region_event(struct buf *out, const struct service *service,
                                const struct region_event *event) {
     const char *separator = "";

@@ -42,6 +42,9 @@ void service_event_rotation(struct buf *out, const struct service *service,
 /* For Result.ended_rotations, of commands that are about many secrets. */
 void service_event_rotations(struct buf *out, const struct service *service,
                              const Redoubt__Result *result);
+/* Appends a ReplicaPromoted event for each secret in Result.promoted. */
+void service_event_promotions(struct buf *out, const struct service *service, const char *region,
+                              const Redoubt__Result *result);
 
 /* Returns an auditor that writes to the service's trail. It borrows `service`. */
 struct region_auditor service_event_auditor(struct service *service);

@@ -163,6 +163,18 @@ void throttle_payer(const char *address, char out[LIMIT_ACCOUNT + 1]) {
     }
 }
 
+bool throttle_is_by_caller(enum throttle_group group) {
+    return group == THROTTLE_administration || group == THROTTLE_iam ||
+           group == THROTTLE_roles_anywhere || group == THROTTLE_signin;
+}
+
+void throttle_caller(uint64_t hash, char out[LIMIT_ACCOUNT + 1]) {
+    for (size_t i = 0; i < LIMIT_ACCOUNT; i++, hash /= 26) {
+        out[i] = (char)('A' + hash % 26);
+    }
+    out[LIMIT_ACCOUNT] = '\0';
+}
+
 bool throttle_admits(struct throttle *throttle, const char *account, enum throttle_group group,
                      uint64_t now_ms) {
     struct shard *shard = shard_of(throttle, account);

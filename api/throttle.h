@@ -44,6 +44,12 @@ void throttle_free(struct throttle *throttle);
  * or the first 48 bits of an IPv6 one), as a name that no account has. So whoever floods the
  * listener with tokens that are none does not keep others from using theirs. */
 void throttle_payer(const char *address, char out[LIMIT_ACCOUNT + 1]);
+/* Returns true if each caller has a rate of its own for the group. These groups manage the
+ * deployment and its identities. A shared rate would let any user of an account block a failover,
+ * or the withdrawal of that user's own rights. */
+bool throttle_is_by_caller(enum throttle_group group);
+/* Writes the payer for a caller_hash(), as a name that no account or network has. */
+void throttle_caller(uint64_t hash, char out[LIMIT_ACCOUNT + 1]);
 /* Charge one request of the account, or of throttle_payer's, at this moment of the monotonic clock.
  * False: the rate is exceeded, and nothing was charged. */
 MUSTCHECK bool throttle_admits(struct throttle *throttle, const char *account,

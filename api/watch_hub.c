@@ -14,6 +14,11 @@ enum {
     /* An election takes less time, so it releases no watchers. */
     LEADERLESS_MS = 2000,
     RESERVED_SHARE = 8,
+    /* A caller may hold this many times what is still free, and so always leaves room for others.
+     * See Choudhury and Hahne, Dynamic Queue Length Thresholds for Shared-Memory Packet Switches.
+     */
+    CALLER_FACTOR = 8,
+    CALLER_BUCKETS = 4096,
     /* The number of connections bounds the memory of small watchers. Larger ones share a budget in
      * each worker, so that they can crowd out neither small watchers nor other requests. */
     SMALL_BYTES = 2048,
@@ -32,6 +37,11 @@ struct watch_link {
     LIST_ENTRY(watch_link) in_bucket;
     struct watcher *watcher;
     struct watch_key key;
+};
+
+/* Callers whose hashes collide share one entry. */
+struct caller_share {
+    size_t n_watchers, large_bytes;
 };
 
 /* The watchers of one worker. Other threads use only the atomic members, `next` and `worker`. */
@@ -53,6 +63,7 @@ struct watch_lane {
     struct watcher_queue idle, unconfirmed, ready;
     unsigned n_prefixes[LIMIT_NAME + 1]; /* by length */
     struct watch_bucket buckets[BUCKETS];
+    struct caller_share shares[CALLER_BUCKETS];
 };
 
 struct watch_hub {
@@ -145,6 +156,8 @@ static void wake(struct watcher *watcher) {
     }
     free(watcher->links);
     lane->large_bytes -= watcher->charge;
+    lane->shares[watcher->caller % CALLER_BUCKETS].n_watchers--;
+    lane->shares[watcher->caller % CALLER_BUCKETS].large_bytes -= watcher->charge;
     worker_timer_cancel(watcher->timer);
     exchange_on_ending(watcher->exchange, NULL, NULL);
     atomic_fetch_sub(&lane->n_watchers, 1);
@@ -158,13 +171,16 @@ static struct watch_bucket *bucket_of(struct watch_lane *lane, uint64_t hash) {
     return &lane->buckets[(hash ^ hash >> 32) % BUCKETS];
 }
 
-static void match(struct watch_lane *lane, uint64_t hash, bool is_prefix, uint64_t index) {
+static void match(struct watch_lane *lane, uint64_t hash, bool is_prefix,
+                  const struct recent_change *change) {
+    const uint64_t index = change->index;
     struct watch_link *link;
 
     LIST_FOREACH(link, bucket_of(lane, hash), in_bucket) {
         struct watcher *watcher = link->watcher;
 
         if (link->key.hash == hash && link->key.is_prefix == is_prefix &&
+            (!link->key.skips_metadata || change->kind != RECENT_METADATA) &&
             watcher->position < index && watcher->queue == &lane->idle) {
             metric_add(METRIC_FEED_WAKEUPS, 1);
             make_ready(watcher, index - 1);
@@ -178,14 +194,14 @@ static bool dispatch_change(void *arg, const struct recent_change *change) {
 
     for (size_t len = 0;; len++) {
         if (lane->n_prefixes[len] > 0) {
-            match(lane, hash, true, change->index);
+            match(lane, hash, true, change);
         }
         if (change->name[len] == '\0') {
             break;
         }
         hash = fnv1a(hash, change->name + len, 1);
     }
-    match(lane, hash, false, change->index);
+    match(lane, hash, false, change);
     return true;
 }
 
@@ -323,12 +339,21 @@ static size_t charge_of(const struct exchange *exchange, size_t n_keys) {
     return bytes > SMALL_BYTES ? bytes : 0;
 }
 
-bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys) {
-    const struct watch_lane *lane = find_lane(hub, exchange_worker(exchange));
-    const size_t charge = charge_of(exchange, n_keys);
+static bool fits(size_t max, size_t used, size_t own, size_t wanted) {
+    return wanted == 0 || (used + wanted <= max && own < CALLER_FACTOR * (max - used - wanted) + 1);
+}
 
-    return lane == NULL || (lane->n_watchers < hub->watchers_max &&
-                            (charge == 0 || lane->large_bytes + charge <= LARGE_BUDGET));
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, uint64_t caller,
+                        size_t n_keys) {
+    const struct watch_lane *lane = find_lane(hub, exchange_worker(exchange));
+
+    if (lane == NULL) {
+        return true;
+    }
+    const struct caller_share *share = &lane->shares[caller % CALLER_BUCKETS];
+
+    return fits(hub->watchers_max, lane->n_watchers, share->n_watchers, 1) &&
+           fits(LARGE_BUDGET, lane->large_bytes, share->large_bytes, charge_of(exchange, n_keys));
 }
 
 /* The steps are coarse, so that the result says little about other clients. */
@@ -417,6 +442,8 @@ enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
     watcher->is_released = false;
     watcher->charge = charge_of(watcher->exchange, n_keys);
     lane->large_bytes += watcher->charge;
+    lane->shares[watcher->caller % CALLER_BUCKETS].n_watchers++;
+    lane->shares[watcher->caller % CALLER_BUCKETS].large_bytes += watcher->charge;
     link_keys(watcher, keys, n_keys);
     atomic_fetch_add(&lane->n_watchers, 1);
     metric_add(METRIC_FEED_WATCHERS, 1);

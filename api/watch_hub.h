@@ -20,6 +20,7 @@ struct watch_hub;
 /* The members from `lane` on belong to the hub. */
 struct watcher {
     struct exchange *exchange;
+    uint64_t caller; /* the result of caller_hash() */
     /* Runs once on the worker's thread, and gives the watcher back to its owner. */
     void (*wake_cb)(struct watcher *watcher);
     /* WATCH_IDLE, WATCH_BEHIND or WATCH_UNCONFIRMED. */
@@ -55,8 +56,10 @@ void watch_hub_notify_groups(struct watch_hub *hub);
 uint64_t watch_hub_group_changes(const struct watch_hub *hub);
 
 /* Returns true if the exchange's worker can keep another watcher with `n_keys` keys. Other requests
- * keep an eighth of the worker's connections, and half of its memory for request bodies. */
-bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys);
+ * keep an eighth of the worker's connections, and half of its memory for request bodies. Other
+ * callers keep a ninth of what this caller could otherwise take. */
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, uint64_t caller,
+                        size_t n_keys);
 /* Returns a wait that keeps the node's rate of repeated polls low. */
 unsigned watch_hub_suggested_wait_s(const struct watch_hub *hub);
 

@@ -40,6 +40,8 @@ struct reader {
     const struct grammar *grammar;
     struct policy *policy;
     enum policy_fault fault;
+    char *mistake;    /* has POLICY_MISTAKE bytes, or is NULL */
+    size_t statement; /* the number of the statement that is being read, from 1; 0 outside them */
 };
 
 static bool fail(struct reader *reader, enum policy_fault fault) {
@@ -47,7 +49,24 @@ static bool fail(struct reader *reader, enum policy_fault fault) {
     return false;
 }
 
-static bool fail_syntax(struct reader *reader) {
+/* `text` is the offending part of the document, or NULL. A long one is cut between characters. */
+static bool fail_syntax(struct reader *reader, const char *rule, const char *text) {
+    enum { QUOTE_MAX = 100 };
+    size_t len = text != NULL ? strnlen(text, QUOTE_MAX) : 0;
+    char place[48] = "";
+
+    while (len > 0 && ((unsigned char)text[len] & 0xc0) == 0x80) {
+        len--;
+    }
+    if (reader->statement > 0) {
+        (void)snprintf(place, sizeof(place), "Statement %zu: ", reader->statement);
+    }
+    if (reader->mistake != NULL && text != NULL) {
+        (void)snprintf(reader->mistake, POLICY_MISTAKE, "%s%s: \"%.*s\".", place, rule, (int)len,
+                       text);
+    } else if (reader->mistake != NULL) {
+        (void)snprintf(reader->mistake, POLICY_MISTAKE, "%s%s.", place, rule);
+    }
     return fail(reader, POLICY_SYNTAX);
 }
 
@@ -74,7 +93,7 @@ static char *copy_of(struct reader *reader, const char *text) {
 /* NULL where it is no string, or memory is out. */
 static const char *text_of(struct reader *reader, const json_t *json) {
     if (!json_is_string(json)) {
-        (void)fail_syntax(reader);
+        (void)fail_syntax(reader, "A value must be a string", NULL);
         return NULL;
     }
     return copy_of(reader, json_string_value(json));
@@ -149,7 +168,12 @@ static bool read_texts(struct reader *reader, const json_t *json, is_good_fn *is
             return false;
         }
         if (!is_good(reader->grammar, items[i])) {
-            return fail_syntax(reader);
+            return fail_syntax(reader,
+                               is_good == is_action
+                                   ? "This action is not of the form SERVICE:NAME, or its service "
+                                     "does not fit the kind of policy"
+                                   : "A resource must be an ARN or *",
+                               items[i]);
         }
     }
     *ret = (struct policy_texts){.items = items, .n = n};
@@ -176,7 +200,9 @@ static bool read_actions(struct reader *reader, const json_t *object,
                          struct policy_statement *ret) {
     const json_t *json = either(object, "Action", "NotAction", &ret->not_action);
 
-    return json != NULL ? read_texts(reader, json, is_action, &ret->actions) : fail_syntax(reader);
+    return json != NULL
+               ? read_texts(reader, json, is_action, &ret->actions)
+               : fail_syntax(reader, "Exactly one of Action and NotAction is required", NULL);
 }
 
 static bool read_resources(struct reader *reader, const json_t *object,
@@ -186,17 +212,19 @@ static bool read_resources(struct reader *reader, const json_t *object,
 
     if (!reader->grammar->has_resource) {
         ret->resources = (struct policy_texts){.items = everything, .n = ARRAY_LEN(everything)};
-        return !has_either(object, "Resource", "NotResource") || fail_syntax(reader);
+        return !has_either(object, "Resource", "NotResource") ||
+               fail_syntax(reader, "A trust policy cannot have Resource or NotResource", NULL);
     }
     if (json == NULL) {
-        return fail_syntax(reader);
+        return fail_syntax(reader, "Exactly one of Resource and NotResource is required", NULL);
     }
     if (!read_texts(reader, json, is_resource, &ret->resources)) {
         return false;
     }
     for (size_t i = 0; reader->policy->has_variables && i < ret->resources.n; i++) {
         if (!policy_variables_are_sound(ret->resources.items[i])) {
-            return fail_syntax(reader);
+            return fail_syntax(reader, "This resource has a malformed policy variable",
+                               ret->resources.items[i]);
         }
     }
     return true;
@@ -258,7 +286,8 @@ static bool read_everybody(struct reader *reader, const json_t *json,
         return false;
     }
     if (strcmp(text, "*") != 0) {
-        return fail_syntax(reader);
+        return fail_syntax(
+            reader, "A principal must be * or an object with AWS, Service or Federated", text);
     }
     ret->principals = room(reader, sizeof(*ret->principals));
     ret->n_principals = 1;
@@ -280,7 +309,7 @@ static bool read_principal_map(struct reader *reader, json_t *map, struct policy
     json_object_foreach(map, kind, json) {
         read_principal_fn *read = principal_reader(kind);
         if (read == NULL) {
-            return fail_syntax(reader);
+            return fail_syntax(reader, "This kind of principal is unknown", kind);
         }
         for (size_t i = 0; i < list_size(json); i++) {
             const char *text = text_of(reader, list_at(json, i));
@@ -297,12 +326,18 @@ static bool read_principals(struct reader *reader, const json_t *object,
     json_t *json = either(object, "Principal", "NotPrincipal", &ret->not_principal);
 
     if (!reader->grammar->has_principal) {
-        return !has_either(object, "Principal", "NotPrincipal") || fail_syntax(reader);
+        return !has_either(object, "Principal", "NotPrincipal") ||
+               fail_syntax(reader, "An identity-based policy cannot have Principal or NotPrincipal",
+                           NULL);
     }
     /* All but some can only be refused something, and let into a role not even by that. */
-    if (json == NULL || (ret->not_principal &&
-                         (ret->effect == POLICY_ALLOW || reader->policy->use == POLICY_OF_ROLE))) {
-        return fail_syntax(reader);
+    if (json == NULL) {
+        return fail_syntax(reader, "Exactly one of Principal and NotPrincipal is required", NULL);
+    }
+    if (ret->not_principal &&
+        (ret->effect == POLICY_ALLOW || reader->policy->use == POLICY_OF_ROLE)) {
+        return fail_syntax(reader, "NotPrincipal cannot be used with Allow, or in a trust policy",
+                           NULL);
     }
     return json_is_object(json) ? read_principal_map(reader, json, ret)
                                 : read_everybody(reader, json, ret);
@@ -340,7 +375,8 @@ static bool read_values(struct reader *reader, const json_t *json, struct policy
             return false;
         }
         if (!policy_condition_read_value(ret->op, reader->policy->has_variables, &values[i])) {
-            return fail_syntax(reader);
+            return fail_syntax(reader, "This value does not fit its condition operator",
+                               values[i].text);
         }
     }
     ret->values = values;
@@ -354,7 +390,7 @@ static const char *read_key(struct reader *reader, const char *key) {
     char *copy;
 
     if (colon == NULL || colon == key || colon[1] == '\0') {
-        (void)fail_syntax(reader);
+        (void)fail_syntax(reader, "A condition key must have the form PREFIX:NAME", key);
         return NULL;
     }
     copy = copy_of(reader, key);
@@ -373,7 +409,7 @@ static bool read_operator(struct reader *reader, const char *name, json_t *keys,
     json_object_foreach(keys, key, json) {
         struct policy_condition *condition = (*ret_at)++;
         if (!policy_condition_read_operator(name, condition)) {
-            return fail_syntax(reader);
+            return fail_syntax(reader, "This condition operator is unknown", name);
         }
         condition->key = read_key(reader, key);
         if (condition->key == NULL || !read_values(reader, json, condition)) {
@@ -394,11 +430,14 @@ static bool read_conditions(struct reader *reader, json_t *object, struct policy
         return true;
     }
     if (!json_is_object(operators)) {
-        return fail_syntax(reader);
+        return fail_syntax(reader, "Condition must be an object", NULL);
     }
     json_object_foreach(operators, name, keys) {
-        if (!json_is_object(keys) || !policy_condition_read_operator(name, &ignored)) {
-            return fail_syntax(reader);
+        if (!json_is_object(keys)) {
+            return fail_syntax(reader, "This condition operator needs an object with keys", name);
+        }
+        if (!policy_condition_read_operator(name, &ignored)) {
+            return fail_syntax(reader, "This condition operator is unknown", name);
         }
         ret->n_conditions += json_object_size(keys);
     }
@@ -418,7 +457,7 @@ static bool read_conditions(struct reader *reader, json_t *object, struct policy
 /* --- statements --- */
 
 /* The members of the object are among these. */
-static bool knows_all(json_t *object, const char *const *names, size_t n) {
+static bool knows_all(struct reader *reader, json_t *object, const char *const *names, size_t n) {
     const char *key;
     json_t *json;
 
@@ -428,7 +467,7 @@ static bool knows_all(json_t *object, const char *const *names, size_t n) {
             known = known || strcmp(key, names[i]) == 0;
         }
         if (!known) {
-            return false;
+            return fail_syntax(reader, "This element is unknown", key);
         }
     }
     return true;
@@ -442,7 +481,7 @@ static bool read_effect(struct reader *reader, const json_t *json, enum policy_e
     } else if (text != NULL && strcmp(text, "Deny") == 0) {
         *ret = POLICY_DENY;
     } else {
-        return fail_syntax(reader);
+        return fail_syntax(reader, "Effect must be Allow or Deny", text);
     }
     return true;
 }
@@ -459,7 +498,10 @@ static bool read_sid(struct reader *reader, const json_t *json, const char **ret
     if (*ret == NULL) {
         return false;
     }
-    return (*ret)[strspn(*ret, alphabet)] == '\0' || fail_syntax(reader);
+    return (*ret)[strspn(*ret, alphabet)] == '\0' ||
+           fail_syntax(reader,
+                       "A Sid can have only letters, digits, spaces, hyphens and underscores",
+                       *ret);
 }
 
 /* No other statement has its Sid; an empty one is none. */
@@ -480,10 +522,11 @@ static bool read_statement(struct reader *reader, json_t *json, struct policy_st
                                         "NotAction",    "Resource",  "NotResource",
                                         "NotPrincipal", "Condition", "Principal"};
 
-    if (!json_is_object(json) || !knows_all(json, names, ARRAY_LEN(names))) {
-        return fail_syntax(reader);
+    if (!json_is_object(json)) {
+        return fail_syntax(reader, "A statement must be an object", NULL);
     }
-    return read_sid(reader, json_object_get(json, "Sid"), &ret->sid) &&
+    return knows_all(reader, json, names, ARRAY_LEN(names)) &&
+           read_sid(reader, json_object_get(json, "Sid"), &ret->sid) &&
            read_effect(reader, json_object_get(json, "Effect"), &ret->effect) &&
            read_actions(reader, json, ret) && read_resources(reader, json, ret) &&
            read_principals(reader, json, ret) && read_conditions(reader, json, ret);
@@ -494,7 +537,8 @@ static bool read_statements(struct reader *reader, json_t *json) {
     size_t n;
 
     if (!json_is_object(json) && json_array_size(json) == 0) {
-        return fail_syntax(reader);
+        return fail_syntax(reader, "Statement must be an object, or a list that is not empty",
+                           NULL);
     }
     n = list_size(json);
     policy->statements = room(reader, n * sizeof(*policy->statements));
@@ -503,11 +547,13 @@ static bool read_statements(struct reader *reader, json_t *json) {
     }
     for (size_t i = 0; i < n; i++) {
         json_t *statement = json_is_array(json) ? json_array_get(json, i) : json;
+        reader->statement = i + 1;
         if (!read_statement(reader, statement, &policy->statements[i])) {
             return false;
         }
         if (!sid_is_unique(policy, i)) {
-            return fail_syntax(reader);
+            return fail_syntax(reader, "An earlier statement has the same Sid",
+                               policy->statements[i].sid);
         }
     }
     policy->n_statements = n;
@@ -523,7 +569,7 @@ static bool read_version(struct reader *reader, const json_t *json) {
         return true;
     }
     if (text == NULL || (strcmp(text, "2012-10-17") != 0 && strcmp(text, "2008-10-17") != 0)) {
-        return fail_syntax(reader);
+        return fail_syntax(reader, "Version must be 2012-10-17 or 2008-10-17", text);
     }
     reader->policy->has_variables = strcmp(text, "2012-10-17") == 0;
     return true;
@@ -533,8 +579,11 @@ static bool read_document(struct reader *reader, json_t *json) {
     static const char *const names[] = {"Version", "Id", "Statement"};
     const json_t *id = json_object_get(json, "Id");
 
-    if (!json_is_object(json) || !knows_all(json, names, ARRAY_LEN(names))) {
-        return fail_syntax(reader);
+    if (!json_is_object(json)) {
+        return fail_syntax(reader, "The policy must be a JSON object", NULL);
+    }
+    if (!knows_all(reader, json, names, ARRAY_LEN(names))) {
+        return false;
     }
     if (id != NULL) {
         reader->policy->id = text_of(reader, id);
@@ -558,21 +607,28 @@ static enum policy_fault load_fault(const json_error_t *error) {
                : POLICY_NOT_JSON;
 }
 
-static enum policy_fault load(const char *text, size_t len, json_t **ret) {
+static enum policy_fault load(struct reader *reader, const char *text, size_t len, json_t **ret) {
     json_error_t error;
 
     if (!json_is_modest(text, len)) {
+        (void)fail_syntax(reader, "The policy is nested too deeply, or has too many values", NULL);
         return POLICY_SYNTAX;
     }
     *ret = json_guard_load(text, len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error);
+    if (*ret == NULL && reader->mistake != NULL) {
+        (void)snprintf(reader->mistake, POLICY_MISTAKE, "%s in line %d, column %d.",
+                       json_error_code(&error) == json_error_duplicate_key
+                           ? "An element is repeated"
+                           : "The JSON is malformed",
+                       error.line, error.column);
+    }
     return *ret != NULL ? POLICY_SOUND : load_fault(&error);
 }
 
-enum policy_fault policy_parse(enum policy_use use, const char *text, size_t len,
-                               struct policy **ret) {
-    struct reader reader = {.grammar = &grammars[use], .fault = POLICY_SOUND};
+static enum policy_fault parse(struct reader reader, enum policy_use use, const char *text,
+                               size_t len, struct policy **ret) {
     json_t *json = NULL;
-    enum policy_fault fault = load(text, len, &json);
+    enum policy_fault fault = load(&reader, text, len, &json);
 
     if (fault != POLICY_SOUND) {
         return fault;
@@ -593,6 +649,21 @@ enum policy_fault policy_parse(enum policy_use use, const char *text, size_t len
     }
     json_decref(json);
     return reader.fault;
+}
+
+enum policy_fault policy_parse(enum policy_use use, const char *text, size_t len,
+                               struct policy **ret) {
+    return parse((struct reader){.grammar = &grammars[use]}, use, text, len, ret);
+}
+
+void policy_find_mistake(enum policy_use use, const char *text, char out[POLICY_MISTAKE]) {
+    const struct reader reader = {.grammar = &grammars[use], .mistake = out};
+    struct policy *policy = NULL;
+
+    out[0] = '\0';
+    if (parse(reader, use, text, strlen(text), &policy) == POLICY_SOUND) {
+        policy_free(policy);
+    }
 }
 
 void policy_free(struct policy *policy) {

@@ -154,6 +154,9 @@ enum policy_fault {
 /* POLICY_SOUND with *ret owned by the caller (policy_free), or the first fault. Borrows `text`. */
 MUSTCHECK enum policy_fault policy_parse(enum policy_use use, const char *text, size_t len,
                                          struct policy **ret);
+enum { POLICY_MISTAKE = 320 };
+/* Writes a sentence about the first mistake in a policy that policy_parse() has refused. */
+void policy_find_mistake(enum policy_use use, const char *text, char out[POLICY_MISTAKE]);
 void policy_free(struct policy *policy); /* NULL is fine */
 /* The service's sentence about the policy of a secret; static. */
 const char *policy_fault_sentence(enum policy_fault fault);

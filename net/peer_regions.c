@@ -324,6 +324,7 @@ static void keep_current(struct table *from, struct table *to) {
         const struct peer_region *former = table_find(from, entry->name);
         char address[LIMIT_ADDRESS + 1];
         entry->level = former != NULL ? former->level : 0;
+        entry->quiet_until_ms = former != NULL ? former->quiet_until_ms : 0;
         if (former != NULL && former->all != NULL && entry->all != NULL) {
             address_at(former->all, former->current, address);
             entry->current = address_place(entry->all, address) % address_count(entry->all);
@@ -441,6 +442,29 @@ void peer_regions_note_level(struct peer_regions *regions, const char *name, uns
         entry->level = level;
     }
     CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+}
+
+void peer_regions_note_quiet(struct peer_regions *regions, const char *name, uint64_t until_ms) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    struct peer_region *entry = table_find(regions->table, name);
+
+    if (entry != NULL) {
+        entry->quiet_until_ms = until_ms;
+    }
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+}
+
+bool peer_regions_may_wait_for(struct peer_regions *regions, const char *name, uint64_t now_ms,
+                               unsigned quiet_ms) {
+    CHECK(pthread_mutex_lock(&regions->lock) == 0);
+    struct peer_region *entry = table_find(regions->table, name);
+    const bool may_wait = entry != NULL && now_ms >= entry->quiet_until_ms;
+
+    if (may_wait && entry->quiet_until_ms != 0) {
+        entry->quiet_until_ms = now_ms + quiet_ms;
+    }
+    CHECK(pthread_mutex_unlock(&regions->lock) == 0);
+    return may_wait;
 }
 
 struct lower {

@@ -37,9 +37,10 @@ struct peer_region {
     char *all;        /* those that are called: given ones, then learned ones; NULL: none */
     bool is_paused;
     bool is_removed;
-    bool is_isolated; /* it has no part in this region's identities */
-    unsigned level;   /* as the region said last; 0: not known */
-    size_t current;   /* place of the address that took the last connection */
+    bool is_isolated;        /* it has no part in this region's identities */
+    unsigned level;          /* as the region said last; 0: not known */
+    uint64_t quiet_until_ms; /* see peer_regions_may_wait_for(); 0: the region answers */
+    size_t current;          /* place of the address that took the last connection */
 };
 
 /* Copies. ERR_INVALID_PARAMETER: a region that is given twice, or an address that is none;
@@ -79,6 +80,14 @@ void peer_regions_note_level(struct peer_regions *regions, const char *name, uns
  * nobody. */
 MUSTCHECK bool peer_regions_find_below(struct peer_regions *regions, unsigned level,
                                        char ret_name[LIMIT_REGION_NAME + 1], unsigned *ret_level);
+
+/* These two functions are a circuit breaker for requests that can do without the region's answer.
+ * After a timeout, the caller notes a monotonic time until which nobody waits for the region, and
+ * after any other outcome it notes 0. When that time has passed, one caller gets true, and the time
+ * is extended by `quiet_ms`. */
+void peer_regions_note_quiet(struct peer_regions *regions, const char *name, uint64_t until_ms);
+bool peer_regions_may_wait_for(struct peer_regions *regions, const char *name, uint64_t now_ms,
+                               unsigned quiet_ms);
 
 /* The first peer behind `after` in order of names ("": of all); "" when there is none. */
 void peer_regions_next(struct peer_regions *regions, const char *after,

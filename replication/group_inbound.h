@@ -10,10 +10,15 @@
  * *ret_id to the key for vault_seal, which may be NULL if the item has no values. The caller frees
  * both, also after an error. `batch` has a valid report, and `item` a valid secret.
  *
- * Returns the errors of vault_resolve_key. A secret under a customer key never gets the default
- * key: if no key of this region corresponds to it, the error is ERR_INVALID_PARAMETER. */
+ * Returns the errors of vault_resolve_key, or ERR_ACCESS_DENIED if an administrator has to map the
+ * key. A secret under a customer key never gets the default key. */
 MUSTCHECK enum errc group_inbound_key(const struct view *view, const Redoubt__WireBatch *batch,
                                       const Redoubt__WireItem *item, char **ret_name, char **ret_id,
                                       struct err *err);
+
+/* Sets *ret to whether the item's name has been refused for the lack of a mapping. */
+MUSTCHECK enum errc group_inbound_awaits_mapping(const struct view *view,
+                                                 const Redoubt__WireBatch *batch,
+                                                 const Redoubt__WireItem *item, bool *ret);
 
 #endif

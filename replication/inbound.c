@@ -331,6 +331,7 @@ static void item_identify(Redoubt__InboundItem *item, const Redoubt__WireItem *w
     item->revision = wire->revision;
     item->has_promoted_ms = wire->has_promoted_ms;
     item->promoted_ms = wire->promoted_ms;
+    item->has_lets_rotate = item->lets_rotate = wire->lets_rotate;
     item->has_force = wire->has_force;
     item->force = wire->force && !keeps_names;
     item->gaps = wire->gaps;
@@ -353,8 +354,10 @@ static enum errc take_upsert(struct work *work, size_t at, struct err *err) {
     if (code == ERR_RESOURCE_NOT_FOUND) {
         return make_prerequisite(work, wire->account, err);
     }
-    if (code == ERR_INVALID_PARAMETER || code == ERR_ENCRYPTION_FAILURE) {
-        item_decide(item, REDOUBT__VERDICT__VERDICT_KEY_UNUSABLE);
+    if (code == ERR_INVALID_PARAMETER || code == ERR_ENCRYPTION_FAILURE ||
+        code == ERR_ACCESS_DENIED) {
+        item_decide(item, code == ERR_ACCESS_DENIED ? REDOUBT__VERDICT__VERDICT_DENIED_THERE
+                                                    : REDOUBT__VERDICT__VERDICT_KEY_UNUSABLE);
         return OK;
     }
     if (code != OK) {
@@ -377,6 +380,21 @@ static bool is_part(const Redoubt__WireItem *wire) {
     return wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_PART;
 }
 
+/* The sender's failure must not replace the record that the name needs a mapping. Only a node of
+ * `redoubt dev --test` sends NEED_VALUES, for a held secret. */
+static enum errc take_failure(struct work *work, size_t at, struct err *err) {
+    const Redoubt__WireItem *wire = work->wire->items[at];
+    bool awaits_mapping = false;
+    const enum errc code =
+        group_inbound_awaits_mapping(work->view, work->wire, wire, &awaits_mapping);
+
+    item_decide(&work->items[at], awaits_mapping ? REDOUBT__VERDICT__VERDICT_DENIED_THERE
+                                  : wire->failure == REDOUBT__VERDICT__VERDICT_NEED_VALUES
+                                      ? REDOUBT__VERDICT__VERDICT_NEED_VALUES
+                                      : REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
+    return code == OK ? OK : err_default(err, code);
+}
+
 static enum errc take_group_item(struct work *work, size_t at, struct err *err) {
     const Redoubt__WireItem *wire = work->wire->items[at];
     Redoubt__InboundItem *item = &work->items[at];
@@ -389,14 +407,13 @@ static enum errc take_group_item(struct work *work, size_t at, struct err *err) 
     item->force = wire->force;
     item->ballot = wire->ballot;
     if (wire->has_failure) {
-        /* Only a node of `redoubt dev --test` sends NEED_VALUES, for a held secret. */
-        item_decide(item, wire->failure == REDOUBT__VERDICT__VERDICT_NEED_VALUES
-                              ? REDOUBT__VERDICT__VERDICT_NEED_VALUES
-                              : REDOUBT__VERDICT__VERDICT_VALUE_UNREADABLE);
-    } else if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT && inbound_item_is_valid(wire) &&
-               grouped_is_valid(wire->secret->group)) {
+        return take_failure(work, at, err);
+    }
+    if (wire->kind == REDOUBT__OUTBOX_KIND__OUTBOX_UPSERT && inbound_item_is_valid(wire) &&
+        grouped_is_valid(wire->secret->group)) {
         return take_upsert(work, at, err);
-    } else if (wire->kind != REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
+    }
+    if (wire->kind != REDOUBT__OUTBOX_KIND__OUTBOX_REMOVE) {
         item_decide(item, REDOUBT__VERDICT__VERDICT_REFUSED);
     }
     return OK;

@@ -85,6 +85,7 @@ static void item_find(struct outgoing_item *item, const struct outbox_key *key,
     }
     item->noted_revision = entry->revision;
     item->promoted_ms = entry->promoted_ms;
+    item->lets_rotate = entry->lets_rotate;
     item->is_only_copy = entry->is_only_copy;
     item->epoch_ms = entry->epoch_ms;
 }
@@ -520,6 +521,7 @@ static enum errc add_notice(struct builder *builder, struct outgoing_item *item)
         wire.revision = item->noted_revision;
         wire.has_promoted_ms = true;
         wire.promoted_ms = item->promoted_ms;
+        wire.has_lets_rotate = wire.lets_rotate = item->lets_rotate;
     }
     code = is_read ? append_read(builder, item, &wire) : builder_append(builder, &wire);
     if (code == OK) {

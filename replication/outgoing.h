@@ -27,6 +27,7 @@ struct outgoing_item {
     /* Of a notice: what the replica had of its primary, and when it was promoted; 0: not known. */
     uint64_t noted_revision;
     int64_t promoted_ms;
+    bool lets_rotate;
     bool is_only_copy;   /* of a delete notice: as in its outbox entry */
     int64_t epoch_ms;    /* of a delete notice: as in its outbox entry */
     uint64_t key_choice; /* of a READ: as in its outbox entry */

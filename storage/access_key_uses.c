@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "storage/txn_inner.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* The second byte of a key. */
@@ -117,4 +118,11 @@ void txn_put_access_key_use_head(struct txn *txn, const Redoubt__AccessKeyUseHea
 
     key_of_row(&key, ROW_HEAD);
     txn_put(txn, &key, RECORD_ACCESS_KEY_USE_HEAD, &head->base);
+}
+
+bool access_key_use_subject(const char *id, unsigned level, struct directory_name *ret) {
+    if (level >= LEVEL_OF_ROLE_USES && directory_kind_of(id) == DIRECTORY_ROLE) {
+        return snprintf(ret->text, sizeof(ret->text), "%s", id) < (int)sizeof(ret->text);
+    }
+    return directory_name(ret, DIRECTORY_ACCESS_KEY, "", id);
 }

@@ -3,17 +3,23 @@
 #ifndef STORAGE_ACCESS_KEY_USES_H
 #define STORAGE_ACCESS_KEY_USES_H
 
+#include "storage/directory.h"
 #include "storage/directory.pb-c.h"
 #include "storage/txn.h"
 #include "storage/view.h"
 
 enum {
     LEVEL_OF_ACCESS_KEY_USES = 11,
+    /* From this level on, the id of a use can also be the directory name of a role. */
+    LEVEL_OF_ROLE_USES = 12,
     ACCESS_KEY_USE_ID_MAX = 128,     /* IAM's limit for the id of an access key */
     ACCESS_KEY_USE_SERVICE_MAX = 63, /* a service's name is a label of a host name */
     /* One command or one page has at most this many uses, which take about 64 bytes each. */
     ACCESS_KEY_USES_BATCH = 512,
 };
+
+/* Finds the directory entry that a use is about. Returns false if `id` can name none at `level`. */
+MUSTCHECK bool access_key_use_subject(const char *id, unsigned level, struct directory_name *ret);
 
 /* *ret is NULL if no use of the key is known. */
 MUSTCHECK enum errc view_access_key_use(const struct view *view, const char *key_id,

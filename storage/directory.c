@@ -428,6 +428,8 @@ void txn_delete_directory_entry(struct txn *txn, const char *name, uint64_t revi
     put_row(txn, true, revision, name);
     if (directory_kind_of(name) == DIRECTORY_ACCESS_KEY) {
         txn_delete_access_key_use(txn, strchr(name, '/') + 1);
+    } else if (directory_kind_of(name) == DIRECTORY_ROLE) {
+        txn_delete_access_key_use(txn, name);
     }
 }
 

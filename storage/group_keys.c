@@ -70,6 +70,31 @@ bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__Grouped *gr
     return *ret != NULL;
 }
 
+bool group_key_is_unconfirmed(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,
+                              const char *region) {
+    const char *key = secret->kms_key_id;
+    const char *derived = NULL;
+
+    if (secret->group == NULL || key == NULL || strncmp(key, "alias/", strlen("alias/")) != 0) {
+        return false;
+    }
+    if (group_key_in(config, secret->group, region, &derived)) {
+        return derived != NULL && group_key_is_implied(secret->group, region, derived) &&
+               kms_id_is_multi_region(derived);
+    }
+    /* The sender resolves a mapping that names the secret's key by one of its aliases. */
+    for (size_t i = 0; i < config->n_keys; i++) {
+        const char *from = name_in(config->keys[i], secret->group->key->region);
+        const char *to = name_in(config->keys[i], region);
+
+        if (from != NULL && to != NULL && strcmp(to, key) == 0 &&
+            strncmp(group_key_short(from), "alias/", strlen("alias/")) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool group_key_requested(const Redoubt__GroupConfig *config, const Redoubt__Grouped *grouped,
                          const char *region, const char **key) {
     const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);

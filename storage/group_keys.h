@@ -24,6 +24,11 @@ MUSTCHECK bool group_key_in(const Redoubt__GroupConfig *config, const Redoubt__G
 /* Returns true if `name`, a result of group_key_in, was neither named nor mapped for `region`. */
 bool group_key_is_implied(const Redoubt__Grouped *grouped, const char *region, const char *name);
 
+/* Returns true if `region` stores the secret under an alias that neither the secret nor a mapping
+ * names. */
+bool group_key_is_unconfirmed(const Redoubt__GroupConfig *config, const Redoubt__Secret *secret,
+                              const char *region);
+
 /* Finds the key that `region` gets from a request for a replica with the key *key, which is NULL if
  * the request names none. A request without a key withdraws an earlier choice for that region.
  * Returns false if the key stays as it is. `grouped` is the state before the request, or NULL. */

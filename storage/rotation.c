@@ -21,21 +21,25 @@ bool rotation_due(const Redoubt__Secret *secret, int64_t *ret_ms) {
 }
 
 bool rotation_is_paused(const Redoubt__Secret *secret) {
-    return secret->successor != NULL;
+    const Redoubt__RotationRun *run = rotation_run(secret);
+
+    return successors_pause(secret) && (run == NULL || !run->overrides_pause);
 }
 
-enum errc rotation_check_paused(const Redoubt__Secret *secret, struct err *err) {
+enum errc rotation_check_paused(const struct view *view, const Redoubt__Secret *secret,
+                                struct err *err) {
     char regions[SUCCESSORS_TEXT];
+    unsigned level = LEVEL_OF_PLAIN_PROMOTIONS;
+    const enum errc code = rotation_is_paused(secret) ? view_level(view, &level) : OK;
 
-    if (!rotation_is_paused(secret)) {
-        return OK;
+    if (code != OK || level >= LEVEL_OF_PLAIN_PROMOTIONS) {
+        return code == OK ? OK : err_default(err, code);
     }
     successors_write(secret, regions);
     return err_set(err, ERR_INVALID_REQUEST,
-                   "Rotation is paused because a replica of this secret was promoted in %s. A "
-                   "rotation could change a password that is in use there. An administrator "
-                   "must resolve the conflict with `redoubt region rejoin` in this region. Its "
-                   "--keep option resumes rotation.",
+                   "Rotation is paused because a replica of this secret was promoted in %s. An "
+                   "administrator must finish this region's upgrade with `redoubt node "
+                   "raise-level`, or resume rotation with `redoubt region rejoin --keep`.",
                    regions);
 }
 

@@ -24,6 +24,15 @@ Redoubt__Successor *successors_find(const Redoubt__Secret *secret, const char *r
     return NULL;
 }
 
+bool successors_pause(const Redoubt__Secret *secret) {
+    for (size_t i = 0; i < successors_count(secret); i++) {
+        if (!successors_at(secret, i)->lets_rotate) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void successors_write(const Redoubt__Secret *secret, char out[SUCCESSORS_TEXT]) {
     enum { ROOM_FOR_MORE = 24 };
     const size_t n = successors_count(secret);

@@ -8,11 +8,14 @@
 #include "base/limits.h"
 #include "storage/record.pb-c.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum {
     /* A region below this level records only the first successor of a secret. */
     LEVEL_OF_SUCCESSORS = 8,
+    /* Below this level every successor pauses the rotation, and no caller can override that. */
+    LEVEL_OF_PLAIN_PROMOTIONS = 12,
     SUCCESSORS_MAX = LIMIT_PEERS,
     SUCCESSORS_TEXT = LIMIT_REGION_NAME + 32,
 };
@@ -22,6 +25,8 @@ size_t successors_count(const Redoubt__Secret *secret);
 Redoubt__Successor *successors_at(const Redoubt__Secret *secret, size_t at);
 /* The result is borrowed from the secret. NULL: `region` is not a successor. */
 Redoubt__Successor *successors_find(const Redoubt__Secret *secret, const char *region);
+/* Returns true if a successor pauses the secret's rotation. */
+bool successors_pause(const Redoubt__Secret *secret);
 /* Writes the successors' region names for a message, such as "a, b and 3 more", or "" for none. */
 void successors_write(const Redoubt__Secret *secret, char out[SUCCESSORS_TEXT]);
 

@@ -309,8 +309,10 @@ static const char *resource_named(const struct op_context *context, const struct
                : text;
 }
 
+typedef enum errc authorize_fn(struct op_context *context, const struct access_question *question);
+
 static enum errc authorize_besides(struct op_context *context, const struct op *op,
-                                   const struct access_question *question) {
+                                   const struct access_question *question, authorize_fn *check) {
     for (const struct op_besides *besides = op->iam_besides;
          besides != NULL && besides->action != NULL; besides++) {
         struct access_question other = *question;
@@ -326,7 +328,7 @@ static enum errc authorize_besides(struct op_context *context, const struct op *
             other.target =
                 (struct op_target){.arn = resource_named(context, &question->target, text, arn)};
         }
-        rc = authorize(context, &other);
+        rc = check(context, &other);
         if (rc != OK) {
             return rc;
         }
@@ -373,7 +375,7 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
         rc = group_access_check(context, shape_text(op->in, in, F_SECRET_ID), &question.target, rc);
     }
     if (rc == OK) {
-        rc = authorize_besides(context, op, &question);
+        rc = authorize_besides(context, op, &question, authorize);
     }
     if (rc == OK && op->iam_also != NULL) {
         question.action = op->iam_also;
@@ -383,6 +385,18 @@ enum errc authorize_operation(struct op_context *context, const struct op *op, c
         context->account = account_of(context, &question.target);
     }
     return rc;
+}
+
+enum errc authorize_as_primary(struct op_context *context, const struct op *op, const void *in) {
+    struct access_question question = {.action = op->iam_action,
+                                       .shape = op->in,
+                                       .in = context->local_in != NULL ? context->local_in : in};
+    struct op_context here = *context;
+    enum errc rc = access_target_find(context, op, in, &question.target);
+
+    here.signed_region = here.region;
+    rc = rc == OK ? authorize_unless_denied(&here, &question) : rc;
+    return rc == OK ? authorize_besides(&here, op, &question, authorize_unless_denied) : rc;
 }
 
 enum errc authorize_secret(struct op_context *context, const char *action, const char *secret_id,

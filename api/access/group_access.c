@@ -12,6 +12,7 @@
 /* The ARN of a secret that does not exist yet ends with this text. */
 #define UNKNOWN_SUFFIX "-??????"
 #define SECRET_ID_KEY  "secretsmanager:SecretId"
+#define REGION_KEY     "aws:RequestedRegion"
 #define KEY_ID_KEY     "secretsmanager:KmsKeyId"
 #define KEY_ARN_KEY    "secretsmanager:KmsKeyArn"
 
@@ -156,6 +157,53 @@ static bool denies_by_alias(const struct policy *policy, const void *arg) {
     return false;
 }
 
+static bool is_unknown_key(const char *arn) {
+    const char *id = arn != NULL ? strstr(arn, ":key/") : NULL;
+
+    return id != NULL && strcmp(id, ":key/" GROUP_UNKNOWN_KEY) == 0;
+}
+
+/* Tries each key id that a Deny lists in place of the unknown id. */
+static bool denies_some_key(const struct policy *policy, const void *arg) {
+    const struct policy_request *request = arg;
+    const int kept = (int)(strlen(request->resource) - strlen(GROUP_UNKNOWN_KEY));
+    struct policy_request named = *request;
+
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        const struct policy_statement *statement = &policy->statements[i];
+        for (size_t k = 0; statement->effect == POLICY_DENY && k < statement->resources.n; k++) {
+            const char *id = strrchr(statement->resources.items[k], '/');
+
+            named.resource = id == NULL ? NULL
+                                        : arena_printf(request->scratch, "%.*s%s", kept,
+                                                       request->resource, id + 1);
+            if (named.resource != NULL && policy_statement_speaks(policy, statement, &named)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool denies_request(const struct policy *policy, const void *request) {
+    for (size_t i = 0; i < policy->n_statements; i++) {
+        if (policy->statements[i].effect == POLICY_DENY &&
+            policy_statement_speaks(policy, &policy->statements[i], request)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_write(const char *action) {
+    static const char prefix[] = "secretsmanager:";
+    const struct op *op = strncmp(action, prefix, strlen(prefix)) == 0
+                              ? op_find(AWS_SECRETSMANAGER, action + strlen(prefix))
+                              : NULL;
+
+    return op != NULL && op->class == OP_WRITE;
+}
+
 static bool has_deny(const struct policy *const *policies, size_t n) {
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; policies[i] != NULL && k < policies[i]->n_statements; k++) {
@@ -179,6 +227,10 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
     const char *resource = grouped_resource(context, target);
     AUTO(groups_release) Redoubt__Groups *groups = NULL;
 
+    if (target->key == NULL && is_unknown_key(target->arn)) {
+        find_denial(policies, denies_some_key, request, decision);
+        return op_done(context);
+    }
     if (resource == NULL || decision->answer == ACCESS_DENIED ||
         decision->answer == ACCESS_NO_MEMORY || !may_deny(policies)) {
         return OK;
@@ -214,6 +266,13 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
             find_denial(policies, denies_in_member, &requests, decision);
         }
     }
+    /* The primary itself makes a more exact check, with its own key (authorize_as_primary). This
+     * one lets every member predict the refusal. */
+    if (strcmp(group->epoch->region, context->region) != 0 && is_write(request->action)) {
+        const struct policy_request there = with_key(&bounded, REGION_KEY, group->epoch->region);
+
+        find_denial(policies, denies_request, &there, decision);
+    }
     if (!is_signed_here(context) && names_key_by_alias(request)) {
         find_denial(policies, denies_by_alias, &(struct by_alias){&bounded, context->signed_region},
                     decision);
@@ -224,7 +283,7 @@ enum errc group_access_narrow(struct op_context *context, const struct op_target
 /* --- secrets that this region lacks --- */
 
 static enum errc not_here_yet(struct op_context *context, const Redoubt__Group *group) {
-    context->awaits_group = group->config->acks_majority && group->has_copy;
+    context->awaits_arrival = group->config->acks_majority && group->has_copy;
     return err_set(context->err, ERR_UNAVAILABLE,
                    "%s has not received the current state of this secret from %s, the primary "
                    "region of its failover group. Try again, or call another member region.",
@@ -245,7 +304,7 @@ static enum errc check_received(struct op_context *context, const Redoubt__Group
     }
     const enum errc refusal = not_here_yet(context, group);
     if (pending != NULL && pending->failure != 0) {
-        context->awaits_group = false; /* the state arrives only when an operator has acted */
+        context->awaits_arrival = false; /* the state arrives only when an operator has acted */
     }
     return refusal;
 }

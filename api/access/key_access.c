@@ -1,27 +1,68 @@
 #include "api/access/key_access.h"
 
 #include "api/access/authorize.h"
+#include "api/access/group_access.h"
 #include "api/access/key_grants.h"
 #include "api/access/kms_key.h"
+#include "model/partition.h"
 #include "model/secret_id.h"
+#include "state/commands/state.h"
+#include "storage/group_keys.h"
 
 #include <string.h>
+
+static const char *const to_open[] = {"kms:Decrypt", NULL};
+static const char *const to_seal[] = {"kms:GenerateDataKey", NULL};
+static const char *const to_write[] = {"kms:GenerateDataKey", "kms:Decrypt", NULL};
+static const char *const to_replicate[] = {"kms:GenerateDataKey", "kms:Encrypt", NULL};
+
+const char *const *key_purpose_actions(Redoubt__KeyPurpose purpose) {
+    return purpose == REDOUBT__KEY_PURPOSE__KEY_TO_OPEN        ? to_open
+           : purpose == REDOUBT__KEY_PURPOSE__KEY_TO_SEAL      ? to_seal
+           : purpose == REDOUBT__KEY_PURPOSE__KEY_TO_REPLICATE ? to_replicate
+                                                               : NULL;
+}
 
 static bool is_callers(const struct op_context *context) {
     return strcmp(context->account, context->caller->account) == 0;
 }
 
-enum errc key_access_ask(struct op_context *there, const char *action,
-                         const struct vault_place *place, const Redoubt__Key *key, bool explains) {
+enum strictness {
+    NEEDS_ALLOW,
+    NEEDS_ALLOW_EXPLAINED, /* a refusal has the message of KMS */
+    NEEDS_NO_DENY,
+};
+
+static enum errc decide(struct op_context *there, const struct access_question *question,
+                        enum strictness strictness) {
+    bool is_allowed = true;
+
+    if (strictness == NEEDS_ALLOW_EXPLAINED) {
+        return authorize(there, question);
+    }
+    const enum errc rc = strictness == NEEDS_ALLOW
+                             ? authorize_would_allow(there, question, &is_allowed)
+                             : authorize_unless_denied(there, question);
+
+    return rc == ERR_ACCESS_DENIED || (rc == OK && !is_allowed)
+               ? err_set(there->err, ERR_ACCESS_DENIED, KEY_NOT_ALLOWED)
+               : rc;
+}
+
+/* The key is in place->region. target.key is NULL if that is another region, and `alias` is then
+ * the alias by which the key is known, or NULL. */
+static enum errc ask(struct op_context *there, const char *action, const struct vault_place *place,
+                     struct op_target target, const char *alias, enum strictness strictness) {
     static const char *const names[] = {"SecretARN", "SecretVersionId"};
     static const char *const yes = "true";
     static const char *const called = "secretsmanager.amazonaws.com";
     const char *const service =
-        arena_printf(there->arena, "secretsmanager.%s.amazonaws.com", there->region);
+        arena_printf(there->arena, "secretsmanager.%s.amazonaws.com", place->region);
     char arn[ARN_MAX + 1];
     const char *const secret = arn;
     const size_t n_names = place->version_id != NULL ? 2 : 1;
     const struct policy_key keys[] = {
+        {.name = "kms:ResourceAliases", .values = &alias, .n = 1},
         {.name = "kms:ViaService", .values = &service, .n = 1},
         {.name = "kms:EncryptionContext:SecretARN", .values = &secret, .n = 1},
         {.name = "kms:EncryptionContextKeys", .values = names, .n = n_names},
@@ -34,30 +75,44 @@ enum errc key_access_ask(struct op_context *there, const char *action,
     };
     struct text_map_row pairs[] = {{names[0], arn}, {names[1], place->version_id}};
     const struct text_map encryption = {.present = true, .rows = pairs, .n = n_names};
+    const size_t first = alias != NULL ? 0 : 1;
     struct access_question question = {
         .action = action,
-        .target = kms_target_of(there, key),
-        .more = keys,
-        .n_more = ARRAY_LEN(keys) - (place->version_id == NULL ? 1 : 0),
+        .target = target,
+        .more = keys + first,
+        .n_more = ARRAY_LEN(keys) - first - (place->version_id == NULL ? 1 : 0),
     };
-    bool is_allowed = false;
-    enum errc rc;
 
     if (there->arena->failed) {
         return op_no_memory(there);
     }
     secret_arn(arn, sizeof(arn), place->region, place->account, place->name, place->suffix);
-    rc = key_grants_add(there, key, &question, &encryption, &question.target);
-    if (rc == OK && explains) {
-        return authorize(there, &question);
-    }
-    if (rc == OK) {
-        rc = authorize_would_allow(there, &question, &is_allowed);
-    }
-    if (rc != OK || is_allowed) {
-        return rc;
-    }
-    return err_set(there->err, ERR_ACCESS_DENIED, "Access to KMS is not allowed");
+    const enum errc rc = target.key != NULL ? key_grants_add(there, target.key, &question,
+                                                             &encryption, &question.target)
+                                            : OK;
+
+    return rc == OK ? decide(there, &question, strictness) : rc;
+}
+
+enum errc key_access_ask(struct op_context *there, const char *action,
+                         const struct vault_place *place, const Redoubt__Key *key, bool explains) {
+    return ask(there, action, place, kms_target_of(there, key), NULL,
+               explains ? NEEDS_ALLOW_EXPLAINED : NEEDS_ALLOW);
+}
+
+enum errc key_access_guess(struct op_context *context, const char *action,
+                           const struct vault_place *place, const char *key_name,
+                           bool needs_allow) {
+    const char *name = key_name != NULL ? group_key_short(key_name) : NULL;
+    const bool is_alias = name != NULL && strncmp(name, "alias/", strlen("alias/")) == 0;
+    const char *arn = arena_printf(
+        context->arena, "arn:%s:kms:%s:%s:key/%s", partition_of_region(place->region),
+        place->region, place->account, name == NULL || is_alias ? GROUP_UNKNOWN_KEY : name);
+    struct op_context there = *context;
+
+    there.signed_region = place->region;
+    return ask(&there, action, place, (struct op_target){.arn = arn}, is_alias ? name : NULL,
+               needs_allow ? NEEDS_ALLOW : NEEDS_NO_DENY);
 }
 
 /* The root of an account may use its keys by way of the service, unless somebody has given them
@@ -91,37 +146,63 @@ static enum errc note(struct op_context *context, struct op_context *there,
     return op_done(context);
 }
 
-/* kms:Decrypt, and `besides` where it is not NULL. The first key that works is the one that is
- * used: *is_noted. */
+/* A write for another member also meets the Denies that name this region. */
+static enum errc check_action(struct op_context *there, const struct vault_place *place,
+                              const Redoubt__Key *key, const char *action) {
+    const enum errc rc = key_access_ask(there, action, place, key, false);
+
+    if (rc != OK || there->op == NULL || there->op->class != OP_WRITE ||
+        strcmp(there->signed_region, there->region) == 0) {
+        return rc;
+    }
+    struct op_context here = *there;
+
+    here.signed_region = here.region;
+    return ask(&here, action, place, kms_target_of(&here, key), NULL, NEEDS_NO_DENY);
+}
+
+/* Checks all of `actions`, which ends with NULL. Unless *is_noted is set already, the use of an
+ * enabled key is noted under the name of the first action, and *is_noted is set. */
 static enum errc check(struct op_context *context, const struct vault_place *place,
-                       const char *key_name, const char *besides, bool *is_noted) {
+                       const char *key_name, const char *const *actions, bool *is_noted) {
     char account[LIMIT_ACCOUNT + 1];
     struct op_context there = *context;
     Redoubt__Key *key = NULL;
-    enum errc rc;
 
-    if (key_name == NULL) { /* a record of before there were any */
+    if (key_name == NULL) { /* the value is older than KMS keys */
         return OK;
     }
     key_name = vault_key_of(place->account, key_name, account);
     there.account = account;
-    rc = kms_read_key(&there, key_name, &key);
-    if (rc == OK && !needs_no_asking(&there, key)) {
-        rc = besides != NULL ? key_access_ask(&there, besides, place, key, false) : OK;
-        rc = rc == OK ? key_access_ask(&there, "kms:Decrypt", place, key, false) : rc;
+    enum errc rc = kms_read_key(&there, key_name, &key);
+
+    for (size_t i = 0; rc == OK && !needs_no_asking(&there, key) && actions[i] != NULL; i++) {
+        rc = check_action(&there, place, key, actions[i]);
     }
     if (rc != OK || *is_noted || key == NULL || key->state != REDOUBT__KEY_STATE__KEY_ENABLED) {
         return rc;
     }
     *is_noted = true;
-    return note(context, &there, place, key, besides != NULL ? "GenerateDataKey" : "Decrypt");
+    return note(context, &there, place, key, actions[0] + strlen("kms:"));
+}
+
+static enum errc check_unnoted(struct op_context *context, const struct vault_place *place,
+                               const char *key_name, const char *const *actions) {
+    bool is_noted = true;
+
+    return check(context, place, key_name, actions, &is_noted);
 }
 
 enum errc key_access_to_seal(struct op_context *context, const struct vault_place *place,
                              const char *key_name) {
     bool is_noted = false;
 
-    return check(context, place, key_name, "kms:GenerateDataKey", &is_noted);
+    return check(context, place, key_name, to_write, &is_noted);
+}
+
+enum errc key_access_to_encrypt(struct op_context *context, const struct vault_place *place,
+                                const char *key_name) {
+    return check_unnoted(context, place, key_name, to_replicate);
 }
 
 enum errc key_access_to_open(struct op_context *context, const struct vault_place *place,
@@ -136,7 +217,7 @@ enum errc key_access_to_open(struct op_context *context, const struct vault_plac
     }
     for (size_t i = 0; i < n; i++) {
         const Redoubt__Sealed *one = i == 0 ? sealed : sealed->others[i - 1];
-        enum errc rc = check(context, place, one->key_id, NULL, &is_noted);
+        enum errc rc = check(context, place, one->key_id, to_open, &is_noted);
 
         if (rc == OK) {
             may[n_may++] = (Redoubt__Sealed *)(uintptr_t)one;
@@ -152,6 +233,119 @@ enum errc key_access_to_open(struct op_context *context, const struct vault_plac
     ret->others = may + 1;
     ret->n_others = n_may - 1;
     return OK;
+}
+
+/* --- checks that decrypt nothing --- */
+
+static struct vault_place place_of(const struct op_context *context, const Redoubt__Secret *secret,
+                                   const char *version_id) {
+    return (struct vault_place){.region = context->region,
+                                .account = context->account,
+                                .name = secret->name,
+                                .suffix = secret->suffix,
+                                .version_id = version_id};
+}
+
+/* A secret can have hundreds of versions, so each check frees its memory. */
+enum errc key_access_to_version(struct op_context *context, const Redoubt__Secret *secret,
+                                const Redoubt__Version *version) {
+    const struct vault_place place = place_of(context, secret, version->id);
+    struct op_context own = *context;
+    struct arena arena;
+
+    arena_init(&arena, LIMIT_REQUEST_ARENA);
+    own.arena = &arena;
+    enum errc rc = check_unnoted(&own, &place, version->key_id, to_open);
+
+    for (size_t i = 0; rc == ERR_ACCESS_DENIED && i < version->n_other_key_ids; i++) {
+        context->err->code = OK;
+        rc = check_unnoted(&own, &place, version->other_key_ids[i], to_open);
+    }
+    rc = arena.failed ? op_no_memory(context) : rc;
+    arena_fini(&arena);
+    return rc;
+}
+
+/* Sets *ret to false, and refuses nothing, if this region has no key of that name. */
+static enum errc check_named(struct op_context *context, const struct vault_place *place,
+                             const char *name, const char *const *actions, bool *ret) {
+    AUTO(text_release) char *key_id = NULL;
+    struct err ignored;
+    const enum errc rc =
+        vault_resolve_any_key(context->view, place->account, name, &key_id, &ignored);
+
+    *ret = rc == OK;
+    if (rc != OK) {
+        return errc_http_status(rc) >= 500 ? err_default(context->err, rc) : OK;
+    }
+    return check_unnoted(context, place, key_id, actions);
+}
+
+enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *secret,
+                             bool keeps_default_key) {
+    AUTO(text_release) char *exempt = NULL;
+    const struct vault_place place = place_of(context, secret, KEY_CHECK_VERSION);
+    bool exists = false;
+    enum errc rc = keeps_default_key && !is_callers(context)
+                       ? view_alias(context->view, context->account, VAULT_DEFAULT_ALIAS, &exempt)
+                       : OK;
+
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    for (size_t i = 0; rc == OK && i < secret->n_versions; i++) {
+        const Redoubt__Version *version = secret->versions[i];
+
+        if (version->has_kind && version->key_id != NULL &&
+            (exempt == NULL || strcmp(version->key_id, exempt) != 0)) {
+            rc = key_access_to_version(context, secret, version);
+        }
+    }
+    /* Later versions will be copied too. */
+    return rc == OK && secret->kms_key_id != NULL
+               ? check_named(context, &place, secret->kms_key_id, to_open, &exists)
+               : rc;
+}
+
+static enum errc check_stored(struct op_context *context, const Redoubt__Secret *secret,
+                              const char *version_id) {
+    for (size_t i = 0; version_id != NULL && i < secret->n_versions; i++) {
+        if (secret->versions[i]->has_kind && strcmp(secret->versions[i]->id, version_id) == 0) {
+            return key_access_to_version(context, secret, secret->versions[i]);
+        }
+    }
+    return key_access_to_copy(context, secret, false);
+}
+
+enum errc key_access_answer(struct op_context *context, const Redoubt__KeyQuestion *question,
+                            enum key_answer *ret) {
+    AUTO(secret_release) Redoubt__Secret *secret = NULL;
+    const struct vault_place place = {
+        .region = context->region,
+        .account = question->account,
+        .name = question->name,
+        .suffix = question->suffix,
+        .version_id = question->version_id != NULL ? question->version_id : KEY_CHECK_VERSION};
+    bool exists = false;
+    enum errc rc = question->purpose == REDOUBT__KEY_PURPOSE__KEY_TO_OPEN
+                       ? view_secret(context->view, place.account, place.name, &secret)
+                       : OK;
+
+    if (rc != OK) {
+        return err_default(context->err, rc);
+    }
+    if (secret != NULL && strcmp(secret->suffix, place.suffix) == 0) {
+        exists = true;
+        rc = check_stored(context, secret, question->version_id);
+    } else if (question->key != NULL) {
+        rc = check_named(context, &place, question->key, key_purpose_actions(question->purpose),
+                         &exists);
+    }
+    *ret = rc != OK ? KEY_REFUSED : exists ? KEY_ALLOWED : KEY_UNKNOWN;
+    if (rc == ERR_ACCESS_DENIED) {
+        context->err->code = rc = OK;
+    }
+    return rc;
 }
 
 enum errc key_access_across(struct op_context *context, const Redoubt__Secret *secret) {

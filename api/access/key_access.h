@@ -4,8 +4,12 @@
 #ifndef API_ACCESS_KEY_ACCESS_H
 #define API_ACCESS_KEY_ACCESS_H
 
-#include "api/operations/op.h"
+#include "api/access/key_questions.h"
 #include "storage/vault.h"
+
+#define KEY_NOT_ALLOWED   "Access to KMS is not allowed"
+/* AWS puts this version id into the encryption context when it only checks a key. */
+#define KEY_CHECK_VERSION "RequestToValidateKeyAccess"
 
 /* `key_name`: see vault_key_of(). To seal needs both kms:GenerateDataKey and kms:Decrypt. The
  * service's own key is for everybody in its account. ERR_ACCESS_DENIED. */
@@ -22,6 +26,32 @@ MUSTCHECK enum errc key_access_to_open(struct op_context *context, const struct 
 MUSTCHECK enum errc key_access_ask(struct op_context *there, const char *action,
                                    const struct vault_place *place, const Redoubt__Key *key,
                                    bool explains);
+
+/* --- These checks use no key, so they note nothing. A refusal is ERR_ACCESS_DENIED. --- */
+
+/* Requires kms:GenerateDataKey and kms:Encrypt, which a key needs to receive existing values. */
+MUSTCHECK enum errc key_access_to_encrypt(struct op_context *context,
+                                          const struct vault_place *place, const char *key_name);
+/* Requires kms:Decrypt on one of the version's keys. */
+MUSTCHECK enum errc key_access_to_version(struct op_context *context, const Redoubt__Secret *secret,
+                                          const Redoubt__Version *version);
+/* Requires kms:Decrypt for every version, and on the secret's present key. A caller needs this to
+ * have replication put the values under another key. `secret` has all versions. If the copies get
+ * only default keys (`keeps_default_key`), a caller of another account needs no permission on the
+ * default key: that caller can read neither the original nor the copies. */
+MUSTCHECK enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *secret,
+                                       bool keeps_default_key);
+
+/* Returns the actions of a purpose, ending with NULL. Returns NULL for an unknown purpose. */
+const char *const *key_purpose_actions(Redoubt__KeyPurpose purpose);
+/* Answers a valid question about a key of this region. A refusal is an answer, not an error. */
+MUSTCHECK enum errc key_access_answer(struct op_context *context,
+                                      const Redoubt__KeyQuestion *question, enum key_answer *ret);
+/* Evaluates only the caller's own policies, for a key in place->region, which is another region.
+ * `key_name` is NULL if it is unknown. Without `needs_allow`, only an explicit Deny refuses. */
+MUSTCHECK enum errc key_access_guess(struct op_context *context, const char *action,
+                                     const struct vault_place *place, const char *key_name,
+                                     bool needs_allow);
 
 /* ERR_INVALID_REQUEST: a value of another account's secret that is under the service's own key,
  * which nobody else can use. */

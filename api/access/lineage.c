@@ -60,6 +60,13 @@ static void inherit(Redoubt__Lineage *lineage, const struct caller *caller) {
     lineage->began_ms = parent.began_ms;
     lineage->machine = former != NULL ? former->machine : NULL;
     lineage->machine_id = former != NULL ? former->machine_id : NULL;
+    if (former != NULL && former->entry != NULL) {
+        lineage->entry = former->entry;
+        lineage->entry_id = former->entry_id;
+    } else if ((caller->session->has_login || caller->session->person) && caller->entry != NULL) {
+        lineage->entry = caller->session->entry;
+        lineage->entry_id = caller->session->entry_id;
+    }
     for (size_t i = 0; former != NULL && i < former->n_ancestors && i < LINEAGE_ANCESTORS_MAX;
          i++) {
         lineage->ancestors[lineage->n_ancestors++] = former->ancestors[i];
@@ -82,6 +89,9 @@ enum errc lineage_derive(struct op_context *context, Redoubt__Session *session) 
     lineage->ancestors = ancestors;
     if (caller->session != NULL) {
         inherit(lineage, caller);
+        session->parent_key = caller->session->parent_key;
+        session->has_parent_fingerprint = caller->session->has_parent_fingerprint;
+        session->parent_fingerprint = caller->session->parent_fingerprint;
     } else {
         lineage->identity = op_lend(caller->user_id);
         lineage->person = lineage_person(session->name != NULL ? session->name : "");

@@ -22,7 +22,8 @@ uint64_t lineage_person(const char *name);
  * login, whose credentials all have one id. */
 struct sign_out lineage_record(const Redoubt__Session *session, const char *access_key_id);
 
-/* Notes in `session`, whose name must be set, that the caller's credentials obtain it. */
+/* Notes in `session`, whose name must be set, that the caller's credentials obtain it. A session
+ * that a login or a console session obtains ends with their access key, user or role. */
 MUSTCHECK enum errc lineage_derive(struct op_context *context, Redoubt__Session *session);
 /* Notes in `session`, whose role and source identity must be set, that an enrolled machine obtains
  * it. The session and those derived from it then work only while the machine's entry exists. */

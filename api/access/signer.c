@@ -262,7 +262,8 @@ static enum errc fill_session(const struct search *search, const Redoubt__Sessio
     return code == OK ? fill_policies(search, session) : code;
 }
 
-/* A console session or a login works only while the access key that created it works. */
+/* A console session, a login, and the roles that they assume work only while the access key that
+ * created the first of them works. A role can be in another account than that key. */
 static enum errc check_parent_key(const struct search *search, const Redoubt__Session *session) {
     const struct credentials *file = search->signers->credentials;
     const struct identity *identity = credentials_find(file, session->parent_key);
@@ -273,7 +274,8 @@ static enum errc check_parent_key(const struct search *search, const Redoubt__Se
 
     if (identity != NULL) {
         credentials_fingerprint(file, identity, fingerprint);
-        return strcmp(identity->account, session->account) == 0 &&
+        return (strcmp(identity->account, session->account) == 0 ||
+                search->caller->kind == CALLER_ROLE) &&
                        session->parent_fingerprint.len == DIGEST_SIZE &&
                        digest_equal(session->parent_fingerprint.data, fingerprint, DIGEST_SIZE)
                    ? OK
@@ -298,6 +300,23 @@ static enum errc check_machine(const struct search *search, const Redoubt__Linea
                : code;
 }
 
+/* Deleting the user or role of a login ends the roles that were assumed from the login. */
+static enum errc check_origin(const struct search *search, const Redoubt__Lineage *lineage) {
+    const Redoubt__DirectoryEntry *entry = NULL;
+    const enum errc code = read_entry(search, lineage->entry, &entry);
+
+    if (code != OK) {
+        return code;
+    }
+    const char *id = entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_USER   ? entry->user->id
+                     : entry->who_case == REDOUBT__DIRECTORY_ENTRY__WHO_ROLE ? entry->role->id
+                                                                             : NULL;
+
+    return id != NULL && lineage->entry_id != NULL && strcmp(id, lineage->entry_id) == 0
+               ? OK
+               : ERR_UNRECOGNIZED_CLIENT;
+}
+
 /* Checks that nothing has ended the session of a caller whom fill_session() has found. */
 static enum errc check_session(const struct search *search, const Redoubt__Session *session) {
     struct caller *caller = search->caller;
@@ -305,6 +324,9 @@ static enum errc check_session(const struct search *search, const Redoubt__Sessi
 
     if (code == OK && session->lineage != NULL && session->lineage->machine != NULL) {
         code = check_machine(search, session->lineage);
+    }
+    if (code == OK && session->lineage != NULL && session->lineage->entry != NULL) {
+        code = check_origin(search, session->lineage);
     }
     /* A person's session may do what its key may. */
     caller->is_restricted = caller->kind != CALLER_ROLE && !session->person;

@@ -53,7 +53,7 @@ struct web_identity {
 /* Verifies the signature, issuer, audience, subject and times. `account` must trust the issuer, in
  * `providers` or in the directory of `view`; both may be NULL. Errors, with AWS's messages:
  * ERR_INVALID_IDENTITY_TOKEN, ERR_EXPIRED_WEB_IDENTITY, ERR_REJECTED_CLAIM. While the key is being
- * fetched, the error is ERR_IDP_COMMUNICATION, which clients retry. */
+ * fetched, the error is ERR_IDP_COMMUNICATION, and the caller should try again. */
 MUSTCHECK enum errc web_identity_check(struct web_providers *providers, const struct view *view,
                                        const char *account, const struct secret *token,
                                        int64_t now_ms, struct arena *arena,

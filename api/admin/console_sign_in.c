@@ -26,17 +26,22 @@ enum {
     KEY_PAUSES = 100, /* a new region creates its session key within a few of these pauses */
 };
 
-#define START_LABEL    "console sign-in"
-#define CHOICE_LABEL   "console role choice"
-#define PAGE_PATH      "/console/"
+#define START_LABEL  "console sign-in"
+#define CHOICE_LABEL "console role choice"
+#define PAGE_PATH    "/console/"
+
+enum { SCOPE_REFUSALS_MAX = 2 };
 
 #define IN_ISSUER(X)   IN_TEXT(X, issuer, F_UNTOLD, WEB_ISSUER_MAX)
 #define IN_TICKET(X)   IN_TEXT(X, ticket, F_UNTOLD, TICKET_TEXT)
 #define IN_REDIRECT(X) IN_TEXT(X, redirect_uri, F_NONE, WEB_PLACE_MAX)
 #define IN_RESPONSE(X)                                                                             \
     IN_TEXT(X, code, F_UNTOLD, CODE_FLOW_CODE_MAX) IN_TEXT(X, state, F_UNTOLD, WEB_PLACE_MAX)
-#define IN_ROLE(X)   IN_TEXT(X, role, F_NONE, SIGN_IN_TEXT_MAX)
-#define START_IN(X)  IN_ISSUER(X) IN_ACCOUNT(X) IN_REDIRECT(X)
+#define IN_ROLE(X) IN_TEXT(X, role, F_NONE, SIGN_IN_TEXT_MAX)
+#define START_IN(X)                                                                                \
+    IN_ISSUER(X)                                                                                   \
+    IN_ACCOUNT(X)                                                                                  \
+    IN_REDIRECT(X) X(INT, refusals, "scope_refusals", F_NONE, 0, SCOPE_REFUSALS_MAX, NULL)
 #define FINISH_IN(X) IN_TICKET(X) IN_RESPONSE(X) IN_ISSUER(X)
 #define CHOOSE_IN(X) IN_TICKET(X) IN_ROLE(X)
 #define IN(X)        START_IN(X) IN_TICKET(X) IN_RESPONSE(X) IN_ROLE(X)
@@ -45,12 +50,13 @@ OP_IN_SUBSET(start, START_IN)
 OP_IN_SUBSET(finish, FINISH_IN)
 OP_IN_SUBSET(choose, CHOOSE_IN)
 
-#define START_OUT(X) OUT_MEMBER(X, STR, url) OUT_MEMBER(X, STR, ticket)
+#define START_OUT(X)                                                                               \
+    OUT_MEMBER(X, STR, url) OUT_MEMBER(X, STR, ticket) OUT_MEMBER(X, BOOL, has_optional_scopes)
 #define GRANT_OUT(X)                                                                               \
     OP_OF(X, STRUCT, credentials, "credentials", sts_credentials_shape) OUT_MEMBER(X, STR, region)
 #define FINISH_OUT(X)                                                                              \
     GRANT_OUT(X) OUT_MEMBER(X, STR, ticket) OUT_MEMBER(X, STR, name) OUT_MEMBER(X, STRS, roles)
-#define OUT(X) FINISH_OUT(X) OUT_MEMBER(X, STR, url)
+#define OUT(X) FINISH_OUT(X) OUT_MEMBER(X, STR, url) OUT_MEMBER(X, BOOL, has_optional_scopes)
 DECLARE_SHAPE_STRUCT(out, OUT)
 OP_OUT_SUBSET(started, START_OUT)
 OP_OUT_SUBSET(finished, FINISH_OUT)
@@ -221,6 +227,18 @@ static const char *random_text(struct task *task) {
     return text;
 }
 
+/* Keycloak lists the scopes of all applications in a realm, and refuses those that the console's
+ * client lacks. After each invalid_scope the page asks for fewer: first without "groups", and then
+ * only for "openid". Returns true if a further attempt could leave out more. */
+static bool narrow_scopes(struct web_endpoints *endpoints, int64_t refusals) {
+    for (int64_t i = 0; i < refusals; i++) {
+        char *groups = strstr(endpoints->scopes, " groups");
+
+        *(groups != NULL ? groups : endpoints->scopes + strlen("openid")) = '\0';
+    }
+    return strcmp(endpoints->scopes, "openid") != 0;
+}
+
 static enum errc write_start(struct task *task) {
     struct work *work = task->work;
     struct code_flow flow = work->call.flow;
@@ -234,6 +252,9 @@ static enum errc write_start(struct task *task) {
     if (!session_keys_exist(task->view) && work->pauses++ < KEY_PAUSES) {
         return task_pause(task, KEY_PAUSE_MS, write_start);
     }
+    out->has_optional_scopes = op_bool(
+        narrow_scopes(&work->call.endpoints, ((const struct in *)task->in)->refusals.value) &&
+        flow.provider->console.scopes == NULL);
     flow.state = random_text(task);
     flow.nonce = random_text(task);
     flow.verifier = random_text(task);
@@ -292,7 +313,8 @@ static enum errc start(struct task *task) {
 
 const struct op op_admin_start_console_sign_in = {
     ADMIN_OP(READ, "StartConsoleSignIn", "POST /console/sign-in/start", VIA_PEER),
-    .summary = "Begin a sign-in at an identity provider",
+    .summary = "Begin a sign-in at an identity provider. If the provider refuses optional scopes, "
+               "begin again with the number of these refusals",
     .in = &start_shape,
     .out = &started_shape,
     .admin.site = RUNS_HERE,

@@ -11,6 +11,7 @@
 #include "api/secretsmanager/secret_value.h"
 #include "model/partition.h"
 #include "model/policy_evaluate.h"
+#include "state/commands/state.h"
 
 #include <string.h>
 #include <strings.h>
@@ -95,30 +96,40 @@ static enum errc explain_refusal(struct task *task, const struct simulated *made
     return out->reason != NULL ? OK : ERR_NO_MEMORY;
 }
 
-/* A caller who reads a value may also need kms:Decrypt on the value's KMS key. */
-static enum errc check_key(struct op_context *context, const struct op_target *target,
-                           struct out *out) {
-    const Redoubt__Version *version = secret_value_current(target->secret);
-    Redoubt__Sealed *sealed = NULL;
-    Redoubt__Sealed allowed;
-    struct vault_place place;
-    enum errc code;
+static enum errc check_write_key(struct op_context *context, const Redoubt__Secret *secret) {
+    const struct vault_place place =
+        op_place(context, secret->name, secret->suffix, KEY_CHECK_VERSION);
+    AUTO(text_release) char *key_id = NULL;
 
-    if (version == NULL) {
-        return OK; /* there is no value to read yet */
+    return vault_resolve_any_key(context->view, context->account, secret->kms_key_id, &key_id,
+                                 NULL) == OK
+               ? key_access_to_seal(context, &place, key_id)
+               : OK;
+}
+
+/* Some actions also need permissions on the secret's KMS keys. */
+static enum errc check_key(struct op_context *context, const char *action,
+                           const Redoubt__Secret *secret, struct out *out) {
+    const Redoubt__Version *current = secret_value_current(secret);
+    const char *reason =
+        "because nothing allows the kms:Decrypt action on the KMS key of the value";
+    enum errc code = OK;
+
+    if (strcasecmp(action, "secretsmanager:GetSecretValue") == 0 && current != NULL) {
+        code = key_access_to_version(context, secret, current);
+    } else if (strcasecmp(action, "secretsmanager:ReplicateSecretToRegions") == 0) {
+        code = key_access_to_copy(context, secret, true);
+    } else if (strcasecmp(action, "secretsmanager:PutSecretValue") == 0) {
+        code = check_write_key(context, secret);
+        reason = "because nothing allows both kms:GenerateDataKey and kms:Decrypt on the KMS key "
+                 "of the secret";
     }
-    place = op_place(context, target->secret->name, target->secret->suffix, version->id);
-    code = view_value(context->view, context->account, target->secret->name, version->id, &sealed);
-    if (code == OK && sealed != NULL) {
-        code = key_access_to_open(context, &place, sealed, &allowed);
-    }
-    redoubt__sealed__free_unpacked(sealed, NULL);
     if (code != ERR_ACCESS_DENIED) {
-        return code == OK ? OK : err_default(context->err, code);
+        return code;
     }
     out->allowed.value = false;
     out->lacks = "key";
-    out->reason = "because nothing allows the kms:Decrypt action on the KMS key of the value";
+    out->reason = reason;
     return OK;
 }
 
@@ -191,12 +202,11 @@ static enum errc explain_access(struct task *task) {
     if (!out->allowed.value) {
         return explain_refusal(task, &made);
     }
-    if (question.target.secret == NULL ||
-        strcasecmp(in->action, "secretsmanager:GetSecretValue") != 0) {
+    if (question.target.secret == NULL) {
         return OK;
     }
     context.account = question.target.account != NULL ? question.target.account : caller.account;
-    return check_key(&context, &question.target, out);
+    return check_key(&context, in->action, question.target.secret, out);
 }
 
 const struct op op_admin_explain_access = {

@@ -56,6 +56,11 @@ enum errc group_authorize(struct task *task, const char *group, const char *regi
     return code;
 }
 
+/* No group has the empty name, so every trusted peer counts. */
+enum errc group_authorize_everywhere(struct task *task) {
+    return group_authorize(task, "", "");
+}
+
 const char *group_caller(struct task *task) {
     AUTO(json_text_release) json_t *signer = NULL;
     const char *text =

@@ -25,6 +25,8 @@ MUSTCHECK enum errc group_require_trust(struct task *task, const char *region);
  * `group`, or for one of the comma-separated `regions`. If this region has no such group, every
  * trusted peer counts as a member. `group` may be NULL. */
 MUSTCHECK enum errc group_authorize(struct task *task, const char *group, const char *regions);
+/* Works like group_authorize, for every region that shares this region's identities. */
+MUSTCHECK enum errc group_authorize_everywhere(struct task *task);
 
 /* Returns the ARN of a signed caller, or the user at the socket. */
 const char *group_caller(struct task *task);

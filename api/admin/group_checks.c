@@ -3,11 +3,15 @@
 #include "api/admin/group_options.h"
 #include "base/node_id.h"
 #include "model/secret_id.h"
+#include "model/stages.h"
+#include "rotation/managed.h"
 #include "state/commands/group_valid.h"
 #include "state/commands/secret_ops.h"
+#include "state/commands/state.h"
 #include "storage/group_functions.h"
 #include "storage/group_keys.h"
 #include "storage/kms_regions.h"
+#include "storage/vault.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -138,12 +142,12 @@ struct alias_search {
 };
 
 /* Adds the name that the key `name` of this region would have in the member. */
-static void add_key_hint(const struct alias_search *search, const char *name, bool is_alias) {
+static void add_key_hint(const struct alias_search *search, const char *name) {
     const struct group_checks *checks = search->task->work;
     const char *region = search->need->names[0]->region;
     const char *mapped = group_key_mapped(checks->config, checks->primary, name, region);
 
-    if (mapped != NULL || is_alias || kms_id_is_multi_region(name)) {
+    if (mapped != NULL || kms_id_is_multi_region(name)) {
         need_add_name(search->task->arena, search->need, region, mapped != NULL ? mapped : name);
     }
 }
@@ -152,7 +156,7 @@ static bool note_alias(void *arg, const char *alias, const char *key_id) {
     const struct alias_search *search = arg;
 
     if (strcmp(key_id, search->key_id) == 0) {
-        add_key_hint(search, alias, true);
+        add_key_hint(search, alias);
     }
     return true;
 }
@@ -212,13 +216,12 @@ static void need_key(struct member_check *check, const Redoubt__Secret *secret,
     search.key_id = key_id_of(check, key);
     if (group_key_in(checks->config, grouped, region, &there) && there != NULL) {
         need_add_name(task->arena, search.need, region, there);
-        if (search.key_id == NULL || !kms_id_is_multi_region(search.key_id) ||
-            !group_key_is_implied(grouped, region, there)) {
+        if (!group_key_is_implied(grouped, region, there)) {
             return;
         }
     }
     if (search.key_id != NULL && check->code == OK) {
-        add_key_hint(&search, search.key_id, false);
+        add_key_hint(&search, search.key_id);
         check->code = view_each_alias(task->view, checks->config->account, "", note_alias, &search);
     }
 }
@@ -228,6 +231,7 @@ static void need_function(struct member_check *check, const Redoubt__Rotation *r
     struct arena *arena = check->task->arena;
     Redoubt__GroupMapping *need =
         rotation != NULL && rotation->enabled && rotation->function_arn != NULL &&
+                !managed_is(rotation->function_arn) && /* every node has the built-in rotations */
                 !is_listed(check->needs.functions, check->needs.n_functions, region,
                            rotation->function_arn)
             ? need_new(check, check->needs.functions, &check->needs.n_functions, region,
@@ -270,6 +274,35 @@ static void check_secret_of_member(struct member_check *check, const Redoubt__Se
     redoubt__link__free_unpacked(link, NULL);
 }
 
+/* UpdateSecret leaves a value under its former key if the caller may not decrypt it. The members
+ * would store that value under the key that this caller has chosen. An alias is exempt, because
+ * moving it to a new key is the ordinary way to rotate a key by hand. */
+static void check_current_key(struct member_check *check, const Redoubt__Secret *secret) {
+    const struct group_checks *checks = check->task->work;
+    const Redoubt__Version *current = version_labelled(secret, STAGE_CURRENT);
+    const char *name = kms_key_or_default(secret->kms_key_id);
+    AUTO(text_release) char *key_id = NULL;
+    struct err ignored;
+
+    if (current == NULL || current->key_id == NULL || secret->group != NULL ||
+        (name != NULL && strncmp(group_key_short(name), "alias/", strlen("alias/")) == 0) ||
+        vault_resolve_any_key(check->task->view, checks->config->account, name, &key_id,
+                              &ignored) != OK) {
+        return;
+    }
+    bool is_under_key = strcmp(current->key_id, key_id) == 0;
+
+    for (size_t i = 0; !is_under_key && i < current->n_other_key_ids; i++) {
+        is_under_key = strcmp(current->other_key_ids[i], key_id) == 0;
+    }
+    if (!is_under_key) {
+        OBJECT(check,
+               "The current value of %s is under the KMS key %s, but the secret names another key. "
+               "Call UpdateSecret with the right KmsKeyId, as a user who may decrypt the value.",
+               secret->name, current->key_id);
+    }
+}
+
 static bool check_secret(void *arg, const Redoubt__Secret *secret) {
     struct member_check *check = arg;
     const struct group_checks *checks = check->task->work;
@@ -278,6 +311,7 @@ static bool check_secret(void *arg, const Redoubt__Secret *secret) {
 
     if (is_own && is_primary(check->task)) {
         check->out.secrets.value++;
+        check_current_key(check, secret);
         for (size_t i = 0; i < checks->config->n_members; i++) {
             const char *region = checks->config->members[i]->region;
 
@@ -321,11 +355,10 @@ static void check_key(struct member_check *check, const Redoubt__GroupMapping *n
         }
     }
     OBJECT(check,
-           "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. Give a key in each "
-           "region the same alias, or map the keys with --map-key.",
+           "Secrets in %s use the KMS key %s, and %s has no enabled key %s%s. %s with --map-key.",
            checks->primary, need->names[0]->name, need->names[0]->region,
-           need->n_names > 1 ? "named " : "for them",
-           need->n_names > 1 ? need->names[1]->name : "");
+           need->n_names > 1 ? "named " : "for them", need->n_names > 1 ? need->names[1]->name : "",
+           need->n_names > 1 ? "Create that key, or map another one" : "Map a key of that region");
 }
 
 static task_fn probe_next_function;
@@ -381,7 +414,7 @@ static enum errc scan_secrets(struct task *task) {
     if (code != OK || check->code != OK) {
         return code != OK ? code : check->code;
     }
-    check->out.needs = is_primary(task) ? group_pack(task, &check->needs.base) : NULL;
+    check->out.needs = is_primary(task) ? op_pack(task->arena, &check->needs.base) : NULL;
     return probe_next_function(task);
 }
 
@@ -399,8 +432,8 @@ static bool is_repetition(struct task *task, const Redoubt__Group *other) {
     wanted.members = other->config->members;
     wanted.version = other->config->version;
     wanted.created_ms = other->config->created_ms;
-    const char *asked = is_equal ? group_pack(task, &wanted.base) : NULL;
-    const char *stored = group_pack(task, &other->config->base);
+    const char *asked = is_equal ? op_pack(task->arena, &wanted.base) : NULL;
+    const char *stored = op_pack(task->arena, &other->config->base);
     return asked != NULL && stored != NULL && strcmp(asked, stored) == 0;
 }
 
@@ -479,7 +512,7 @@ static bool needs_are_readable(Redoubt__GroupMapping *const *needs, size_t n) {
 
 static const Redoubt__GroupConfig *needs_of(struct task *task, const char *text) {
     const Redoubt__GroupConfig *needs =
-        group_unpack(task, &redoubt__group_config__descriptor, text);
+        op_unpack(task->arena, &redoubt__group_config__descriptor, text);
 
     return needs != NULL && needs_are_readable(needs->keys, needs->n_keys) &&
                    needs_are_readable(needs->functions, needs->n_functions)
@@ -500,7 +533,7 @@ static enum errc check_group_member(struct task *task) {
         return ERR_NO_MEMORY;
     }
     checks->id = admin_id(in->id);
-    checks->config = group_unpack(task, &redoubt__group_config__descriptor, in->document);
+    checks->config = op_unpack(task->arena, &redoubt__group_config__descriptor, in->document);
     checks->primary = in->region;
     checks->needs = needs_of(task, in->needs);
     if (!group_config_is_valid(checks->config) || !region_name_is_valid(in->region)) {
@@ -584,8 +617,8 @@ static void add_call(struct task *task, const char *region) {
     char id[NODE_ID_TEXT + 1];
     const struct in in = {.id = checks->id != 0 ? node_id_text(checks->id, id) : NULL,
                           .region = checks->primary,
-                          .document = group_pack(task, &checks->config->base),
-                          .needs = group_pack(task, &checks->needs->base)};
+                          .document = op_pack(task->arena, &checks->config->base),
+                          .needs = op_pack(task->arena, &checks->needs->base)};
     const struct task_call spec = {
         .region = region, .op = &op_admin_check_group_member, .in = &in, .timeout_ms = CHECK_MS};
     /* In this case check_region reports every member that is not trusted. */

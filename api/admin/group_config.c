@@ -222,8 +222,8 @@ static void unmap_region(struct task *task, const char *region, Redoubt__GroupMa
 
     *n = 0;
     for (size_t i = 0; i < before; i++) {
-        Redoubt__GroupMapping *copy = group_unpack(task, &redoubt__group_mapping__descriptor,
-                                                   group_pack(task, &items[i]->base));
+        Redoubt__GroupMapping *copy = op_unpack(task->arena, &redoubt__group_mapping__descriptor,
+                                                op_pack(task->arena, &items[i]->base));
         size_t kept = 0;
 
         for (size_t k = 0; copy != NULL && k < copy->n_names; k++) {
@@ -632,6 +632,19 @@ const struct op op_admin_update_failover_group = {
 
 /* --- DeleteFailoverGroup --- */
 
+static const char *find_failed_member(const struct group_survey *survey) {
+    for (size_t i = 0; i < survey->n; i++) {
+        const struct member_state *state = &survey->states[i];
+
+        for (size_t k = 0; state->group != NULL && k < state->own->n_names; k++) {
+            if (state->own->names[k]->failure == REDOUBT__VERDICT__VERDICT_DENIED_THERE) {
+                return state->region;
+            }
+        }
+    }
+    return NULL;
+}
+
 static enum errc delete_surveyed(struct task *task) {
     const struct in *in = task->in;
     const struct group_survey *survey = task->work;
@@ -654,6 +667,15 @@ static enum errc delete_surveyed(struct task *task) {
                        "primary. Run `redoubt failover` first, or let each member leave the group "
                        "by running this command in it with --force.",
                        in->group, primary);
+    }
+    const char *failed = is_led && !in->force.value ? find_failed_member(survey) : NULL;
+
+    if (failed != NULL) {
+        return err_set(task->err, ERR_INVALID_REQUEST,
+                       "%s cannot store some secrets of the group %s, and their ordinary replicas "
+                       "could get the default KMS key. Correct the failures that `redoubt "
+                       "failover-group show` lists, remove that member first, or add --force.",
+                       failed, in->group);
     }
     FIELD_SET(&order, kind,
               is_led ? REDOUBT__GROUP_ORDER_KIND__GROUP_DELETE

@@ -16,7 +16,8 @@ enum {
     REGIONS_TEXT = LIMIT_PEERS * (LIMIT_REGION_NAME + 1),
 };
 
-/* `unreachable` lists regions, separated by commas, that are not to be waited for. */
+/* `unreachable` lists regions, separated by commas, that "wait" does not poll. A move always asks
+ * every member, because a caller could otherwise discard the changes of a healthy primary. */
 #define SWITCHOVER_IN(X) IN_GROUP(X, F_REQ) IN_REGION(X, F_REQ) IN_HOW(X, F_NONE)
 #define FAILOVER_IN(X)   SWITCHOVER_IN(X) IN_TEXT(X, unreachable, F_NONE, REGIONS_TEXT)
 DECLARE_SHAPE_STRUCT(in, FAILOVER_IN)
@@ -326,6 +327,27 @@ static const char *handover_obstacle(struct task *task, const struct member_stat
                : NULL;
 }
 
+/* A paused link looks like a broken one, but the primary's changes are only waiting. */
+static const char *pause_obstacle(struct task *task, const struct member_state *target) {
+    const struct group_survey *survey = task->work;
+    const struct member_state *primary = group_survey_state(survey, survey->newest->epoch->region);
+    const bool is_outbound =
+        primary->paused != NULL && admin_how_has(primary->paused, target->region);
+    const bool is_inbound =
+        target->paused != NULL && admin_how_has(target->paused, primary->region);
+
+    if (primary->group == NULL || (!is_outbound && !is_inbound)) {
+        return NULL;
+    }
+    const char *from = is_outbound ? primary->region : target->region;
+    const char *to = is_outbound ? target->region : primary->region;
+
+    return arena_printf(task->arena,
+                        "The primary %s answers, but replication from %s to %s is paused. Run "
+                        "`redoubt region resume %s` in %s first.",
+                        primary->region, from, to, to, from);
+}
+
 /* Returns the primary's time up to which a member that answers has every change, or 0. */
 static int64_t best_complete_ms(const struct group_survey *survey) {
     int64_t best = 0;
@@ -586,6 +608,10 @@ static enum errc move_surveyed(struct task *task) {
     if (!move->may_fail_over) {
         return refuse_move(task, obstacle);
     }
+    obstacle = pause_obstacle(task, target);
+    if (obstacle != NULL || task->arena->failed) {
+        return obstacle != NULL ? refuse_move(task, obstacle) : ERR_NO_MEMORY;
+    }
     return needs_majority(&move->survey) ? fail_over_majority_group(task, target)
                                          : fail_over(task, target);
 }
@@ -601,7 +627,7 @@ static enum errc move_group(struct task *task, bool may_fail_over) {
     move->survey.name = in->group;
     move->survey.timeout_ms = GROUP_PROBE_MS;
     move->survey.awaited = in->region;
-    move->survey.skipped = may_fail_over ? in->unreachable : NULL;
+    move->survey.skipped = may_fail_over && admin_how_has(in->how, "wait") ? in->unreachable : NULL;
     task->record.is_skipped = admin_how_has(in->how, "dry-run") || admin_how_has(in->how, "wait");
     return group_survey_run(task, move_surveyed);
 }

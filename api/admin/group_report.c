@@ -1,12 +1,12 @@
 /* Lists the failover groups of a region, and describes one group as its members report it. */
+#include "api/admin/group_matches.h"
 #include "api/admin/group_options.h"
-#include "api/admin/group_survey.h"
 #include "api/status/group_read.h"
 #include "state/commands/link_message.h"
 #include "storage/group_quorum.h"
 
 #define LIST_IN(X)     IN_REGION(X, F_NONE)
-#define DESCRIBE_IN(X) IN_GROUP(X, F_REQ)
+#define DESCRIBE_IN(X) IN_GROUP(X, F_REQ) OP_PLAIN(X, BOOL, lists_key_matches, "lists_key_matches")
 #define IN(X)          LIST_IN(X) DESCRIBE_IN(X)
 DECLARE_SHAPE_STRUCT(in, IN)
 OP_IN_SUBSET(list, LIST_IN)
@@ -47,7 +47,10 @@ OP_SHAPE(member, struct member, MEMBER_FIELD, MEMBER)
     OUT_MEMBER(X, STR, takeover_cause)                                                             \
     OUT_MEMBER(X, STR, former_primary)                                                             \
     OUT_MEMBER(X, STR, moving_to) OUT_MEMBER(X, STR, handover_failure)
-#define MAPPINGS(X) OUT_MEMBER(X, STR, keys) OUT_MEMBER(X, STR, functions)
+#define MAPPINGS(X)                                                                                \
+    OUT_MEMBER(X, STR, keys)                                                                       \
+    OUT_MEMBER(X, STR, functions)                                                                  \
+    OUT_MEMBER(X, STR, key_matches) OUT_MEMBER(X, BOOL, are_key_matches_partial)
 #define DETAILS(X)                                                                                 \
     SUMMARY(X)                                                                                     \
     OUT_MEMBER(X, BOOL, is_settled)                                                                \
@@ -195,7 +198,7 @@ static const char *failure_text(struct task *task, const char *region,
     link.region = op_lend(region);
     link.kms_key_id = op_lend("of the secret");
     link.failure = pending->failure;
-    link_failure_message(pending->name != NULL ? pending->name : "", &link, text);
+    group_failure_message(pending->name != NULL ? pending->name : "", &link, text);
     return arena_strdup(task->arena, text);
 }
 
@@ -244,6 +247,15 @@ static void describe_majority(const struct group_survey *survey, const struct me
     }
 }
 
+static enum errc describe_matches(struct task *task) {
+    const struct group_matches *matches = task->work;
+    struct part *out = task->out;
+
+    out->key_matches = matches->text;
+    out->are_key_matches_partial = op_bool(matches->is_partial);
+    return OK;
+}
+
 static enum errc describe_surveyed(struct task *task) {
     const struct group_survey *survey = task->work;
     const Redoubt__Group *group = survey->newest;
@@ -275,17 +287,19 @@ static enum errc describe_surveyed(struct task *task) {
         out->is_settled.value &=
             strcmp(member->state, "primary") == 0 || strcmp(member->state, "in-sync") == 0;
     }
-    return code;
+    return code == OK && ((const struct in *)task->in)->lists_key_matches.value
+               ? group_matches_run(task, describe_matches)
+               : code;
 }
 
 static enum errc describe_group(struct task *task) {
-    struct group_survey *survey = task_work_new(task, sizeof(*survey), NULL);
+    struct group_matches *matches = task_work_new(task, sizeof(*matches), NULL);
 
-    if (survey == NULL) {
+    if (matches == NULL) {
         return ERR_NO_MEMORY;
     }
-    survey->name = ((const struct in *)task->in)->group;
-    survey->timeout_ms = LIMIT_PEER_CONNECT_MS;
+    matches->survey.name = ((const struct in *)task->in)->group;
+    matches->survey.timeout_ms = LIMIT_PEER_CONNECT_MS;
     return group_survey_run(task, describe_surveyed);
 }
 
@@ -295,7 +309,9 @@ static enum errc check_describe(struct task *task) {
 
 const struct op op_admin_describe_failover_group = {
     ADMIN_OP(READ, "DescribeFailoverGroup", "POST /v1/groups/describe", FOR_ADMINISTRATORS),
-    .summary = "Ask the members of a failover group for their state, lag and pending names",
+    .summary = "Ask the members of a failover group for their state, lag and pending names. "
+               "With `lists_key_matches` they also read their secrets, to find the KMS keys that "
+               "they use without a mapping",
     .in = &describe_shape,
     .out = &details_shape,
     .admin.site = RUNS_HERE,

@@ -150,7 +150,8 @@ static bool kept_is_readable(const Redoubt__Secret *kept) {
 static enum errc restore_for_peer(struct task *task) {
     const struct in *in = task->in;
     struct restoration *work = task_work_new(task, sizeof(*work), NULL);
-    const Redoubt__Secret *kept = group_unpack(task, &redoubt__secret__descriptor, in->document);
+    const Redoubt__Secret *kept =
+        op_unpack(task->arena, &redoubt__secret__descriptor, in->document);
     const size_t len = strlen(in->value);
     struct secret *value = op_new_secret(task->arena, len / 2);
 
@@ -207,7 +208,7 @@ static enum errc send_value(struct task *task, const char *primary, const char *
     const struct in in = {.group = work->group,
                           .account = work->account,
                           .name = work->kept.name,
-                          .document = group_pack(task, &work->kept.base),
+                          .document = op_pack(task->arena, &work->kept.base),
                           .value = hex,
                           .caller = caller};
 

@@ -1,6 +1,5 @@
 #include "api/admin/group_survey.h"
 
-#include "base/bytes.h"
 #include "state/commands/group_epochs.h"
 #include "state/commands/group_valid.h"
 #include "storage/group_quorum.h"
@@ -19,11 +18,12 @@ DECLARE_SHAPE_STRUCT(in, ORDER_IN)
 OP_IN_SUBSET(state, STATE_IN)
 OP_IN_SUBSET(order, ORDER_IN)
 
-/* The texts are the messages of struct member_state, as group_pack encodes them. */
+/* The texts are the messages of struct member_state, as op_pack encodes them. */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, STR, group)                                                                      \
     OUT_MEMBER(X, STR, log)                                                                        \
-    OUT_MEMBER(X, STR, own) OUT_MEMBER(X, INT, now_ms) OUT_MEMBER(X, INT, level)
+    OUT_MEMBER(X, STR, own)                                                                        \
+    OUT_MEMBER(X, INT, now_ms) OUT_MEMBER(X, INT, level) OUT_MEMBER(X, STR, paused)
 OP_OUT(OUT)
 
 /* --- Calls between regions --- */
@@ -108,28 +108,6 @@ bool group_call_read(struct task *task, const struct peer_call *call, const stru
                         task->arena, ret, &ignored) == OK;
 }
 
-const char *group_pack(struct task *task, const ProtobufCMessage *message) {
-    const size_t len = protobuf_c_message_get_packed_size(message);
-    uint8_t *bytes = arena_alloc(task->arena, len + 1);
-    char *text = arena_alloc(task->arena, 2 * len + 1);
-
-    if (bytes == NULL || text == NULL) {
-        return NULL;
-    }
-    hex_encode(bytes, protobuf_c_message_pack(message, bytes), text);
-    return text;
-}
-
-void *group_unpack(struct task *task, const ProtobufCMessageDescriptor *type, const char *text) {
-    ProtobufCAllocator allocator = op_allocator(task->arena);
-    const size_t len = text != NULL ? strlen(text) : 0;
-    uint8_t *bytes = arena_alloc(task->arena, len / 2 + 1);
-
-    return text != NULL && bytes != NULL && hex_decode(text, len, bytes, len / 2)
-               ? protobuf_c_message_unpack(type, &allocator, len / 2, bytes)
-               : NULL;
-}
-
 /* --- This region's state --- */
 
 enum errc group_read_all(struct task *task, Redoubt__Groups **ret) {
@@ -166,6 +144,18 @@ static bool list_pending(void *arg, const Redoubt__GroupPending *pending) {
     return list->own->n_names < NAMES_MAX && ++list->scanned < NAMES_SCAN;
 }
 
+static const char *list_paused(struct task *task, const Redoubt__GroupConfig *config) {
+    struct buf names;
+
+    buf_init(&names, LIMIT_GROUP_MEMBERS * (LIMIT_REGION_NAME + 1) + 1);
+    for (size_t i = 0; i < config->n_members; i++) {
+        if (peer_regions_is_paused(task->service->regions, config->members[i]->region)) {
+            buf_printf(&names, "%s%s", names.len > 0 ? "," : "", config->members[i]->region);
+        }
+    }
+    return task_keep_text(task, &names);
+}
+
 static enum errc read_own_state(struct task *task, const char *name, struct member_state *ret) {
     Redoubt__Groups *groups = NULL;
     enum errc code = group_read_all(task, &groups);
@@ -178,6 +168,7 @@ static enum errc read_own_state(struct task *task, const char *name, struct memb
     if (ret->group == NULL) {
         return code;
     }
+    ret->paused = list_paused(task, ret->group->config);
     code = view_group_log(task->view, ret->group->id, &ret->log);
     if (code != OK || ret->log == NULL) {
         return code != OK ? code : ERR_INTERNAL_SERVICE;
@@ -209,10 +200,11 @@ static enum errc read_group_state(struct task *task) {
 
     out->now_ms = op_int(state.now_ms);
     out->level = op_int(state.level);
+    out->paused = state.paused;
     if (code == OK && state.group != NULL) {
-        out->group = group_pack(task, &state.group->base);
-        out->log = group_pack(task, &state.log->base);
-        out->own = group_pack(task, &state.own->base);
+        out->group = op_pack(task->arena, &state.group->base);
+        out->log = op_pack(task->arena, &state.log->base);
+        out->own = op_pack(task->arena, &state.own->base);
     }
     return code;
 }
@@ -252,10 +244,11 @@ static struct member_state state_of_call(struct task *task, const struct peer_ca
     if (!state.answers || out.group == NULL) {
         return state;
     }
-    state.group = group_unpack(task, &redoubt__group__descriptor, out.group);
-    state.log = group_unpack(task, &redoubt__group_log__descriptor, out.log);
-    state.own = group_unpack(task, &redoubt__group_peer__descriptor, out.own);
+    state.group = op_unpack(task->arena, &redoubt__group__descriptor, out.group);
+    state.log = op_unpack(task->arena, &redoubt__group_log__descriptor, out.log);
+    state.own = op_unpack(task->arena, &redoubt__group_peer__descriptor, out.own);
     state.now_ms = out.now_ms.value;
+    state.paused = out.paused;
     state.level = (unsigned)out.level.value;
     return state_is_readable(&state) ? state : (struct member_state){.region = call->region};
 }
@@ -519,7 +512,7 @@ enum errc group_order_send(struct task *task, const char *region, const Redoubt_
     }
     const struct in in = {.group = survey->name,
                           .how = order_word(order),
-                          .document = group_pack(task, &order->base),
+                          .document = op_pack(task->arena, &order->base),
                           .caller = group_caller(task)};
 
     return group_call_once(task, region, &op_admin_order_group, &in, order_answered);
@@ -532,7 +525,7 @@ static bool is_notice(const struct task *task) {
 static enum errc order_group(struct task *task) {
     const struct in *in = task->in;
     const Redoubt__GroupOrder *order =
-        group_unpack(task, &redoubt__group_order__descriptor, in->document);
+        op_unpack(task->arena, &redoubt__group_order__descriptor, in->document);
 
     if (is_notice(task)) {
         return OK;

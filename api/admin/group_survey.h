@@ -25,6 +25,8 @@ struct member_state {
     Redoubt__GroupPeer *own; /* `cursor` is its highest stamp, and `names` has some pending names */
     int64_t now_ms;          /* by that region's clock */
     unsigned level;          /* 0 if its release is older than LEVEL_OF_MAJORITIES */
+    const char
+        *paused; /* the members to which it sends nothing, separated by commas; may be NULL */
 };
 
 /* This struct must be the first member of task->work. */
@@ -87,10 +89,6 @@ task_fn group_relay_answer;
 /* Decodes a successful response into the zeroed struct *ret. */
 MUSTCHECK bool group_call_read(struct task *task, const struct peer_call *call,
                                const struct shape *shape, void *ret);
-/* These functions convert between a message and hexadecimal text, in the request's arena. They
- * return NULL on failure. */
-const char *group_pack(struct task *task, const ProtobufCMessage *message);
-void *group_unpack(struct task *task, const ProtobufCMessageDescriptor *type, const char *text);
 
 /* Reads this region's groups into the request's arena. *ret is NULL if there are none. */
 MUSTCHECK enum errc group_read_all(struct task *task, Redoubt__Groups **ret);

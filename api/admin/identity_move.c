@@ -3,7 +3,7 @@
  * The task surveys the regions, chooses the source, tells the source and then the other regions,
  * and waits until the new home has taken over. Once the source knows of the move, the regions
  * finish it without the task. */
-#include "api/admin/admin.h"
+#include "api/admin/group_admission.h"
 #include "model/json_text.h"
 #include "model/secret_id.h"
 #include "replication/directory_news.h"
@@ -27,6 +27,7 @@ enum {
     IN_TEXT(X, home, F_REQ, LIMIT_REGION_NAME)                                                     \
     IN_TEXT(X, source, F_REQ, LIMIT_REGION_NAME)                                                   \
     IN_TEXT(X, principal, F_NONE, LIMIT_REGION_NAME)                                               \
+    IN_TEXT(X, caller, F_NONE, GROUP_CALLER_MAX)                                                   \
     OP_PLAIN(X, INT, epoch, "epoch") OP_PLAIN(X, BOOL, only_at_home, "only_at_home")
 #define IN(X) MOVE_IN(X) FOLLOW_IN(X)
 DECLARE_SHAPE_STRUCT(in, IN)
@@ -130,9 +131,8 @@ static enum errc check_follow(struct task *task) {
                        "%s does not share identities, because [identity] home is not set.",
                        task->service->region);
     }
-    task->record.identity =
-        arena_printf(task->arena, "{\"type\":\"Region\",\"principalId\":\"%s\"}", in->principal);
-    return op_done(task->context);
+    /* Release 0.3.0 does not name the administrator. */
+    return in->caller[0] != '\0' ? group_admit_caller(task) : group_admit_peer(task);
 }
 
 const struct op op_admin_follow_identity_home = {
@@ -395,6 +395,7 @@ static struct peer_call *order_new(struct task *task, const char *region, bool i
     const struct work *work = task->work;
     const struct in in = {.home = work->move.home,
                           .source = work->move.source,
+                          .caller = group_caller(task),
                           .epoch = op_int((int64_t)work->move.epoch),
                           .only_at_home = op_bool(is_source && work->only_at_home)};
     const struct task_call spec = {.region = region,
@@ -532,10 +533,13 @@ static enum errc move_identity_home(struct task *task) {
 static enum errc check_move(struct task *task) {
     const struct in *in = task->in;
 
-    return region_name_is_valid(in->region)
-               ? admin_check_how(task, in->how, "dry-run force")
-               : err_set(task->err, ERR_INVALID_PARAMETER,
-                         "\"region\" must be the name of the new home, such as us-east-1.");
+    if (!region_name_is_valid(in->region)) {
+        return err_set(task->err, ERR_INVALID_PARAMETER,
+                       "\"region\" must be the name of the new home, such as us-east-1.");
+    }
+    const enum errc code = group_authorize_everywhere(task);
+
+    return code == OK ? admin_check_how(task, in->how, "dry-run force") : code;
 }
 
 const struct op op_admin_move_identity_home = {

@@ -138,8 +138,9 @@ static enum errc run_rotation(struct task *task) {
                        "%s is a managed external secret, which only an AWS partner can rotate.",
                        secret->name);
     }
-    if (rotation_check_paused(secret, task->err) != OK) {
-        return task->err->code = ERR_INVALID_REQUEST;
+    code = rotation_check_paused(task->view, secret, task->err);
+    if (code != OK) {
+        return code;
     }
     if (function != NULL && abandoned != NULL) {
         return err_set(task->err, ERR_INVALID_REQUEST,

@@ -43,6 +43,7 @@ struct watch_key {
     uint64_t hash;
     uint16_t len;
     bool is_prefix;
+    bool skips_metadata; /* the caller may not see a change of the secret's metadata */
 };
 
 struct watch_pass {

@@ -51,7 +51,7 @@ enum errc watched_secret_authorize(struct op_context *context, struct watched_se
         code = group_access_check(&scratch.context, secret->id, &target, OK);
         code = code == OK ? check_region(&scratch.context, secret) : code;
     }
-    context->awaits_group = scratch.context.awaits_group;
+    context->awaits_arrival = scratch.context.awaits_arrival;
     arena_fini(&scratch.arena);
     return code;
 }

@@ -106,6 +106,7 @@ static enum errc select_list(struct watch *watch) {
         if (code != OK) {
             return code;
         }
+        keys[i].skips_metadata = secrets[i].sight == SIGHT_VALUE;
     }
     return OK;
 }

@@ -232,24 +232,26 @@ void connection_answer(struct connection *connection, struct iovec pieces[2],
 /* The listener's own answers: `reason` is a literal. */
 static void connection_refuse(struct connection *connection, int status, const char *reason) {
     struct worker *worker = connection->worker;
-    const bool is_page = status >= 500;
+    const bool is_busy = status == 503;
+    char headers[256];
     const struct http_response response = {.status = status,
-                                           .content_type = is_page ? "text/html" : "text/plain",
-                                           .body_len = strlen(reason) +
-                                                       (is_page ? sizeof(HTTP_PAGE("")) - 1 : 0)};
+                                           .content_type = is_busy ? NULL : "text/plain",
+                                           .headers = is_busy ? headers : NULL,
+                                           .body_len = is_busy ? 0 : strlen(reason)};
     struct buf *head = &worker->head;
     struct iovec pieces[2];
 
     metric_add_at(METRIC_HTTP_BAD, connection->listener->options.label, 1);
     LOG_DEBUG("http.refused", F_STR("remote", connection->remote), F_I64("status", status),
               F_STR("reason", reason));
+    (void)snprintf(headers, sizeof(headers), HTTP_UNAVAILABLE_HEADERS("%.128s"), reason);
     buf_reset(head);
     http_response_head(head, &response, worker_date_line(worker), true);
     if (head->failed) {
         connection_close(connection);
         return;
     }
-    buf_printf(head, is_page ? HTTP_PAGE("%s") : "%s", reason);
+    buf_append(head, reason, response.body_len);
     pieces[0] = (struct iovec){.iov_base = head->data, .iov_len = head->len};
     pieces[1] = (struct iovec){.iov_base = NULL, .iov_len = 0};
     connection_answer(connection, pieces, NEXT_LINGER);
@@ -271,14 +273,9 @@ static void connection_head_done(struct connection *connection) {
 
 /* The connection stays open, because a new handshake would add to the load. */
 static void connection_shed(struct connection *connection) {
-    static const char page[] = HTTP_PAGE("this node is overloaded; try again");
-
     connection->is_overdue = false;
     metric_add_at(METRIC_HTTP_SHED, connection->listener->options.label, 1);
-    exchange_reply(connection->exchange, &(struct http_response){.status = 503,
-                                                                 .content_type = "text/html",
-                                                                 .body = (const uint8_t *)page,
-                                                                 .body_len = sizeof(page) - 1});
+    exchange_reply_unavailable(connection->exchange, 503, "This node is overloaded. Try again.");
 }
 
 static void connection_dispatch(struct connection *connection) {
@@ -579,17 +576,14 @@ static void remote_text(int fd, const struct sockaddr_storage *remote, char out[
 }
 
 static void refuse_overload(struct worker *worker, const struct listener *listener, int fd) {
-    static const char page[] = HTTP_PAGE("this node has too many open connections");
+    static const char answer[] =
+        "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: "
+        "close\r\n" HTTP_UNAVAILABLE_HEADERS("this node has too many open connections") "\r\n";
     int64_t now_s = now_ms() / 1000;
 
     metric_add_at(METRIC_HTTP_REFUSED, listener->options.label, 1);
     if (listener->options.tls == NULL) {
-        char answer[256];
-        int len = snprintf(answer, sizeof(answer),
-                           "HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/html\r\n"
-                           "Content-Length: %zu\r\nConnection: close\r\n\r\n%s",
-                           sizeof(page) - 1, page);
-        (void)!send(fd, answer, (size_t)len, MSG_NOSIGNAL | MSG_DONTWAIT);
+        (void)!send(fd, answer, sizeof(answer) - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
         (void)shutdown(fd, SHUT_WR);
     }
     (void)close(fd);

@@ -212,11 +212,6 @@ void exchange_abort(struct exchange *exchange) {
 }
 
 void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t len) {
-    static const char unusable[] = HTTP_PAGE("the other node's answer is malformed");
-    const struct http_response bad_gateway = {.status = 502,
-                                              .content_type = "text/html",
-                                              .body = (const uint8_t *)unusable,
-                                              .body_len = sizeof(unusable) - 1};
     struct buf *head = &exchange->worker->head;
     struct http_raw_response raw = {0};
     enum connection_next next;
@@ -224,7 +219,7 @@ void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t l
     worker_check_thread(exchange->worker);
     buf_reset(head);
     if (!http_raw_begin(head, data, len, exchange->request.method, &raw)) {
-        exchange_reply(exchange, &bad_gateway);
+        exchange_reply_unavailable(exchange, 502, "The answer of another node is malformed.");
         return;
     }
     next = next_after(exchange, !raw.sound);

@@ -18,9 +18,10 @@ void http_date_line(int64_t unix_s, char out[HTTP_DATE_LINE]);
 /* Whether an answer of that status to that method carries a body. */
 bool http_response_has_body(int status, const char *method);
 
-/* What the listener itself says with a 5xx. SDKs read a text there as the service's own answer,
- * fail on it, and do not try again; a page, as load balancers send it, they take for what it is. */
-#define HTTP_PAGE(text) "<html>" text "</html>\n"
+/* These headers explain a 503 that is sent before the request's protocol is known. Such a response
+ * has no body, because SDKs do not retry if they cannot parse the body. */
+#define HTTP_UNAVAILABLE_HEADERS(reason)                                                           \
+    "x-amzn-ErrorType: ServiceUnavailable\r\nx-amzn-error-message: " reason "\r\n"
 
 /* Appends the head. `close` goes into the Connection header. */
 void http_response_head(struct buf *out, const struct http_response *response,

@@ -115,6 +115,9 @@ void exchange_reply(struct exchange *exchange, const struct http_response *respo
 /* The same with bytes that are a complete HTTP response already (a forwarded request's). Keeps the
  * connection if its framing is sound. */
 void exchange_reply_raw(struct exchange *exchange, const uint8_t *data, size_t len);
+/* Answers with the error ServiceUnavailable in the request's protocol, so that SDKs retry.
+ * `message` is a short literal that needs no escaping. */
+void exchange_reply_unavailable(struct exchange *exchange, int status, const char *message);
 /* Ends the exchange without an answer, and resets the client's connection. */
 void exchange_abort(struct exchange *exchange);
 

@@ -1,5 +1,5 @@
-/* GetAccessKeyLastUsed. Programs delete keys that this operation reports as unused, so it fails
- * rather than answer "never" or an old date while the uses of a region are missing. */
+/* GetAccessKeyLastUsed, and the member RoleLastUsed of GetRole. Programs delete what is reported as
+ * unused, so neither says "never" or an old date while the uses of a region are missing. */
 #include "api/access/used_keys.h"
 #include "api/iam/iam_resources.h"
 #include "base/iso_time.h"
@@ -47,13 +47,13 @@ static enum errc check_level(struct op_context *context) {
 }
 
 /* Takes the later of the stored use and of the use that this node has not stored yet. */
-static enum errc find_use(struct op_context *context, const Redoubt__AccessKey *key,
+static enum errc find_use(struct op_context *context, const char *id, int64_t created_ms,
                           struct last_used *ret) {
     Redoubt__AccessKeyUse *stored = NULL;
     struct used_key recent;
     const bool has_recent =
-        used_keys_find(context->used_keys, key->id, &recent) && recent.used_ms >= key->created_ms;
-    const enum errc code = view_access_key_use(context->view, key->id, &stored);
+        used_keys_find(context->used_keys, id, &recent) && recent.used_ms >= created_ms;
+    const enum errc code = view_access_key_use(context->view, id, &stored);
 
     if (code != OK) {
         return err_default(context->err, code);
@@ -87,11 +87,11 @@ static enum errc refuse_unheard(struct op_context *context, const char *key_id, 
                    date, region);
 }
 
-static enum errc check_all_heard(struct op_context *context, const Redoubt__AccessKey *key,
+static enum errc check_all_heard(struct op_context *context, const char *id, int64_t created_ms,
                                  const struct last_used *known) {
     const bool is_recent = known->date.present
                                ? context->now_ms - known->date.value < KEY_USES_STALE_MS
-                               : context->now_ms - key->created_ms < NEW_KEY_MS;
+                               : context->now_ms - created_ms < NEW_KEY_MS;
     Redoubt__AccessKeyUseHead *head = NULL;
     char peer[LIMIT_REGION_NAME + 1] = "";
 
@@ -106,7 +106,7 @@ static enum errc check_all_heard(struct op_context *context, const Redoubt__Acce
     while (code == OK && key_uses_next_peer(context->regions, peer)) {
         const char *lacking = key_uses_lacking(head, peer, world_real_ms(context->world));
 
-        code = lacking != NULL ? refuse_unheard(context, key->id, lacking, known) : OK;
+        code = lacking != NULL ? refuse_unheard(context, id, lacking, known) : OK;
     }
     redoubt__access_key_use_head__free_unpacked(head, NULL);
     return code;
@@ -129,8 +129,31 @@ static enum errc get_last_used(struct op_context *context, const void *in_any, v
     out->name = key->user;
     out->entity = last_used;
     code = check_level(context);
-    code = code == OK ? find_use(context, key, last_used) : code;
-    return code == OK ? check_all_heard(context, key, last_used) : code;
+    code = code == OK ? find_use(context, key->id, key->created_ms, last_used) : code;
+    return code == OK ? check_all_heard(context, key->id, key->created_ms, last_used) : code;
+}
+
+/* GetRole must work while a region is away, so an uncertain RoleLastUsed is left out. */
+enum errc iam_role_last_used(struct op_context *context, const Redoubt__DirectoryEntry *role,
+                             struct iam_entity *ret) {
+    struct iam_entity *shown = arena_alloc(context->arena, sizeof(*shown));
+    const int64_t created_ms = role->role->created_ms;
+    struct directory_name name;
+    struct last_used use;
+    unsigned level = 0;
+    enum errc code = shown != NULL ? view_level(context->view, &level) : ERR_NO_MEMORY;
+
+    if (code != OK || level < LEVEL_OF_ROLE_USES || !directory_name_of(&name, role)) {
+        return code == OK ? OK : err_default(context->err, code);
+    }
+    code = find_use(context, name.text, created_ms, &use);
+    code = code == OK ? check_all_heard(context, name.text, created_ms, &use) : code;
+    if (code == OK) {
+        *shown =
+            (struct iam_entity){.changed = use.date, .name = use.date.present ? use.region : NULL};
+        ret->last_use = shown;
+    }
+    return code == ERR_UNAVAILABLE ? (context->err->code = OK) : code;
 }
 
 /* Makes the access key's owner the resource for authorization. If the key does not exist, *ret is

@@ -18,19 +18,18 @@ size_t iam_document_size(const char *document) {
     return n;
 }
 
-static const char *fault_sentence(enum policy_fault fault) {
-    switch (fault) {
-    case POLICY_NOT_JSON:
-        return "This policy contains invalid Json";
-    case POLICY_PRINCIPAL:
-    case POLICY_SERVICE:
-        return "Invalid principal in policy";
-    case POLICY_SYNTAX:
-    case POLICY_SOUND:
-    case POLICY_NO_MEMORY:
-        break;
+/* The messages begin with AWS's, because clients match on them. */
+static enum errc refuse_document(struct op_context *context, enum policy_use use,
+                                 const char *document, enum policy_fault fault) {
+    char mistake[POLICY_MISTAKE];
+
+    if (fault != POLICY_SYNTAX) {
+        return err_set(context->err, ERR_IAM_MALFORMED_POLICY, "%s",
+                       fault == POLICY_NOT_JSON ? "This policy contains invalid Json"
+                                                : "Invalid principal in policy");
     }
-    return "Syntax errors in policy.";
+    policy_find_mistake(use, document, mistake);
+    return err_set(context->err, ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy. %s", mistake);
 }
 
 static enum errc check_principals(struct op_context *context, const struct policy *policy) {
@@ -51,9 +50,8 @@ static enum errc check_document(struct op_context *context, enum policy_use use,
     enum errc code;
 
     if (fault != POLICY_SOUND) {
-        return fault == POLICY_NO_MEMORY
-                   ? op_no_memory(context)
-                   : err_set(context->err, ERR_IAM_MALFORMED_POLICY, "%s", fault_sentence(fault));
+        return fault == POLICY_NO_MEMORY ? op_no_memory(context)
+                                         : refuse_document(context, use, document, fault);
     }
     code = asks ? check_principals(context, policy) : OK;
     policy_free(policy);
@@ -135,6 +133,9 @@ enum errc iam_policy_find(struct op_context *context, struct iam_change *change,
     if (of_aws != NULL) {
         *ret = entry_of_aws(context, of_aws);
         return *ret != NULL ? OK : op_no_memory(context);
+    }
+    if (arn_behind_partition(arn) == NULL) {
+        return err_set(context->err, ERR_VALIDATION, "Invalid ARN:  Could not be parsed!");
     }
     if (!is_arn_of_policy(arn)) {
         return err_set(context->err, ERR_INVALID_INPUT, "ARN %s is not valid.", arn);

@@ -56,7 +56,7 @@ static struct iam_entity *boundary_out(struct op_context *context,
     }
     out = arena_alloc(context->arena, sizeof(*out));
     if (out != NULL) {
-        out->type = "PermissionsBoundaryPolicy";
+        out->type = "Policy";
         out->arn = iam_arn_shown(context, permissions->boundary);
     }
     return out;
@@ -169,7 +169,10 @@ enum errc iam_get(struct op_context *context, const void *in, void *out) {
     struct iam_resource resource;
     enum errc code = iam_find(context, in, &resource);
 
-    return code == OK ? show(context, resource.entry, out) : code;
+    code = code == OK ? show(context, resource.entry, out) : code;
+    return code == OK && resource.kind == DIRECTORY_ROLE
+               ? iam_role_last_used(context, resource.entry, ((struct iam_reply *)out)->entity)
+               : code;
 }
 
 enum errc iam_reply_entry(struct op_context *context, const void *in, const Redoubt__Result *result,

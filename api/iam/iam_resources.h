@@ -89,4 +89,8 @@ MUSTCHECK enum errc iam_may_become(struct op_context *context, const struct iam_
 /* Checks that the caller has iam:PassRole for the role. Error: ERR_ACCESS_DENIED. */
 MUSTCHECK enum errc iam_may_pass(struct op_context *context, const struct iam_resource *role);
 
+/* Sets ret->last_use, unless this region cannot be sure when the role was last used. */
+MUSTCHECK enum errc iam_role_last_used(struct op_context *context,
+                                       const Redoubt__DirectoryEntry *role, struct iam_entity *ret);
+
 #endif

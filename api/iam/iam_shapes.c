@@ -141,10 +141,13 @@ const struct shape iam_tag_shape = IAM_SHAPE(
     IAM_FIELD(struct op_tag, STR, value, "Value", F_REQ, 0, LIMIT_TAG_VALUE, &tag_value_rule));
 static const struct shape boundary_shape = SHAPE(SHOWN(STR, type, "PermissionsBoundaryType", NULL),
                                                  SHOWN(STR, arn, "PermissionsBoundaryArn", NULL));
+static const struct shape last_use_shape =
+    SHAPE(SHOWN(TIME, changed, "LastUsedDate", NULL), SHOWN(STR, name, "Region", NULL));
 const struct shape iam_user_shape = SHAPE(OF("User"), BOUNDARY, TAGS);
 const struct shape iam_role_shape =
     SHAPE(OF("Role"), SHOWN(STR, document, "AssumeRolePolicyDocument", NULL), DESCRIPTION,
-          SHOWN(INT, max_session, "MaxSessionDuration", NULL), BOUNDARY, TAGS);
+          SHOWN(INT, max_session, "MaxSessionDuration", NULL), BOUNDARY, TAGS,
+          SHOWN(STRUCT, last_use, "RoleLastUsed", &last_use_shape));
 const struct shape iam_group_shape = SHAPE(OF("Group"));
 const struct shape iam_profile_shape =
     SHAPE(OF("InstanceProfile"), SHOWN(LIST, roles, "Roles", &iam_role_shape), TAGS);

@@ -139,6 +139,7 @@ struct iam_entity {
     struct opt_bool is_default;
     struct secret *secret;
     void *boundary;
+    void *last_use;          /* for a role; `changed` is the date, and `name` the region */
     struct shape_list roles; /* for an instance profile */
     struct shape_list tags;
 };

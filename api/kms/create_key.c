@@ -117,11 +117,9 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     key.is_customers = true;
     key.description = op_lend(in->description);
     key.policy = op_lend(in->policy);
-    if (in->policy != NULL) {
-        code = kms_check_policy(context, key.id, in->policy, in->bypass.value);
-    }
-    if (code == OK) {
-        code = kms_set_tags(context, &in->tags, &key);
+    code = kms_set_tags(context, &in->tags, &key);
+    if (code == OK && in->policy != NULL) {
+        code = kms_check_policy(context, &key, in->policy, in->bypass.value);
     }
     return code == OK ? kms_put(context, &key, true, ret) : code;
 }

@@ -13,7 +13,8 @@
 #define OUT(X)                                                                                     \
     OP_PLAIN(X, STR, key_id, "KeyId")                                                              \
     OP_PLAIN(X, BLOB, plain, "Plaintext")                                                          \
-    OP_PLAIN(X, STR, algorithm, "EncryptionAlgorithm")
+    OP_PLAIN(X, STR, algorithm, "EncryptionAlgorithm")                                             \
+    OP_PLAIN(X, STR, material_id, "KeyMaterialId")
 
 OP_IN(IN)
 OP_OUT(OUT)
@@ -48,5 +49,6 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     out->key_id = kms_key_arn(context, key->id);
     out->plain = plain;
     out->algorithm = "SYMMETRIC_DEFAULT";
-    return out->key_id != NULL ? OK : op_no_memory(context);
+    out->material_id = kms_material_id_of(context, key, in->ciphertext);
+    return op_done(context);
 }

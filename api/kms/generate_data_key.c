@@ -16,11 +16,11 @@
 
 #define SEALED_OUT(X)                                                                              \
     X(BLOB, ciphertext, "CiphertextBlob", F_CIPHERTEXT, 0, SHAPE_NO_MAX, NULL)                     \
-    OP_PLAIN(X, STR, key_id, "KeyId")
+    OP_PLAIN(X, STR, key_id, "KeyId") OP_PLAIN(X, STR, material_id, "KeyMaterialId")
 #define OUT(X)                                                                                     \
     X(BLOB, ciphertext, "CiphertextBlob", F_CIPHERTEXT, 0, SHAPE_NO_MAX, NULL)                     \
     OP_PLAIN(X, BLOB, plain, "Plaintext")                                                          \
-    OP_PLAIN(X, STR, key_id, "KeyId")
+    OP_PLAIN(X, STR, key_id, "KeyId") OP_PLAIN(X, STR, material_id, "KeyMaterialId")
 
 OP_IN(IN)
 OP_OUT(OUT)
@@ -74,7 +74,8 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     }
     out->plain = op_new_secret(context->arena, size);
     out->key_id = kms_key_arn(context, key->id);
-    if (out->plain == NULL || out->key_id == NULL) {
+    out->material_id = kms_current_material_id(context, key);
+    if (out->plain == NULL || context->arena->failed) {
         return op_no_memory(context);
     }
     world_random(context->world, out->plain->data, out->plain->len);

@@ -11,7 +11,7 @@ enum { LIMIT_USUAL = 100 };
 #define ENTRY(X)                                                                                   \
     OP_PLAIN(X, STR, key_id, "KeyId")                                                              \
     OP_PLAIN(X, TIME, rotated, "RotationDate")                                                     \
-    OP_PLAIN(X, STR, type, "RotationType")
+    OP_PLAIN(X, STR, type, "RotationType") OP_PLAIN(X, STR, material_id, "KeyMaterialId")
 
 #define OUT(X)                                                                                     \
     OP_OF(X, LIST, rotations, "Rotations", part_shape)                                             \
@@ -45,6 +45,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
     for (size_t i = page.from.seq; i < key->n_rotations && (entry = kms_page_add(&page)); i++) {
         const Redoubt__KeyRotation *rotation = key->rotations[i];
         entry->key_id = key->id;
+        entry->material_id = kms_material_id(context, key, rotation->version);
         entry->rotated = op_time(true, rotation->rotated_ms);
         entry->type = rotation->on_demand ? "ON_DEMAND" : "AUTOMATIC";
     }

@@ -256,6 +256,7 @@ struct kms_key_metadata *kms_metadata(struct op_context *context, const Redoubt_
         .related = key->multi_region != NULL ? related_keys(context, key) : NULL,
         .pending_days = {.present = key->state == REDOUBT__KEY_STATE__KEY_PENDING_REPLICA_DELETION,
                          .value = key->pending_window_days},
+        .material_id = kms_current_material_id(context, key),
     };
     return context->arena->failed ? NULL : out;
 }

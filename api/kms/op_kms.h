@@ -55,7 +55,7 @@ MUSTCHECK enum errc kms_set_tags(struct op_context *context, const struct shape_
 
 /* ERR_KMS_MALFORMED_POLICY: it breaks the grammar or, unless `bypass`, keeps the caller from ever
  * changing it again; ERR_KMS_LIMIT_EXCEEDED: it is too long. */
-MUSTCHECK enum errc kms_check_policy(struct op_context *context, const char *key_id,
+MUSTCHECK enum errc kms_check_policy(struct op_context *context, const Redoubt__Key *key,
                                      const char *text, bool bypass);
 /* A key has one policy, "default". ERR_KMS_NOT_FOUND. */
 MUSTCHECK enum errc kms_check_policy_name(struct op_context *context, const char *name);
@@ -91,5 +91,12 @@ void *kms_page_add(struct kms_page *page);
 /* What the reply tells of it: the entries, and where the list goes on, if it does. */
 MUSTCHECK enum errc kms_page_close(const struct kms_page *page, struct shape_list *ret,
                                    const char **ret_marker, struct opt_bool *ret_truncated);
+
+/* These functions return a KeyMaterialId in the arena, or NULL if memory runs out: that of a
+ * version of the key, of the version that encrypts now, and of the version behind a ciphertext. */
+const char *kms_material_id(struct op_context *context, const Redoubt__Key *key, uint32_t version);
+const char *kms_current_material_id(struct op_context *context, const Redoubt__Key *key);
+const char *kms_material_id_of(struct op_context *context, const Redoubt__Key *key,
+                               const struct secret *ciphertext);
 
 #endif

@@ -1,7 +1,10 @@
 /* Messages under KMS keys. The encryption context, whose members have no order, becomes one text
  * that the ciphertext is bound to. */
 #include "api/kms/op_kms.h"
+#include "base/bytes.h"
+#include "crypto/digest.h"
 #include "storage/kms.h"
+#include "storage/vault.h"
 
 #include <string.h>
 
@@ -29,6 +32,37 @@ static enum errc context_text(struct op_context *context, const struct text_map 
                        "An encryption context can't be longer than %d bytes.", LIMIT_KMS_CONTEXT);
     }
     return *ret != NULL ? OK : op_no_memory(context);
+}
+
+/* The id is derived from names alone, so it says nothing about the material. Related multi-Region
+ * keys have equal ids. */
+const char *kms_material_id(struct op_context *context, const Redoubt__Key *key, uint32_t version) {
+    const char *name = arena_printf(context->arena, "%s/%u", key->id, (unsigned)version);
+    char *id = arena_alloc(context->arena, 2 * DIGEST_SIZE + 1);
+    uint8_t digest[DIGEST_SIZE];
+
+    if (name == NULL || id == NULL) {
+        return NULL;
+    }
+    digest_sha256(name, strlen(name), digest);
+    hex_encode(digest, sizeof(digest), id);
+    return id;
+}
+
+/* The result of CreateKey has no versions, and the first version has the number 1. */
+const char *kms_current_material_id(struct op_context *context, const Redoubt__Key *key) {
+    const Redoubt__KeyVersion *version = key->n_versions > 0 ? vault_sealing_version(key) : NULL;
+
+    return kms_material_id(context, key, version != NULL ? version->number : 1);
+}
+
+const char *kms_material_id_of(struct op_context *context, const Redoubt__Key *key,
+                               const struct secret *ciphertext) {
+    struct kms_ciphertext parts;
+
+    return kms_ciphertext_read(ciphertext->data, ciphertext->len, &parts)
+               ? kms_material_id(context, key, parts.version)
+               : NULL;
 }
 
 enum errc kms_seal(struct op_context *context, const Redoubt__Key *key,

@@ -66,7 +66,8 @@
     OP_PLAIN(X, STRS, algorithms, "EncryptionAlgorithms")                                          \
     OP_PLAIN(X, BOOL, multi_region, "MultiRegion")                                                 \
     OP_OF(X, STRUCT, related, "MultiRegionConfiguration", kms_related_keys_shape)                  \
-    OP_PLAIN(X, INT, pending_days, "PendingDeletionWindowInDays")
+    OP_PLAIN(X, INT, pending_days, "PendingDeletionWindowInDays")                                  \
+    OP_PLAIN(X, STR, material_id, "CurrentKeyMaterialId")
 #define KMS_KEY_METADATA_OUT(X) OP_OF(X, STRUCT, metadata, "KeyMetadata", kms_key_metadata_shape)
 
 DECLARE_SHAPE_STRUCT(kms_tag, KMS_TAG)

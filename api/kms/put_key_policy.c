@@ -29,7 +29,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         code = kms_check_changeable(context, key);
     }
     if (code == OK) {
-        code = kms_check_policy(context, key->id, in->policy, in->bypass.value);
+        code = kms_check_policy(context, key, in->policy, in->bypass.value);
     }
     if (code != OK) {
         return code;

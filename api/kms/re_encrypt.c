@@ -17,7 +17,9 @@
     OP_PLAIN(X, STR, source_key_id, "SourceKeyId")                                                 \
     OP_PLAIN(X, STR, key_id, "KeyId")                                                              \
     OP_PLAIN(X, STR, source_algorithm, "SourceEncryptionAlgorithm")                                \
-    OP_PLAIN(X, STR, algorithm, "DestinationEncryptionAlgorithm")
+    OP_PLAIN(X, STR, algorithm, "DestinationEncryptionAlgorithm")                                  \
+    OP_PLAIN(X, STR, source_material_id, "SourceKeyMaterialId")                                    \
+    OP_PLAIN(X, STR, material_id, "DestinationKeyMaterialId")
 
 OP_IN(IN)
 OP_OUT(OUT)
@@ -38,8 +40,8 @@ const struct op op_kms_re_encrypt = {
                    ERR_KMS_INVALID_CIPHERTEXT, ERR_KMS_INCORRECT_KEY),
 };
 
-static enum errc open_source(struct op_context *context, const struct in *in,
-                             const char **ret_key_arn, struct secret **ret_plain) {
+static enum errc open_source(struct op_context *context, const struct in *in, struct out *out,
+                             struct secret **ret_plain) {
     Redoubt__Key *key = NULL;
     enum errc code = kms_find_key(context, in, &key);
 
@@ -52,8 +54,9 @@ static enum errc open_source(struct op_context *context, const struct in *in,
     if (code != OK) {
         return code;
     }
-    *ret_key_arn = kms_key_arn(context, key->id);
-    return *ret_key_arn != NULL ? OK : op_no_memory(context);
+    out->source_key_id = kms_key_arn(context, key->id);
+    out->source_material_id = kms_material_id_of(context, key, in->ciphertext);
+    return op_done(context);
 }
 
 /* `there`: the account of the other key. */
@@ -72,7 +75,8 @@ static enum errc seal(struct op_context *there, const struct in *in, const struc
         return code;
     }
     out->key_id = kms_key_arn(there, key->id);
-    return out->key_id != NULL ? OK : op_no_memory(there);
+    out->material_id = kms_current_material_id(there, key);
+    return op_done(there);
 }
 
 static enum errc run(struct op_context *context, const struct in *in, struct out *out) {
@@ -83,7 +87,7 @@ static enum errc run(struct op_context *context, const struct in *in, struct out
                          : op_no_memory(context);
 
     if (code == OK) {
-        code = open_source(context, in, &out->source_key_id, &plain);
+        code = open_source(context, in, out, &plain);
     }
     if (code == OK) {
         code = seal(&there, in, plain, out);

@@ -67,10 +67,10 @@ enum errc kms_create_replica(struct op_context *context, const void *in_any, con
     key = kms_regions_empty_key(&site, shared->key->id);
     code = key != NULL ? shared_key_accept(&site, key, from, shared) : ERR_NO_MEMORY;
     code = code == OK ? kms_regions_join(&site, key, context->caller->arn) : code;
-    if (code == OK && in->policy != NULL) {
-        code = kms_check_policy(context, key->id, in->policy, in->bypass.value);
-    }
     code = code == OK ? kms_set_tags(context, &in->tags, key) : code;
+    if (code == OK && in->policy != NULL) {
+        code = kms_check_policy(context, key, in->policy, in->bypass.value);
+    }
     if (code != OK) {
         return code;
     }

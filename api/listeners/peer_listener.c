@@ -1,5 +1,6 @@
 #include "api/listeners/peer_listener.h"
 
+#include "api/access/key_questions.h"
 #include "api/admin/admin.h"
 #include "api/invitations.h"
 #include "api/listeners/admin_listener.h"
@@ -122,6 +123,7 @@ const struct peer_path peer_paths[] = {
     {"POST", "/v1/groups/list", PEER_TRUSTED, .op = &op_admin_list_failover_groups},
     {"POST", "/v1/groups/state", PEER_TRUSTED, .op = &op_admin_read_group_state},
     {"POST", "/v1/groups/check", PEER_TRUSTED, .op = &op_admin_check_group_member},
+    {"POST", "/v1/groups/matches", PEER_TRUSTED, .op = &op_admin_list_key_matches},
     {"POST", "/v1/groups/drill", PEER_TRUSTED, .op = &op_admin_test_group_member},
     {"POST", "/v1/groups/order", PEER_TRUSTED, .op = &op_admin_order_group},
     {"POST", "/v1/groups/conflicts", PEER_TRUSTED, .op = &op_admin_list_group_conflicts},
@@ -130,6 +132,7 @@ const struct peer_path peer_paths[] = {
     {"POST", GROUP_PROBE_PATH, PEER_TRUSTED, .handle = probe_handle},
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
+    {"POST", KEY_QUESTIONS_PATH, PEER_TRUSTED, .op = &op_admin_check_key_access},
     {"POST", KEY_USES_PATH, PEER_REGIONS, .handle = key_uses_page_handle},
     {"POST", KEY_USES_STORE_PATH, PEER_NODES, .handle = key_uses_store_handle},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},

@@ -3,9 +3,12 @@
 #ifndef API_OPERATIONS_CALLER_H
 #define API_OPERATIONS_CALLER_H
 
+#include "base/bytes.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 struct Redoubt__Session;
 
@@ -66,5 +69,13 @@ struct caller {
     size_t n_transitive_tags;    /* so many, from the first, go on into a role that it assumes */
     const char *source_identity; /* given when the first role was assumed; NULL: none */
 };
+
+/* Returns a number for limits that apply to each caller. All sessions of a user or a role count as
+ * one caller, because anybody can have many sessions. */
+static inline uint64_t caller_hash(const struct caller *caller) {
+    const char *id = caller->issuer_id != NULL ? caller->issuer_id : caller->user_id;
+
+    return fnv1a(FNV1A_START, id, strlen(id));
+}
 
 #endif

@@ -1,4 +1,5 @@
 #include "api/operations/op.h"
+#include "base/bytes.h"
 #include "model/partition.h"
 
 #include <string.h>
@@ -47,6 +48,28 @@ ProtobufCAllocator op_allocator(struct arena *arena) {
 
 static void secret_at_end(void *secret) {
     secret_fini(secret);
+}
+
+const char *op_pack(struct arena *arena, const ProtobufCMessage *message) {
+    const size_t len = protobuf_c_message_get_packed_size(message);
+    uint8_t *bytes = arena_alloc(arena, len + 1);
+    char *text = arena_alloc(arena, 2 * len + 1);
+
+    if (bytes == NULL || text == NULL) {
+        return NULL;
+    }
+    hex_encode(bytes, protobuf_c_message_pack(message, bytes), text);
+    return text;
+}
+
+void *op_unpack(struct arena *arena, const ProtobufCMessageDescriptor *type, const char *text) {
+    ProtobufCAllocator allocator = op_allocator(arena);
+    const size_t len = text != NULL ? strlen(text) : 0;
+    uint8_t *bytes = arena_alloc(arena, len / 2 + 1);
+
+    return text != NULL && bytes != NULL && hex_decode(text, len, bytes, len / 2)
+               ? protobuf_c_message_unpack(type, &allocator, len / 2, bytes)
+               : NULL;
 }
 
 struct secret *op_new_secret(struct arena *arena, size_t len) {

@@ -24,6 +24,7 @@
 
 struct http_request;
 struct json_struct;
+struct key_questions;
 struct peer_call;
 struct pending_changes;
 struct pki_certificate;
@@ -112,15 +113,20 @@ struct op_context {
     const struct web_identity *vouched; /* the verified identity of an unsigned caller, or NULL */
     /* The principal that an unsigned caller has proved to be, for the audit trail, or NULL. */
     const struct caller *proven;
-    struct credentials *credentials;   /* the keys of [api] credentials */
-    const struct op_key_use *key_uses; /* the most recent use, or NULL */
+    struct credentials *credentials;     /* the keys of [api] credentials */
+    const struct op_key_use *key_uses;   /* the most recent use, or NULL */
+    struct key_questions *key_questions; /* NULL if the handler cannot ask other regions */
+    /* A WRITE for another member sets this to a copy of the request that names this region's key in
+     * place of that member's key. */
+    const void *local_in;
     const char *accepted; /* the ARN of the cross-account copy being associated, or NULL */
     bool lacks_principal; /* the request names a principal that this region does not know */
     /* A READ sets this to the versions that had not been read yet today, or leaves it NULL. The
      * pipeline updates their LastAccessedDate before it replies. */
     Redoubt__SecretsTouch *first_reads;
-    /* The request has failed only because a group that needs a majority has yet to send a state. */
-    bool awaits_group;
+    /* The READ has failed only because something is on its way: a group's state, an entry of the
+     * directory, or an identity provider's keys. The pipeline runs it again for a few seconds. */
+    bool awaits_arrival;
     /* A READ of several secrets sets this to the ids of those that the caller may read. */
     const char **read_ids;
     size_t n_read_ids;
@@ -452,6 +458,10 @@ MUSTCHECK bool op_keep(struct arena *arena, void *record);
 /* Returns an allocator that unpacks messages into the arena. Their parts can then be changed and
  * shared, because they are never freed individually. */
 ProtobufCAllocator op_allocator(struct arena *arena);
+/* These functions convert between a message and hexadecimal text, in the arena. They return NULL on
+ * failure. */
+const char *op_pack(struct arena *arena, const ProtobufCMessage *message);
+void *op_unpack(struct arena *arena, const ProtobufCMessageDescriptor *type, const char *text);
 /* Returns a `struct secret` of `len` bytes that is wiped with the arena, or NULL without memory. If
  * `len` is 0, the caller initializes it. */
 struct secret *op_new_secret(struct arena *arena, size_t len);

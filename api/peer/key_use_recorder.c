@@ -180,17 +180,21 @@ static bool note_any(void *arg, const char *name, const Redoubt__DirectoryEntry 
     return false;
 }
 
-/* Reads the cursors. Returns false if there is nothing to copy, because no access key exists. */
+static bool has_any(const struct view *view, const char *prefix) {
+    bool is_found = false;
+
+    return view_each_directory_entry(view, prefix, "", note_any, &is_found) == OK && is_found;
+}
+
+/* Reads the cursors. Returns false if there is nothing to copy, because no access key or role
+ * exists. */
 static bool read_head(const struct service *service, Redoubt__AccessKeyUseHead **ret) {
     struct view *view = view_new(service->engine);
     struct directory_name prefix;
-    bool has_keys = false;
 
     CHECK(directory_prefix(&prefix, DIRECTORY_ACCESS_KEY, ""));
-    const bool is_read =
-        view != NULL &&
-        view_each_directory_entry(view, prefix.text, "", note_any, &has_keys) == OK && has_keys &&
-        view_access_key_use_head(view, ret) == OK;
+    const bool is_read = view != NULL && (has_any(view, prefix.text) || has_any(view, "role/")) &&
+                         view_access_key_use_head(view, ret) == OK;
 
     view_free(view);
     return is_read;
@@ -205,7 +209,7 @@ static bool knows_all_keys(const struct service *service, const Redoubt__AccessK
         struct directory_name name;
 
         knows = page->uses[i]->key_id != NULL &&
-                directory_name(&name, DIRECTORY_ACCESS_KEY, "", page->uses[i]->key_id) &&
+                access_key_use_subject(page->uses[i]->key_id, LEVEL_OF_ROLE_USES, &name) &&
                 view_directory_entry(view, name.text, &entry) == OK && entry != NULL;
         redoubt__directory_entry__free_unpacked(entry, NULL);
     }

@@ -75,18 +75,19 @@ static struct inbound_context context_of(const struct delivery *delivery) {
         .world = service->world};
 }
 
-/* Audits the rotations that the batch has ended. The response does not wait for these records,
- * because no client of this region made the request. */
+/* Audits the rotations that the batch has ended, and the promotions that it reports. The response
+ * does not wait for these records, because no client of this region made the request. */
 static void delivery_tell(const struct delivery *delivery) {
     const struct service *service = delivery->waiter.service;
     const Redoubt__Result *result = delivery->proposal->result;
     struct buf events;
 
-    if (result->n_ended_rotations == 0) {
+    if (result->n_ended_rotations == 0 && result->n_promoted == 0) {
         return;
     }
     buf_init(&events, LIMIT_AUDIT_EVENTS);
     service_event_rotations(&events, service, result);
+    service_event_promotions(&events, service, delivery->region, result);
     if (service->trail != NULL) {
         trail_tell(service->trail, &events);
     } else {

@@ -33,6 +33,8 @@ struct anywhere_request {
     struct opt_int page_size;
     void *source;
     struct shape_list notifications;
+    struct opt_bool checks_distribution_points;
+    struct opt_bool refused; /* for ANYWHERE_REFUSED members; never set */
     struct str_list role_arns, policy_arns;
     const char *session_policy;
     struct opt_int duration;
@@ -127,6 +129,8 @@ extern const struct shape anywhere_tag_shape, anywhere_list_shape;
 #define ANYWHERE_MEMBER(...) ANYWHERE_FIELD(struct anywhere_request, __VA_ARGS__)
 #define ANYWHERE_FLAG(member, wire)                                                                \
     ANYWHERE_MEMBER(BOOL, member, wire, F_NONE, 0, SHAPE_NO_MAX, NULL)
+#define ANYWHERE_REFUSED(wire) SHAPE_REFUSED(ANYWHERE_MEMBER, refused, wire)
+#define ANYWHERE_ALIAS         ANYWHERE_REFUSED("aliasName")
 #define ANYWHERE_ID_IN(place, member, wire)                                                        \
     ANYWHERE_MEMBER(STR, member, wire, F_REQ | (place), ANYWHERE_ID, ANYWHERE_ID, &anywhere_id_rule)
 #define ANYWHERE_NAME(flags) ANYWHERE_MEMBER(STR, name, "name", flags, 1, 255, &anywhere_name_rule)

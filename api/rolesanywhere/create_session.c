@@ -108,6 +108,7 @@ static enum errc check_revocation(struct op_context *context, const Redoubt__Tru
         code = read_entry(context, DIRECTORY_REVOCATION_LIST, anchor->resource->account,
                           anchor->crl_ids[i], &entry);
         if (code == OK && entry == NULL) {
+            context->awaits_arrival = true;
             code = err_set(context->err, ERR_UNAVAILABLE,
                            "A CRL of the trust anchor has not reached %s yet. Try again.",
                            context->region);

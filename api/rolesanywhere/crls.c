@@ -144,7 +144,8 @@ static const struct shape id_shape = ANYWHERE_SHAPE(struct anywhere_request, ID)
 const struct op op_rolesanywhere_import_crl = ANYWHERE_CREATE(
     "ImportCrl", "POST /crls", "Add a certificate revocation list to a trust anchor", import,
     ANYWHERE_IN(
-        ANYWHERE_NAME(F_REQ), DATA(F_REQ), ANYWHERE_FLAG(enabled, "enabled"), ANYWHERE_TAGS(F_NONE),
+        ANYWHERE_NAME(F_REQ), ANYWHERE_ALIAS, DATA(F_REQ), ANYWHERE_FLAG(enabled, "enabled"),
+        ANYWHERE_TAGS(F_NONE),
         ANYWHERE_MEMBER(STR, anchor_arn, "trustAnchorArn", F_REQ, 1, ANYWHERE_ARN_MAX, NULL)),
     &reply_shape);
 const struct op op_rolesanywhere_get_crl =
@@ -152,9 +153,9 @@ const struct op op_rolesanywhere_get_crl =
 const struct op op_rolesanywhere_list_crls =
     ANYWHERE_LIST("ListCrls", "GET /crls", "The CRLs of the account", list,
                   ANYWHERE_OUT_LIST("crls", &detail_shape));
-const struct op op_rolesanywhere_update_crl =
-    ANYWHERE_CHANGE("UpdateCrl", "PATCH " PATH, "Change the name or the data of a CRL", update,
-                    ANYWHERE_IN(ID, ANYWHERE_NAME(F_NONE), DATA(F_NONE)), &reply_shape);
+const struct op op_rolesanywhere_update_crl = ANYWHERE_CHANGE(
+    "UpdateCrl", "PATCH " PATH, "Change the name or the data of a CRL", update,
+    ANYWHERE_IN(ID, ANYWHERE_NAME(F_NONE), ANYWHERE_ALIAS, DATA(F_NONE)), &reply_shape);
 const struct op op_rolesanywhere_enable_crl =
     ANYWHERE_CHANGE("EnableCrl", "POST " PATH "/enable", "Refuse the certificates that a CRL lists",
                     anywhere_enable, &id_shape, &reply_shape);

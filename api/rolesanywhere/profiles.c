@@ -384,7 +384,8 @@ static enum errc list(struct op_context *context, const void *in, void *out) {
     return anywhere_list(context, &anywhere_profiles, in, out);
 }
 
-#define ID ANYWHERE_ID_IN(F_IN_PATH, profile_id, "profileId")
+#define ID          ANYWHERE_ID_IN(F_IN_PATH, profile_id, "profileId")
+#define UNSUPPORTED ANYWHERE_ALIAS, ANYWHERE_REFUSED("tipConfiguration")
 #define SETTINGS(flags, policy_min, policy_max)                                                    \
     ANYWHERE_NAME(flags), ANYWHERE_MEMBER(STRS, role_arns, "roleArns", flags, 0, 250, &role_rule), \
         ANYWHERE_MEMBER(STR, session_policy, "sessionPolicy", F_NONE, policy_min, policy_max,      \
@@ -402,7 +403,7 @@ static const struct shape id_shape = ANYWHERE_SHAPE(struct anywhere_request, ID)
 const struct op op_rolesanywhere_create_profile = ANYWHERE_CREATE(
     "CreateProfile", "POST /profiles",
     "List the roles that certificates may assume; needs iam:PassRole", create,
-    ANYWHERE_IN(SETTINGS(F_REQ, 0, SHAPE_NO_MAX),
+    ANYWHERE_IN(SETTINGS(F_REQ, 0, SHAPE_NO_MAX), UNSUPPORTED,
                 ANYWHERE_FLAG(requires_instance_properties, "requireInstanceProperties"),
                 ANYWHERE_FLAG(enabled, "enabled"), ANYWHERE_TAGS(F_NONE)),
     &reply_shape);
@@ -413,7 +414,7 @@ const struct op op_rolesanywhere_list_profiles =
                   ANYWHERE_OUT_LIST("profiles", &detail_shape));
 const struct op op_rolesanywhere_update_profile =
     ANYWHERE_CHANGE("UpdateProfile", "PATCH " PATH, "Change a profile; needs iam:PassRole", update,
-                    ANYWHERE_IN(ID, SETTINGS(F_NONE, 1, 100000)), &reply_shape);
+                    ANYWHERE_IN(ID, SETTINGS(F_NONE, 1, 100000), UNSUPPORTED), &reply_shape);
 const struct op op_rolesanywhere_enable_profile = ANYWHERE_CHANGE(
     "EnableProfile", "POST " PATH "/enable", "Allow sessions for a profile; needs iam:PassRole",
     enable, &id_shape, &reply_shape);

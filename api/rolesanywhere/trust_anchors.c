@@ -1,11 +1,14 @@
-/* Trust anchors: the certificate authorities whose certificates an account accepts. The file also
- * refuses the operations on notifications and subjects, which this server does not have. */
+/* Trust anchors: the certificate authorities whose certificates an account accepts. This server
+ * sends no notifications and records no subjects, so it stores only settings that disable a
+ * notification. */
 #include "api/rolesanywhere/anywhere_resource.h"
 #include "crypto/pki/pki_trust.h"
 
 #include <string.h>
 
 #define BUNDLE "CERTIFICATE_BUNDLE"
+
+enum { LEVEL_OF_NOTIFICATION_SETTINGS = 12 };
 
 struct source_data {
     const char *certificates;
@@ -19,7 +22,7 @@ struct source {
 
 struct notification {
     struct opt_bool enabled;
-    const char *event, *channel;
+    const char *event, *channel, *configured_by;
     struct opt_int threshold;
 };
 
@@ -60,11 +63,15 @@ static const struct shape notification_key_shape =
 static const struct shape notification_shape = ANYWHERE_SHAPE(
     struct notification, NOTIFICATION(BOOL, enabled, "enabled", F_REQ, 0, SHAPE_NO_MAX, NULL),
     NOTIFICATION_KEY, NOTIFICATION(INT, threshold, "threshold", F_NONE, 1, 360, NULL));
+static const struct shape shown_notification_shape = ANYWHERE_SHAPE(
+    struct notification, NOTIFICATION(BOOL, enabled, "enabled", F_NONE, 0, SHAPE_NO_MAX, NULL),
+    NOTIFICATION_KEY, NOTIFICATION(INT, threshold, "threshold", F_NONE, 0, SHAPE_NO_MAX, NULL),
+    NOTIFICATION(STR, configured_by, "configuredBy", F_NONE, 0, SHAPE_NO_MAX, NULL));
 
 static const struct shape detail_shape = ANYWHERE_SHAPE(
     struct anywhere_detail, ANYWHERE_SHOWN_COMMON("trustAnchor"),
     ANYWHERE_SHOWN(STRUCT, source, "source", &shown_source_shape),
-    ANYWHERE_SHOWN(LIST, notifications, "notificationSettings", &notification_shape));
+    ANYWHERE_SHOWN(LIST, notifications, "notificationSettings", &shown_notification_shape));
 static const struct shape reply_shape = ANYWHERE_SHAPE(
     struct anywhere_reply, ANYWHERE_ANSWER(STRUCT, detail, "trustAnchor", &detail_shape));
 
@@ -78,7 +85,21 @@ static void describe(struct op_context *context, const Redoubt__DirectoryEntry *
         *source = (struct source){.type = BUNDLE, .data = data};
         ret->source = source;
     }
-    ret->notifications.present = true;
+    const Redoubt__TrustAnchor *anchor = entry->trust_anchor;
+    struct notification *items =
+        arena_alloc(context->arena, (anchor->n_notifications + 1) * sizeof(*items));
+
+    ret->notifications = (struct shape_list){.present = true, .items = items};
+    for (size_t i = 0; items != NULL && i < anchor->n_notifications; i++) {
+        const Redoubt__NotificationSetting *setting = anchor->notifications[i];
+
+        items[ret->notifications.n++] = (struct notification){
+            .enabled = op_bool(false),
+            .event = setting->event,
+            .channel = "ALL",
+            .configured_by = anchor->resource->account,
+            .threshold = {.present = setting->has_threshold, .value = setting->threshold}};
+    }
 }
 
 const struct anywhere_kind anywhere_trust_anchors = {.kind = DIRECTORY_TRUST_ANCHOR,
@@ -106,18 +127,69 @@ static enum errc set_source(struct op_context *context, const struct source *sou
     return pki_bundle_check(data->certificates, context->now_ms, context->err);
 }
 
-static enum errc refuse_notifications(struct op_context *context, const struct shape_list *list) {
-    const struct notification *items = list->items;
+static void drop_notification(Redoubt__TrustAnchor *anchor, const char *event) {
+    size_t n = 0;
 
-    for (size_t i = 0; i < list->n; i++) {
+    for (size_t i = 0; i < anchor->n_notifications; i++) {
+        if (anchor->notifications[i]->event != NULL &&
+            strcmp(anchor->notifications[i]->event, event) != 0) {
+            anchor->notifications[n++] = anchor->notifications[i];
+        }
+    }
+    anchor->n_notifications = n;
+}
+
+static enum errc put_notification(struct op_context *context, const struct notification *given,
+                                  Redoubt__TrustAnchor *anchor) {
+    Redoubt__NotificationSetting *setting = arena_alloc(context->arena, sizeof(*setting));
+
+    drop_notification(anchor, given->event);
+    Redoubt__NotificationSetting **list = arena_alloc(
+        context->arena, (anchor->n_notifications + 1) * sizeof(Redoubt__NotificationSetting *));
+    if (setting == NULL || list == NULL) {
+        return op_no_memory(context);
+    }
+    redoubt__notification_setting__init(setting);
+    setting->event = op_lend(given->event);
+    setting->has_threshold = given->threshold.present;
+    setting->threshold = (uint32_t)given->threshold.value;
+    for (size_t i = 0; i < anchor->n_notifications; i++) {
+        list[i] = anchor->notifications[i];
+    }
+    list[anchor->n_notifications++] = setting;
+    anchor->notifications = list;
+    return OK;
+}
+
+/* A region of a lower level accepts a disabled setting without storing it, as release 0.3.0 did. */
+static enum errc set_notifications(struct op_context *context, const struct shape_list *list,
+                                   Redoubt__TrustAnchor *anchor) {
+    const struct notification *items = list->items;
+    unsigned level = 0;
+    enum errc code = view_level(context->view, &level);
+
+    for (size_t i = 0; code == OK && i < list->n; i++) {
         if (items[i].enabled.value) {
             return err_set(context->err, ERR_VALIDATION,
                            "This server sends no notifications about expiring certificates. Leave "
                            "out notificationSettings, or disable %s.",
                            items[i].event);
         }
+        if (level >= LEVEL_OF_NOTIFICATION_SETTINGS) {
+            code = put_notification(context, &items[i], anchor);
+        }
     }
-    return OK;
+    return code == OK ? OK : err_default(context->err, code);
+}
+
+static enum errc refuse_distribution_points(struct op_context *context,
+                                            const struct anywhere_request *in) {
+    return in->checks_distribution_points.value
+               ? err_set(context->err, ERR_VALIDATION,
+                         "This server does not fetch CRLs from distribution points, so it would "
+                         "accept revoked certificates. Leave out crlDpRevocationEnabled, and "
+                         "upload each CRL with ImportCrl.")
+               : OK;
 }
 
 static enum errc create(struct op_context *context, const void *in_any, struct op_command *ret) {
@@ -134,7 +206,8 @@ static enum errc create(struct op_context *context, const void *in_any, struct o
     item.entry->who_case = REDOUBT__DIRECTORY_ENTRY__WHO_TRUST_ANCHOR;
     item.entry->trust_anchor = anchor;
     code = set_source(context, in->source, anchor);
-    code = code == OK ? refuse_notifications(context, &in->notifications) : code;
+    code = code == OK ? refuse_distribution_points(context, in) : code;
+    code = code == OK ? set_notifications(context, &in->notifications, anchor) : code;
     return code == OK ? anywhere_save(context, &item, ret) : code;
 }
 
@@ -143,6 +216,7 @@ static enum errc update(struct op_context *context, const void *in_any, struct o
     struct anywhere_item item;
     enum errc code = anywhere_edit(context, in, &item);
 
+    code = code == OK ? refuse_distribution_points(context, in) : code;
     if (code == OK && in->source != NULL) {
         code = set_source(context, in->source, item.entry->trust_anchor);
     }
@@ -175,13 +249,29 @@ static enum errc list(struct op_context *context, const void *in, void *out) {
     return anywhere_list(context, &anywhere_trust_anchors, in, out);
 }
 
-/* All notifications are always off, so a request that turns them off has nothing to do. */
-static enum errc put_notifications(struct op_context *context, const void *in, void *out) {
-    const enum errc code = anywhere_get(context, in, out);
+static enum errc put_notifications(struct op_context *context, const void *in_any,
+                                   struct op_command *ret) {
+    const struct anywhere_request *in = in_any;
+    struct anywhere_item item;
+    enum errc code = anywhere_edit(context, in, &item);
 
-    return code == OK ? refuse_notifications(context,
-                                             &((const struct anywhere_request *)in)->notifications)
-                      : code;
+    if (code == OK) {
+        code = set_notifications(context, &in->notifications, item.entry->trust_anchor);
+    }
+    return code == OK ? anywhere_save(context, &item, ret) : code;
+}
+
+static enum errc reset_notifications(struct op_context *context, const void *in_any,
+                                     struct op_command *ret) {
+    const struct anywhere_request *in = in_any;
+    const struct notification *keys = in->notifications.items;
+    struct anywhere_item item;
+    const enum errc code = anywhere_edit(context, in, &item);
+
+    for (size_t i = 0; code == OK && i < in->notifications.n; i++) {
+        drop_notification(item.entry->trust_anchor, keys[i].event);
+    }
+    return code == OK ? anywhere_save(context, &item, ret) : code;
 }
 
 static enum errc refuse_subjects(struct op_context *context, const void *in, void *out) {
@@ -195,14 +285,15 @@ static enum errc refuse_subjects(struct op_context *context, const void *in, voi
     ANYWHERE_MEMBER(STRUCT, source, "source", flags, 0, SHAPE_NO_MAX, &source_shape)
 #define NOTIFICATIONS(wire, flags, shape)                                                          \
     ANYWHERE_MEMBER(LIST, notifications, wire, flags, 0, 50, shape)
-#define PATH "/trustanchor/{trustAnchorId}"
+#define LIMITED ANYWHERE_ALIAS, ANYWHERE_FLAG(checks_distribution_points, "crlDpRevocationEnabled")
+#define PATH    "/trustanchor/{trustAnchorId}"
 
 static const struct shape id_shape = ANYWHERE_SHAPE(struct anywhere_request, ID(F_IN_PATH));
 
 const struct op op_rolesanywhere_create_trust_anchor = ANYWHERE_CREATE(
     "CreateTrustAnchor", "POST /trustanchors", "Trust a certificate authority", create,
     ANYWHERE_IN(ANYWHERE_NAME(F_REQ), SOURCE(F_REQ), ANYWHERE_FLAG(enabled, "enabled"),
-                ANYWHERE_TAGS(F_NONE),
+                ANYWHERE_TAGS(F_NONE), LIMITED,
                 NOTIFICATIONS("notificationSettings", F_NONE, &notification_shape)),
     &reply_shape);
 const struct op op_rolesanywhere_get_trust_anchor = ANYWHERE_GET(
@@ -212,7 +303,8 @@ const struct op op_rolesanywhere_list_trust_anchors =
                   ANYWHERE_OUT_LIST("trustAnchors", &detail_shape));
 const struct op op_rolesanywhere_update_trust_anchor = ANYWHERE_CHANGE(
     "UpdateTrustAnchor", "PATCH " PATH, "Change the name or the certificates of a trust anchor",
-    update, ANYWHERE_IN(ID(F_IN_PATH), ANYWHERE_NAME(F_NONE), SOURCE(F_NONE)), &reply_shape);
+    update, ANYWHERE_IN(ID(F_IN_PATH), ANYWHERE_NAME(F_NONE), SOURCE(F_NONE), LIMITED),
+    &reply_shape);
 const struct op op_rolesanywhere_enable_trust_anchor = ANYWHERE_CHANGE(
     "EnableTrustAnchor", "POST " PATH "/enable", "Accept the certificates of a trust anchor",
     anywhere_enable, &id_shape, &reply_shape);
@@ -222,19 +314,18 @@ const struct op op_rolesanywhere_disable_trust_anchor = ANYWHERE_CHANGE(
 const struct op op_rolesanywhere_delete_trust_anchor =
     ANYWHERE_CHANGE("DeleteTrustAnchor", "DELETE " PATH, "Delete a trust anchor and its CRLs",
                     delete_anchor, &id_shape, &reply_shape);
-const struct op op_rolesanywhere_put_notification_settings = ANYWHERE_OP(
+const struct op op_rolesanywhere_put_notification_settings = ANYWHERE_CHANGE(
     "PutNotificationSettings", "PATCH /put-notifications-settings",
-    "Refuses to enable a notification: this server sends none", .class = OP_READ,
-    .target = anywhere_target,
-    .in =
-        ANYWHERE_IN(ID(F_NONE), NOTIFICATIONS("notificationSettings", F_REQ, &notification_shape)),
-    .out = &reply_shape, .errors = ERRS(ERR_ANYWHERE_NOT_FOUND), .read = put_notifications);
+    "Store settings that disable notifications. Enabling one is refused: this server sends none",
+    put_notifications,
+    ANYWHERE_IN(ID(F_NONE), NOTIFICATIONS("notificationSettings", F_REQ, &notification_shape)),
+    &reply_shape);
 const struct op op_rolesanywhere_reset_notification_settings =
-    ANYWHERE_GET("ResetNotificationSettings", "PATCH /reset-notifications-settings",
-                 "Changes nothing: notifications are always off",
-                 ANYWHERE_IN(ID(F_NONE), NOTIFICATIONS("notificationSettingKeys", F_REQ,
-                                                       &notification_key_shape)),
-                 &reply_shape);
+    ANYWHERE_CHANGE("ResetNotificationSettings", "PATCH /reset-notifications-settings",
+                    "Forget the settings of notifications, which stay off", reset_notifications,
+                    ANYWHERE_IN(ID(F_NONE), NOTIFICATIONS("notificationSettingKeys", F_REQ,
+                                                          &notification_key_shape)),
+                    &reply_shape);
 const struct op op_rolesanywhere_list_subjects =
     ANYWHERE_LIST("ListSubjects", "GET /subjects", "Always refused: subjects are not recorded",
                   refuse_subjects, NULL);

@@ -2,6 +2,8 @@
  *
  * prepare() chooses the suffix and the key, and encrypts the value. The state machine decides
  * whether the name is free, and whether the call repeats an earlier one. */
+#include "api/access/key_questions.h"
+#include "api/access/remote_keys.h"
 #include "api/secretsmanager/cross_account.h"
 #include "api/secretsmanager/op_group.h"
 
@@ -54,6 +56,14 @@ static enum errc check_readable(struct op_context *context, const char *name) {
     return rc == OK ? OK : err_default(context->err, rc);
 }
 
+/* The questions to other regions name the ARN, so every preparation must choose the same suffix. */
+static const char *new_suffix(struct op_context *context) {
+    const struct key_questions *questions = context->key_questions;
+
+    return questions != NULL && questions->n > 0 ? questions->items[0].message.suffix
+                                                 : op_new_suffix(context);
+}
+
 static enum errc fill(struct op_context *context, const struct in *in,
                       Redoubt__SecretCreate *create) {
     enum errc rc = op_tags_in(context, &in->tags, &create->tags, &create->n_tags);
@@ -81,21 +91,25 @@ static const char *excess_of(const struct in *in) {
 
 /* The primary of a failover group encrypts with its own key, whichever member the caller
  * addressed. */
-static enum errc fill_for_group(struct op_context *context, Redoubt__SecretCreate *create,
-                                struct op_command *ret) {
+static enum errc fill_for_group(struct op_context *context, const struct in *in,
+                                Redoubt__SecretCreate *create, struct op_command *ret) {
     const char *key = create->kms_key_id;
     const struct op_replica_change change = {.name = create->ref->name,
                                              .kms_key_id = key,
                                              .added = create->targets,
                                              .n_added = create->n_targets};
+    bool is_grouped = false;
     enum errc rc = create->n_targets > 0 ? op_group_plan_reply(context, &change, ret) : OK;
 
     if (rc == OK && op_is_for_other_member(context)) {
         create->signed_kms_key_id = op_lend(key != NULL ? key : "");
         rc = op_group_local_key(context, change.name, NULL, change.added, change.n_added, &key);
+        rc = rc == OK ? op_group_note_local_key(context, in, key) : rc;
         create->kms_key_id = op_lend(key);
     }
-    return rc;
+    return rc == OK && change.kms_key_id != NULL
+               ? op_group_check_keys(context, create->ref, &change, &is_grouped)
+               : rc;
 }
 
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
@@ -110,15 +124,17 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     if (rc != OK) {
         return rc;
     }
-    create =
-        op_command_about(context, COMMAND_SECRET_CREATE, in->name, op_new_suffix(context), ret);
+    create = op_command_about(context, COMMAND_SECRET_CREATE, in->name, new_suffix(context), ret);
     rc = create != NULL ? fill(context, in, create) : op_no_memory(context);
     if (rc == OK && in->primary_arn != NULL) {
         const struct copy_wish wish = {in->primary_arn, create->kms_key_id, excess_of(in)};
         return copy_prepare(context, &wish, ret);
     }
     if (rc == OK) {
-        rc = fill_for_group(context, create, ret);
+        rc = fill_for_group(context, in, create, ret);
+    }
+    if (rc == OK) {
+        rc = remote_keys_of_replicas(context, create->ref, create->targets, create->n_targets);
     }
     /* An explicit key is always checked. The default key is needed only to encrypt a value. */
     if (rc != OK || (value.bytes == NULL && create->kms_key_id == NULL)) {

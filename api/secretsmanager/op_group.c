@@ -1,5 +1,6 @@
 #include "api/secretsmanager/op_group.h"
 
+#include "api/access/remote_keys.h"
 #include "state/commands/link_message.h"
 #include "state/commands/state.h"
 #include "storage/group_keys.h"
@@ -239,6 +240,35 @@ enum errc op_group_local_key(struct op_context *context, const char *name,
     return op_done(context);
 }
 
+enum errc op_group_note_local_key(struct op_context *context, const void *in, const char *key) {
+    const struct shape *shape = context->op->in;
+    void *copy = key != NULL ? arena_alloc(context->arena, shape->size) : NULL;
+
+    if (copy != NULL) {
+        memcpy(copy, in, shape->size);
+        *shape_member(shape, copy, "KmsKeyId") = key;
+        context->local_in = copy;
+    }
+    return op_done(context);
+}
+
+enum errc op_group_check_keys(struct op_context *context, const Redoubt__SecretRef *ref,
+                              const struct op_replica_change *change, bool *ret_is_grouped) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc rc = load_groups(context, &groups);
+    const Redoubt__Group *group = op_group_in(context, groups, change->name, change->secret);
+    struct draft draft;
+
+    *ret_is_grouped = group != NULL;
+    if (group == NULL || change->kms_key_id == NULL) {
+        return rc;
+    }
+    draft_init(&draft, context, change->secret, NULL);
+    draft_set_key(&draft, context->signed_region, change->kms_key_id);
+    draft_add(&draft, context, change->added, change->n_added);
+    return remote_keys_of_members(context, ref, group->config, &draft.grouped);
+}
+
 /* --- ReplicationStatus --- */
 
 /* The inputs of a secret's ReplicationStatus. */
@@ -270,7 +300,7 @@ static struct op_replication_status member_status(const struct listing *listing,
                                      region, context->now_ms, &link.failure);
         link.region = op_lend(region);
         link.kms_key_id = knows_key ? op_lend(key) : grouped->key->name;
-        link_failure_message(listing->secret->name, &link, failure);
+        group_failure_message(listing->secret->name, &link, failure);
     }
     struct op_replication_status out = op_status_out(context, region, key, status, failure);
     if (!knows_key) {

@@ -33,6 +33,11 @@ MUSTCHECK enum errc op_group_local_key(struct op_context *context, const char *n
                                        Redoubt__ReplicaTarget *const *targets, size_t n_targets,
                                        const char **key);
 
+/* Sets context->local_in to a copy of the request `in` whose KmsKeyId is `key`, unless that is
+ * NULL. */
+MUSTCHECK enum errc op_group_note_local_key(struct op_context *context, const void *in,
+                                            const char *key);
+
 /* Sets PrimaryRegion and ReplicationStatus if the secret belongs to a group or has replicas.
  * `links` are the secret's. */
 MUSTCHECK enum errc op_describe_regions(struct op_context *context, const Redoubt__Secret *secret,
@@ -42,12 +47,18 @@ MUSTCHECK enum errc op_describe_regions(struct op_context *context, const Redoub
 struct op_replica_change {
     const char *name;
     const Redoubt__Secret *secret; /* NULL if the request creates the secret */
-    const char *kms_key_id;        /* a new secret's key in the signing region */
+    const char *kms_key_id;        /* the key that the request names in the signing region */
     Redoubt__ReplicaTarget *const *added;
     size_t n_added;
     char *const *removed;
     size_t n_removed;
 };
+
+/* Checks the caller's permissions on the keys that the other members derive from the change's
+ * `kms_key_id`. *ret_is_grouped tells whether the secret is in a group at all. */
+MUSTCHECK enum errc op_group_check_keys(struct op_context *context, const Redoubt__SecretRef *ref,
+                                        const struct op_replica_change *change,
+                                        bool *ret_is_grouped);
 
 /* Sets command->made to the ReplicationStatus that a group's secret has after the change. The
  * command's result lists only links, and the reply is built without a view of the state. */

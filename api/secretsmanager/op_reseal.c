@@ -1,6 +1,7 @@
 #include "api/secretsmanager/op_reseal.h"
 
 #include "api/access/key_access.h"
+#include "api/access/remote_keys.h"
 #include "model/stages.h"
 #include "state/commands/reseals.h"
 #include "storage/vault.h"
@@ -33,6 +34,9 @@ static enum errc reseal_open(struct op_context *context, const struct vault_plac
                             : ERR_DECRYPTION_FAILURE;
     }
     if (rc == OK) { /* the new encryption needs the caller's permission too */
+        rc = key_access_to_encrypt(context, place, key_id);
+    }
+    if (rc == OK) {
         rc = key_access_to_seal(context, place, key_id);
     }
     if (rc == OK) {
@@ -74,6 +78,13 @@ static enum errc reseal_version(struct op_context *context, const Redoubt__Secre
     reseal->digest = sealed->digest;
     *ret = reseal;
     return OK;
+}
+
+enum errc op_check_copying(struct op_context *context, const Redoubt__Secret *secret,
+                           bool keeps_default_key) {
+    const enum errc rc = key_access_to_copy(context, secret, keeps_default_key);
+
+    return rc == OK ? remote_key_of_signed_region(context, secret, NULL) : rc;
 }
 
 enum errc op_reseal(struct op_context *context, const Redoubt__Secret *secret, const char *key_id,

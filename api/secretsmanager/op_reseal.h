@@ -10,4 +10,9 @@
 MUSTCHECK enum errc op_reseal(struct op_context *context, const Redoubt__Secret *secret,
                               const char *key_id, Redoubt__Reseal ***ret, size_t *ret_n);
 
+/* Refuses to have replication put the secret's values under another key, unless the caller may
+ * decrypt all of them. key_access_to_copy() explains `keeps_default_key`. */
+MUSTCHECK enum errc op_check_copying(struct op_context *context, const Redoubt__Secret *secret,
+                                     bool keeps_default_key);
+
 #endif

@@ -1,7 +1,9 @@
 #include "api/secretsmanager/op_support.h"
 
 #include "api/access/key_access.h"
+#include "api/access/remote_keys.h"
 #include "api/secretsmanager/op_group.h"
+#include "api/secretsmanager/secret_value.h"
 #include "model/partition.h"
 #include "model/tags.h"
 #include "net/test_holds.h"
@@ -203,7 +205,7 @@ enum errc op_resolve_key(struct op_context *context, const char *kms_key_id,
     }
     if (rc != OK && errc_http_status(rc) < 500 && is_foreign_key(context, asked)) {
         /* As if the caller may not use it: which keys other accounts have is not told. */
-        return err_set(context->err, ERR_ACCESS_DENIED, "Access to KMS is not allowed");
+        return err_set(context->err, ERR_ACCESS_DENIED, KEY_NOT_ALLOWED);
     }
     if (rc != OK) {
         return rc;
@@ -228,9 +230,7 @@ struct vault_place op_place(const struct op_context *context, const char *name, 
 
 enum errc op_check_key(struct op_context *context, const Redoubt__SecretRef *ref,
                        const char *key_id) {
-    /* The id that the service uses, too. */
-    const struct vault_place place =
-        op_place(context, ref->name, ref->suffix, "RequestToValidateKeyAccess");
+    const struct vault_place place = op_place(context, ref->name, ref->suffix, KEY_CHECK_VERSION);
     enum errc rc = key_access_to_seal(context, &place, key_id);
 
     if (rc != OK) {
@@ -277,6 +277,10 @@ enum errc op_seal(struct op_context *context, const Redoubt__SecretRef *ref, con
     const struct vault_place place = op_place(context, ref->name, ref->suffix, version_id);
     enum errc rc = key_access_to_seal(context, &place, key_id);
 
+    if (rc == OK && context->secret != NULL && op_is_for_other_member(context)) {
+        rc = remote_key_of_signed_region(context, context->secret,
+                                         secret_value_current(context->secret));
+    }
     return rc == OK ? op_seal_own(context, ref, version_id, key_id, value, ret) : rc;
 }
 

@@ -1,4 +1,5 @@
 /* ReplicateSecretToRegions: adds replica regions to a primary secret, or retries failed regions. */
+#include "api/access/remote_keys.h"
 #include "api/secretsmanager/op_group.h"
 #include "api/secretsmanager/op_reseal.h"
 #include "storage/group_keys.h"
@@ -65,7 +66,24 @@ static enum errc change_own_key(struct op_context *context, const Redoubt__Repli
                : rc;
 }
 
+/* Replication decrypts and encrypts in the service's name, so the caller's permissions on the keys
+ * are checked now. */
+static enum errc check_keys(struct op_context *context, const Redoubt__LinksAdd *message) {
+    const Redoubt__Secret *secret = context->secret;
+    bool keeps_default_key = true;
+
+    for (size_t i = 0; i < message->n_targets; i++) {
+        keeps_default_key = keeps_default_key && message->targets[i]->kms_key_id == NULL;
+    }
+    const enum errc rc = op_check_copying(context, secret, keeps_default_key);
+
+    return rc == OK ? remote_keys_of_replicas(context, message->ref, message->targets,
+                                              message->n_targets)
+                    : rc;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
+    const Redoubt__Secret *secret = NULL;
     Redoubt__LinksAdd *message;
     struct secret_id id;
     enum errc rc = op_secret_id(context, in->secret_id, &id);
@@ -80,11 +98,21 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     message->has_force_overwrite = true;
     message->force_overwrite = in->force.value;
     rc = op_targets_in(context, &in->regions, &message->targets, &message->n_targets);
-    if (rc != OK || context->secret == NULL) {
+    if (rc == OK) {
+        rc = op_find_secret(context, in->secret_id, &secret);
+    }
+    rc = rc == OK ? op_check_writable(context, secret) : rc;
+    if (rc != OK) {
+        return rc;
+    }
+    /* The check of the keys would not hold for a later secret of this name. */
+    message->ref->suffix = secret->suffix;
+    rc = check_keys(context, message);
+    if (rc != OK) {
         return rc;
     }
     const struct op_replica_change change = {.name = id.name,
-                                             .secret = context->secret,
+                                             .secret = secret,
                                              .added = message->targets,
                                              .n_added = message->n_targets};
     const Redoubt__ReplicaTarget *own = own_target(context, message);

@@ -2,6 +2,8 @@
  *
  * Prepare answers what needs no state of one moment: the rules, and whether the function can be
  * called, which the pipeline asks it. The rest is decided when the command is applied. */
+#include "api/access/access_target.h"
+#include "api/access/authorize.h"
 #include "api/secretsmanager/op_support.h"
 #include "api/secretsmanager/secret_value.h"
 #include "model/function_arn.h"
@@ -113,16 +115,40 @@ static enum errc cannot_invoke(struct op_context *context) {
     return err_set(context->err, ERR_ACCESS_DENIED, OP_SENTENCE_NO_FUNCTION);
 }
 
+/* The caller was authorized only for the function that the request names, if it names one. A Deny
+ * on the function that this region will call refuses the request too. */
+static enum errc check_denies(const struct op_context *context, const struct in *in,
+                              const char *function) {
+    struct op_context here = *context;
+    struct in local = *in;
+    char arn[FUNCTION_ARN_ROOM];
+    struct access_question question = {
+        .action = context->op->iam_action, .shape = &in_shape, .in = &local};
+    enum errc code = access_target_find(&here, context->op, in, &question.target);
+
+    here.signed_region = here.region;
+    function = function_arn_complete(function, here.region, here.account, arn) ? arn : function;
+    local.function_arn = function;
+    if (code == OK && op_given(in->function_arn) != NULL) {
+        code = authorize_unless_denied(&here, &question);
+    }
+    question.action = "lambda:InvokeFunction";
+    question.target = (struct op_target){.arn = function};
+    return code == OK ? authorize_unless_denied(&here, &question) : code;
+}
+
 /* The secret stores the function as the caller named it. In a failover group, this region calls
  * its own counterpart of that function. */
-static enum errc probe_function(struct op_context *context, const Redoubt__Secret *secret,
-                                const char *function, const char **ret_probe) {
+static enum errc probe_function(struct op_context *context, const struct in *in,
+                                const Redoubt__Secret *secret, const char *function,
+                                const char **ret_probe) {
     char mapped[FUNCTION_ARN_ROOM];
-    const enum errc code =
+    enum errc code =
         group_function_map(context->view, context->account, secret->name, &function, mapped);
 
-    if (code != OK) {
-        return err_default(context->err, code);
+    code = code == OK ? check_denies(context, in, function) : err_default(context->err, code);
+    if (code != OK || managed_is(function)) {
+        return code;
     }
     if (context->probed == NULL || strcmp(context->probed, function) != 0) {
         *ret_probe = arena_strdup(context->arena, function);
@@ -147,13 +173,13 @@ static enum errc check_function(struct op_context *context, const struct in *in,
     if (function == NULL && rotation != NULL) {
         function = rotation->function_arn;
     }
-    if (function == NULL || managed_is(function)) {
+    if (function == NULL) {
         return OK;
     }
-    if (!function_arn_is_valid(function)) {
+    if (!managed_is(function) && !function_arn_is_valid(function)) {
         return cannot_invoke(context);
     }
-    return probe_function(context, secret, function, ret_probe);
+    return probe_function(context, in, secret, function, ret_probe);
 }
 
 /* A managed external secret is rotated by a partner of AWS, in a role instead of by a function.
@@ -255,7 +281,7 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
         rc = op_check_writable(context, secret);
     }
     if (rc == OK && secret->type == NULL) {
-        rc = rotation_check_paused(secret, context->err);
+        rc = rotation_check_paused(context->view, secret, context->err);
     }
     if (rc == OK) {
         rc = secret->type != NULL ? check_role(context, in, secret)

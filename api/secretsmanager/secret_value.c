@@ -2,6 +2,7 @@
 
 #include "api/access/authorize.h"
 #include "api/access/key_access.h"
+#include "api/access/remote_keys.h"
 #include "api/secretsmanager/op_support.h"
 #include "model/stages.h"
 #include "state/commands/secret_ops.h"
@@ -121,6 +122,9 @@ static enum errc open_value(struct op_context *context, const Redoubt__Secret *s
         return err_default(context->err, rc);
     }
     rc = own ? OK : key_access_to_open(context, &place, sealed, &allowed);
+    if (rc == OK && !own) {
+        rc = remote_key_of_signed_region(context, secret, version);
+    }
     if (rc == OK) {
         rc = vault_open(context->keyring, context->view, &place, own ? sealed : &allowed, value,
                         context->err);

@@ -5,6 +5,7 @@
  * not open stays as it is, without an error. A new key with a value is for that value and later
  * ones. */
 #include "api/access/key_access.h"
+#include "api/access/remote_keys.h"
 #include "api/secretsmanager/op_group.h"
 #include "api/secretsmanager/op_reseal.h"
 
@@ -60,6 +61,43 @@ static enum errc prepare_values(struct op_context *context, const struct in *in,
     return op_reseal(context, secret, key_id, &update->reseals, &update->n_reseals);
 }
 
+/* Replication encrypts the values of a replica, and of a group's secret in the other members, under
+ * the new key. It cannot leave out the versions that the caller may not decrypt. */
+static enum errc check_new_key(struct op_context *context, const Redoubt__Secret *secret,
+                               const Redoubt__SecretRef *ref, const char *key) {
+    const struct op_replica_change change = {
+        .name = secret->name, .secret = secret, .kms_key_id = key};
+    bool is_grouped = false;
+    enum errc rc = op_group_check_keys(context, ref, &change, &is_grouped);
+
+    if (rc != OK || (!is_grouped && secret->replica_of == NULL)) {
+        return rc;
+    }
+    rc = op_check_copying(context, secret, key == NULL);
+    if (rc != OK || secret->replica_of == NULL) {
+        return rc;
+    }
+    Redoubt__ReplicaTarget target = {.region = op_lend(context->region),
+                                     .kms_key_id = op_lend(key)};
+
+    return remote_keys_of_replicas(context, ref, &(Redoubt__ReplicaTarget *){&target}, 1);
+}
+
+/* Puts the key that the request names into the command, and translates *key for this region. */
+static enum errc prepare_key(struct op_context *context, const struct in *in,
+                             const Redoubt__Secret *secret, Redoubt__SecretUpdate *update,
+                             const char **key) {
+    enum errc rc = check_new_key(context, secret, update->ref, *key);
+
+    if (rc == OK && op_is_for_other_member(context)) {
+        update->signed_kms_key_id = op_lend(*key != NULL ? *key : "");
+        rc = op_group_local_key(context, secret->name, secret, NULL, 0, key);
+        rc = rc == OK ? op_group_note_local_key(context, in, *key) : rc;
+    }
+    update->kms_key_id = op_lend(*key != NULL ? *key : "");
+    return rc;
+}
+
 static enum errc prepare(struct op_context *context, const struct in *in, struct op_command *ret) {
     const char *named = op_kms_key_id(in->kms_key_id); /* NULL: the default one */
     const Redoubt__Secret *secret = NULL;
@@ -86,17 +124,12 @@ static enum errc prepare(struct op_context *context, const struct in *in, struct
     }
     update->description = op_lend(in->description);
     update->type = op_lend(in->type);
-    if (in->kms_key_id != NULL && op_is_for_other_member(context)) {
-        update->signed_kms_key_id = op_lend(named != NULL ? named : "");
-        rc = op_group_local_key(context, secret->name, secret, NULL, 0, &named);
-        if (rc != OK) {
-            return rc;
-        }
-    }
-    if (in->kms_key_id != NULL) {
-        update->kms_key_id = op_lend(named != NULL ? named : "");
-    } else if (value.bytes == NULL) {
+    if (in->kms_key_id == NULL && value.bytes == NULL) {
         return OK;
+    }
+    rc = in->kms_key_id != NULL ? prepare_key(context, in, secret, update, &named) : OK;
+    if (rc != OK) {
+        return rc;
     }
     rc = op_resolve_key(context, in->kms_key_id != NULL ? named : secret->kms_key_id, &key_id, ret);
     return rc == OK && key_id != NULL ? prepare_values(context, in, secret, value, key_id, update)

@@ -92,11 +92,12 @@ static bool add_if_blocked(const struct search *search, const char *name, const 
     return true;
 }
 
-static void add_failure(const struct search *search, const char *name, const Redoubt__Link *link) {
+static void add_failure(const struct search *search, const char *name, const Redoubt__Link *link,
+                        bool is_member) {
     char message[LINK_MESSAGE + 1];
 
     if (!search->query->ignores_faults) {
-        link_failure_message(name, link, message);
+        (is_member ? group_failure_message : link_failure_message)(name, link, message);
         add(search, link->region, "The replica of %s in %s is Failed (%s)", name, link->region,
             message);
     }
@@ -137,7 +138,7 @@ static bool check_entry(void *arg, const struct outbox_key *key, const Redoubt__
         return false;
     }
     if (link != NULL && link->failure != 0) {
-        add_failure(search, key->name, link);
+        add_failure(search, key->name, link, false);
     } else if (link == NULL && !peer_client_knows(search->service->peers, search->to)) {
         return true; /* a notice to a region that does not exist waits for ever */
     } else if (!is_change || !add_if_blocked(search, key->name, search->to)) {
@@ -245,7 +246,7 @@ static void check_pending_names(const struct search *search, const Redoubt__Grou
         }
         if (link.failure != 0) {
             link.kms_key_id = (char *)(uintptr_t) "that the secret needs";
-            add_failure(search, name, &link);
+            add_failure(search, name, &link, true);
         } else {
             add(search, peer->region, "%s has not replicated from %s to %s", name,
                 search->service->region, peer->region);

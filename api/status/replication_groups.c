@@ -66,7 +66,7 @@ static void add_row(struct walk *walk, const char *name, const Redoubt__Secret *
     link.region = walk->region->region;
     link.kms_key_id = named != NULL ? key : NULL;
     link.failure = failure;
-    link_failure_message(name, &link, row->message);
+    group_failure_message(name, &link, row->message);
     if (row->status == LINK_IN_SYNC) {
         (void)snprintf(row->message, sizeof(row->message), "%s", LINK_MESSAGE_IN_SYNC);
     }

@@ -8,6 +8,7 @@
 #include "api/access/lineage.h"
 #include "api/access/session_tags.h"
 #include "api/sts/sts_session.h"
+#include "model/partition.h"
 
 #include <string.h>
 
@@ -103,6 +104,9 @@ static enum errc check_trust(struct op_context *context, const struct in *in,
 static enum errc check_caller(struct op_context *context, const struct in *in) {
     const struct caller *caller = context->caller;
 
+    if (arn_behind_partition(in->role_arn) == NULL) {
+        return err_set(context->err, ERR_VALIDATION, "%s is invalid", in->role_arn);
+    }
     if (caller->kind == CALLER_ROOT) {
         return err_set(context->err, ERR_ACCESS_DENIED,
                        "Roles may not be assumed by root accounts.");

@@ -143,6 +143,7 @@ static enum errc identify(struct op_context *context, const struct in *in,
     code = web_identity_check(context->web_providers, context->view, asked.account, in->token,
                               now_ms, context->arena, ret, context->err);
     if (code != OK) {
+        context->awaits_arrival = code == ERR_IDP_COMMUNICATION;
         return code;
     }
     context->vouched = ret;

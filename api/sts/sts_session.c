@@ -1,6 +1,7 @@
 #include "api/sts/sts_session.h"
 
 #include "api/access/managed_policy.h"
+#include "api/access/used_keys.h"
 #include "api/iam/iam_directory.h"
 #include "api/operations/op.h"
 #include "crypto/digest.h"
@@ -107,11 +108,17 @@ static enum errc check_document(struct op_context *context, const char *text) {
     if (fault == POLICY_NO_MEMORY) {
         return op_no_memory(context);
     }
-    return fault == POLICY_SOUND
-               ? OK
-               : err_set(context->err, ERR_IAM_MALFORMED_POLICY, "%s",
-                         fault == POLICY_NOT_JSON ? "The policy is not in the valid JSON format."
-                                                  : "Syntax errors in policy.");
+    if (fault == POLICY_SOUND) {
+        return OK;
+    }
+    if (fault == POLICY_NOT_JSON) {
+        return err_set(context->err, ERR_IAM_MALFORMED_POLICY,
+                       "The policy is not in the valid JSON format.");
+    }
+    char mistake[POLICY_MISTAKE];
+
+    policy_find_mistake(POLICY_OF_IDENTITY, text, mistake);
+    return err_set(context->err, ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy. %s", mistake);
 }
 
 enum errc sts_narrow(struct op_context *context, const char *account, const char *policy,
@@ -221,6 +228,9 @@ enum errc sts_issue(struct op_context *context, Redoubt__Session *session, int64
     code = session_seal(context, session, &sealed);
     if (code != OK) {
         return code;
+    }
+    if (session->entry != NULL && directory_kind_of(session->entry) == DIRECTORY_ROLE) {
+        used_keys_note(context->used_keys, session->entry, AWS_STS, context->now_ms);
     }
     *secret =
         (struct secret){(uint8_t *)session->secret, strlen(session->secret)}; /* the arena's */

@@ -12,7 +12,8 @@
     "AWS_PROFILE AWS_DEFAULT_PROFILE AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_USE_FIPS_ENDPOINT "   \
     "AWS_USE_DUALSTACK_ENDPOINT AWS_SECURITY_TOKEN"
 
-const char *const client_services[CLIENT_SERVICES] = {"secrets_manager", "sts", "kms", "iam"};
+const char *const client_services[CLIENT_SERVICES] = {"secrets_manager", "sts", "kms", "iam",
+                                                      "signin"};
 
 static bool is_plain(const char *text, size_t len) {
     for (size_t i = 0; i < len; i++) {

@@ -10,7 +10,7 @@
  * profile. Each service gets its own variable, because some SDKs ignore the generic
  * AWS_ENDPOINT_URL. Those SDKs would otherwise send their requests to Amazon, including requests
  * that contain an identity provider's token. */
-enum { CLIENT_SERVICES = 4, CLIENT_ENV_MAX = 64 * 1024 };
+enum { CLIENT_SERVICES = 5, CLIENT_ENV_MAX = 64 * 1024 };
 extern const char *const client_services[CLIENT_SERVICES];
 
 /* All members are borrowed. */

@@ -332,7 +332,8 @@ static void print_choices(struct cli *cli, const struct promotions *promotions) 
     print(stdout,
           "\nEach of these secrets was promoted in another region, and also still exists in %s.\n"
           "MISSED counts the changes in %s that never reached the promoted secret.\n"
-          "Rotation in %s is paused until you choose one of these for each secret:\n\n"
+          "After `redoubt region promote`, the secret's rotation in %s is paused.\n"
+          "Choose one of these for each secret:\n\n"
           "  Replace it with a replica of the promoted secret. Run in %s:\n"
           "      redoubt region return %s (--overwrite NAME,... | --all)\n"
           "  Delete it in %s, with a recovery window of 30 days:\n"

@@ -108,6 +108,19 @@ static void print_mappings(const char *kind, const char *text) {
     }
 }
 
+static void print_matches(const json_t *group) {
+    const char *matches = member_text(group, "key_matches");
+
+    print_mappings("Unconfirmed key match:", matches);
+    if (matches[0] != '\0') {
+        print(stdout, "Whoever may use such a key can read its secrets. To confirm a match, add it "
+                      "to the mappings: redoubt failover-group update --map-key\n");
+    }
+    if (matches[0] != '\0' && member_bool(group, "are_key_matches_partial")) {
+        print(stdout, "There may be more matches: a member has not read all of its secrets.\n");
+    }
+}
+
 /* Prints the options in the form in which `create` and `update` take them. */
 static void print_options(const json_t *group) {
     const json_t *region;
@@ -178,6 +191,7 @@ static void print_group(struct cli *cli, const json_t *group) {
     }
     print_mappings("Key mapping:", member_text(group, "keys"));
     print_mappings("Function mapping:", member_text(group, "functions"));
+    print_matches(group);
     print(stdout, "\n");
     out_table(cli,
               COLUMNS(COL("REGION", "region"), COL("STATE", "state"), COL("EPOCH", "epoch"),
@@ -189,15 +203,16 @@ static void print_group(struct cli *cli, const json_t *group) {
     }
 }
 
-static enum errc describe(struct cli *cli, json_t **ret, struct err *err) {
+static enum errc describe(struct cli *cli, bool lists_matches, json_t **ret, struct err *err) {
     AUTO(json_text_release) json_t *request = MEMBERS("group", arg_text(cli, "name"));
 
+    member_set(request, "lists_key_matches", json_boolean(lists_matches));
     return server_retry(&cli->server, "DescribeFailoverGroup", request, ret, err);
 }
 
 static enum errc run_show(struct cli *cli, struct err *err) {
     AUTO(json_text_release) json_t *group = NULL;
-    const enum errc code = describe(cli, &group, err);
+    const enum errc code = describe(cli, true, &group, err);
 
     if (code == OK && cli->is_json) {
         out_json(cli, group);
@@ -235,7 +250,7 @@ static enum errc await_first_copy(struct cli *cli, struct err *err) {
     uint64_t moved_ms = world_mono_ms(world_system());
 
     for (int64_t before = -1;; (void)poll(NULL, 0, POLL_MS)) {
-        const enum errc code = describe(cli, &group, err);
+        const enum errc code = describe(cli, false, &group, err);
         const uint64_t now_ms = world_mono_ms(world_system());
         bool has_failed = false;
         int64_t left = 0;

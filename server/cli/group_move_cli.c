@@ -119,7 +119,7 @@ static void move_group(struct cli *cli, struct moves *moves, const char *group) 
             cli_sentence(cli, "  {note}", answer);
         }
     }
-    /* The following groups need not wait for a lost primary again. */
+    /* While the following groups move, their polls need not wait for a lost primary. */
     if (member_is(answer, "method", "failover") &&
         member_is(answer, "unreachable", member_text(answer, "former_primary"))) {
         (void)snprintf(moves->unreachable, sizeof(moves->unreachable), "%s",

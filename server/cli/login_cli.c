@@ -10,6 +10,7 @@
 #include "net/listening.h"
 #include "server/app/app_args.h"
 #include "server/app/login_callback.h"
+#include "server/cli/client_env.h"
 #include "server/cli/typed.h"
 
 #include <fcntl.h>
@@ -219,6 +220,20 @@ static enum errc save(const struct cli *cli, const struct aws_files *files,
     return code == OK ? aws_config_set(files, settings, ARRAY_LEN(settings), err) : code;
 }
 
+/* The SDK for Go ignores AWS_ENDPOINT_URL and the profile's endpoint when it refreshes a login. */
+static void advise_signin_endpoint(const char *endpoint) {
+    AUTO(buf_fini) struct buf line;
+
+    buf_init(&line, CLIENT_ENV_MAX);
+    client_env_export(&line, "AWS_ENDPOINT_URL_", "signin", endpoint);
+    if (aws_variable("AWS_ENDPOINT_URL_SIGNIN") == NULL && !line.failed) {
+        print(stderr,
+              "OpenTofu, Terraform and other Go programs send the login's refreshes to AWS unless "
+              "you set:\n    %.*s\n",
+              (int)line.len - 1, (const char *)line.data);
+    }
+}
+
 static void report_login(struct cli *cli, const char *profile, const char *session) {
     out_text(cli, "profile", profile);
     out_text(cli, "session", session);
@@ -262,6 +277,7 @@ static enum errc run_login(struct cli *cli, struct err *err) {
     code = code == OK ? save(cli, &files, &login, client, err) : code;
     if (code == OK) {
         report_login(cli, files.name, login.session);
+        advise_signin_endpoint(login.endpoint);
     }
     return code;
 }

@@ -40,11 +40,11 @@ static bool command_is_valid(const Redoubt__AccessKeyUses *command) {
            (command->source == NULL || source_is_valid(command->source));
 }
 
-static bool key_exists(struct txn *txn, const char *key_id) {
+static bool subject_exists(struct txn *txn, const struct apply_context *context, const char *id) {
     AUTO(directory_entry_release) Redoubt__DirectoryEntry *entry = NULL;
     struct directory_name name;
 
-    if (directory_name(&name, DIRECTORY_ACCESS_KEY, "", key_id)) {
+    if (access_key_use_subject(id, context->level, &name)) {
         entry = state_directory_entry(txn, name.text);
     }
     return entry != NULL;
@@ -84,7 +84,6 @@ void access_key_uses_apply(struct txn *txn, const struct apply_context *context,
                            const Redoubt__AccessKeyUses *command, Redoubt__Result *result) {
     Redoubt__AccessKeyUseHead *head = NULL;
 
-    (void)context;
     if (!command_is_valid(command)) {
         refuse_malformed(result);
         return;
@@ -98,7 +97,7 @@ void access_key_uses_apply(struct txn *txn, const struct apply_context *context,
     for (size_t i = 0; i < command->n_uses; i++) {
         Redoubt__AccessKeyUse use = *command->uses[i];
 
-        if (key_exists(txn, use.key_id) && is_later(txn, &use)) {
+        if (subject_exists(txn, context, use.key_id) && is_later(txn, &use)) {
             head->revision = head->revision < least ? least : head->revision + 1;
             head->has_revision = use.has_revision = true;
             use.revision = head->revision;

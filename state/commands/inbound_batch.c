@@ -68,7 +68,18 @@ static void note_successor(const struct inbound *in, const Redoubt__InboundItem 
     told.promoted_ms = told.has_promoted_ms ? item->promoted_ms : 0;
     told.has_told_ms = true;
     told.told_ms = in->now_ms;
-    successor_note(in->txn, in->context, item->account, local, &told, has_ended);
+    told.lets_rotate = item->lets_rotate;
+    if (successor_note(in->txn, in->context, item->account, local, &told, has_ended)) {
+        Redoubt__Result *result = in->result;
+        Redoubt__SecretRef *ref = message_new(&redoubt__secret_ref__descriptor);
+
+        text_set(&ref->account, item->account);
+        text_set(&ref->name, item->name);
+        text_set(&ref->suffix, item->suffix);
+        result->promoted =
+            must_realloc(result->promoted, result->n_promoted + 1, sizeof(Redoubt__SecretRef *));
+        result->promoted[result->n_promoted++] = ref;
+    }
 }
 
 /* Our replica over there was promoted: its link and whatever was due to it are over. */

@@ -48,12 +48,12 @@ static const char *word_at(const char *at, const char *name, const Redoubt__Link
     return NULL;
 }
 
-void link_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]) {
+static void fill_in(const char *text, const char *name, const Redoubt__Link *link,
+                    char out[LINK_MESSAGE + 1]) {
     size_t len = 0;
 
     out[0] = '\0';
-    for (const char *at = link->failure != 0 ? text_of(link->failure) : "";
-         *at != '\0' && len < LINK_MESSAGE;) {
+    for (const char *at = text; *at != '\0' && len < LINK_MESSAGE;) {
         size_t skip = 1;
         const char *value = word_at(at, name, link, &skip);
         if (value != NULL) {
@@ -64,5 +64,23 @@ void link_failure_message(const char *name, const Redoubt__Link *link, char out[
             out[len] = '\0';
         }
         at += skip;
+    }
+}
+
+void link_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]) {
+    fill_in(link->failure != 0 ? text_of(link->failure) : "", name, link, out);
+}
+
+void group_failure_message(const char *name, const Redoubt__Link *link,
+                           char out[LINK_MESSAGE + 1]) {
+    static const char unmatched[] =
+        "Replication failed: KMS key {key} of region {region} did not exist when the secret "
+        "arrived. An administrator has to confirm which key that region uses: redoubt "
+        "failover-group update --map-key";
+
+    if (link->failure == REDOUBT__VERDICT__VERDICT_DENIED_THERE) {
+        fill_in(unmatched, name, link, out);
+    } else {
+        link_failure_message(name, link, out);
     }
 }

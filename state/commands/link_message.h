@@ -12,5 +12,8 @@ enum { LINK_MESSAGE = 1024 }; /* the service's bound; the name of a key may have
 
 /* StatusMessage of the API for a link of the secret `name` that has failed. "" when it has not. */
 void link_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]);
+/* Works like link_failure_message(), for a secret that a member of a failover group cannot store.
+ */
+void group_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]);
 
 #endif

@@ -194,7 +194,8 @@ static void record_promoted(const struct outcome *outcome) {
     told.region = outcome->link->region; /* the notice, which comes later, knows more */
     told.has_told_ms = true;
     told.told_ms = outcome->batch->now_ms;
-    successor_note(outcome->txn, outcome->context, item->account, outcome->secret, &told, true);
+    (void)successor_note(outcome->txn, outcome->context, item->account, outcome->secret, &told,
+                         true);
     group_forget_replica(outcome->txn, outcome->context, item->account, outcome->secret,
                          outcome->batch->region);
 }

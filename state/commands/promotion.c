@@ -42,7 +42,7 @@ static void keep_delete_notice(struct txn *txn, const char *account, const Redou
 }
 
 static void tell_old_primary(struct txn *txn, const char *account, const Redoubt__Secret *secret,
-                             int64_t now_ms) {
+                             int64_t now_ms, bool lets_rotate) {
     const Redoubt__Origin *origin = secret->promoted_from;
     Redoubt__Outbox notice =
         outbox_entry(REDOUBT__OUTBOX_KIND__OUTBOX_PROMOTED, origin->generation);
@@ -50,6 +50,7 @@ static void tell_old_primary(struct txn *txn, const char *account, const Redoubt
     notice.revision = origin->revision;
     notice.has_promoted_ms = true;
     notice.promoted_ms = now_ms;
+    notice.has_lets_rotate = notice.lets_rotate = lets_rotate;
     keep_delete_notice(txn, account, secret, &notice);
     txn_put_outbox(txn, origin->region, account, secret->name, secret->suffix, &notice);
 }
@@ -57,7 +58,7 @@ static void tell_old_primary(struct txn *txn, const char *account, const Redoubt
 /* Turns the replica into a standalone secret, records its origin, and queues a notice for the
  * former primary's region. Values and labels are unchanged. */
 static void replica_promote(struct txn *txn, const char *account, Redoubt__Secret *secret,
-                            int64_t now_ms) {
+                            int64_t now_ms, bool lets_rotate) {
     redoubt__origin__free_unpacked(secret->promoted_from, NULL);
     secret->promoted_from = secret->replica_of;
     secret->replica_of = NULL;
@@ -67,7 +68,7 @@ static void replica_promote(struct txn *txn, const char *account, Redoubt__Secre
     secret->has_changed_ms = true;
     secret->changed_ms = now_ms;
     txn_put_secret(txn, account, secret);
-    tell_old_primary(txn, account, secret, now_ms);
+    tell_old_primary(txn, account, secret, now_ms, lets_rotate);
 }
 
 /* The primary may learn of a promotion from a PROMOTED verdict before the promotion notice arrives.
@@ -81,6 +82,7 @@ static bool successor_complete(Redoubt__Successor *known, const Redoubt__Success
     known->revision = told->revision;
     known->has_promoted_ms = true;
     known->promoted_ms = told->promoted_ms;
+    known->has_lets_rotate = known->lets_rotate = told->lets_rotate;
     return true;
 }
 
@@ -147,26 +149,39 @@ static bool successors_add(struct successor_list *list, size_t max,
     return true;
 }
 
-void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
-                    Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended) {
+/* An isolated region must not be able to keep a password valid by stopping its rotation. */
+static bool lets_rotate(struct txn *txn, const struct apply_context *context,
+                        const Redoubt__Successor *told) {
+    Redoubt__Peer *peer = state_peer(txn, told->region);
+    const bool is_isolated = peer != NULL && peer->isolated;
+
+    redoubt__peer__free_unpacked(peer, NULL);
+    return context->level >= LEVEL_OF_PLAIN_PROMOTIONS && (told->lets_rotate || is_isolated);
+}
+
+bool successor_note(struct txn *txn, const struct apply_context *context, const char *account,
+                    Redoubt__Secret *secret, const Redoubt__Successor *reported, bool has_ended) {
+    Redoubt__Successor told = *reported;
     const bool keeps_all = context->level >= LEVEL_OF_SUCCESSORS;
-    Redoubt__Successor *known = successors_find(secret, told->region);
+    Redoubt__Successor *known = successors_find(secret, told.region);
     /* Below LEVEL_OF_SUCCESSORS a secret records only one successor, so an earlier notice from
-     * told->region may have been discarded. A later notice may therefore still add that region. */
+     * this region may have been discarded. A later notice may therefore still add that region. */
     const bool may_add = has_ended || (!keeps_all && secret->successor != NULL);
     struct successor_list list;
     bool is_changed;
 
     if (secret->replica_of != NULL || (known == NULL && !may_add)) {
-        return;
+        return false;
     }
+    told.has_lets_rotate = told.lets_rotate = lets_rotate(txn, context, reported);
     successors_take(secret, &list);
-    is_changed = known != NULL ? successor_complete(known, told)
-                               : successors_add(&list, keeps_all ? SUCCESSORS_MAX : 1, told);
+    is_changed = known != NULL ? successor_complete(known, &told)
+                               : successors_add(&list, keeps_all ? SUCCESSORS_MAX : 1, &told);
     successors_put(secret, &list);
     if (is_changed) {
         txn_put_secret(txn, account, secret);
     }
+    return is_changed;
 }
 
 void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,
@@ -237,7 +252,8 @@ void secret_promote_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     result->ended_rotation = rotation_tell_promoted(secret, promote->now_ms);
-    replica_promote(txn, promote->ref->account, secret, promote->now_ms);
+    replica_promote(txn, promote->ref->account, secret, promote->now_ms,
+                    context->level >= LEVEL_OF_PLAIN_PROMOTIONS);
     result_set_secret(result, secret);
 }
 
@@ -273,7 +289,7 @@ static Redoubt__ItemVerdict *promote_one(struct txn *txn, const Redoubt__Secrets
         (group == NULL || group->is_leaving)) {
         rotation_add_ended(result, ref->account, secret,
                            rotation_tell_promoted(secret, promote->now_ms));
-        replica_promote(txn, ref->account, secret, promote->now_ms);
+        replica_promote(txn, ref->account, secret, promote->now_ms, false);
         verdict->verdict = REDOUBT__VERDICT__VERDICT_APPLIED;
     } else if (secret != NULL && origin_is(secret->promoted_from, promote->from_region)) {
         verdict->verdict = REDOUBT__VERDICT__VERDICT_PROMOTED;

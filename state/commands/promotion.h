@@ -17,9 +17,9 @@ enum { LEVEL_OF_GIFTS = 7 };
 /* Records that `told->region` has promoted its replica of the primary `secret`, or completes an
  * existing record of that promotion. A new record is added only if the promotion has just ended a
  * link (`has_ended`). Otherwise a late notice could bring back a record that an operator has
- * already resolved. Stores the secret if anything changes. Borrows `told`. */
-void successor_note(struct txn *txn, const struct apply_context *context, const char *account,
-                    Redoubt__Secret *secret, const Redoubt__Successor *told, bool has_ended);
+ * already resolved. Stores the secret, and returns true, if anything changes. */
+bool successor_note(struct txn *txn, const struct apply_context *context, const char *account,
+                    Redoubt__Secret *secret, const Redoubt__Successor *reported, bool has_ended);
 /* Removes the successor for `region`, whose secret is a replica of this primary again. The secret
  * is written if anything changes. */
 void successor_remove(struct txn *txn, const char *account, Redoubt__Secret *secret,

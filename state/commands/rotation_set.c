@@ -9,7 +9,9 @@
 #include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/groups.h"
 #include "storage/rotation.h"
+#include "storage/successors.h"
 
 #include <string.h>
 
@@ -178,6 +180,33 @@ static bool begin(struct txn *txn, const Redoubt__RotationSet *set, Redoubt__Sec
     return true;
 }
 
+/* A caller who asks for a rotation gets it, even if a promotion has paused the schedule. Returns
+ * true if the secret has changed. */
+static bool override_pause(const struct apply_context *context, Redoubt__Secret *secret) {
+    Redoubt__RotationRun *run = secret->rotation_work != NULL ? secret->rotation_work->run : NULL;
+
+    if (context->level < LEVEL_OF_PLAIN_PROMOTIONS || run == NULL || !rotation_is_paused(secret)) {
+        return false;
+    }
+    FIELD_SET(run, overrides_pause, true);
+    return true;
+}
+
+/* The pause has stopped a rotation halfway. The call continues that rotation, and names its
+ * version. */
+static bool resume_paused(struct txn *txn, const struct apply_context *context,
+                          const Redoubt__RotationSet *set, Redoubt__Secret *secret,
+                          Redoubt__Result *result) {
+    if (rotation_unfinished(secret) == NULL || !override_pause(context, secret)) {
+        return false;
+    }
+    configure(set, secret);
+    secret_put_changed(txn, context, set->ref->account, secret, set->now_ms);
+    result_set_secret(result, secret);
+    text_set(&result->version_id, is_immediate(set) ? rotation_run(secret)->token : NULL);
+    return true;
+}
+
 void rotation_set_apply(struct txn *txn, const struct apply_context *context,
                         const Redoubt__RotationSet *set, Redoubt__Result *result) {
     AUTO(secret_release) Redoubt__Secret *secret = NULL;
@@ -189,6 +218,7 @@ void rotation_set_apply(struct txn *txn, const struct apply_context *context,
     }
     secret = secret_find_writable(txn, set->ref, result);
     if (secret == NULL || runner_is_missing(set, secret, result) ||
+        resume_paused(txn, context, set, secret, result) ||
         answer_unfinished(set, secret, result)) {
         return;
     }
@@ -205,6 +235,7 @@ void rotation_set_apply(struct txn *txn, const struct apply_context *context,
     if (begins && version_find(secret, set->token) == NULL && !begin(txn, set, secret, result)) {
         return;
     }
+    (void)override_pause(context, secret);
     secret_put_changed(txn, context, set->ref->account, secret, set->now_ms);
     result_set_secret(result, secret);
     if (is_immediate(set)) {

@@ -75,9 +75,9 @@ NOT_YET = {  # how full a session's token is; 2026
     for member in ("SessionTokenSize", "SessionTokenUtilization")
 }
 
-# Members that IAM shows wherever it shows a user or a role, and that nothing here knows: nobody has a password, and uses are not recorded.
+# Members that IAM shows wherever it shows a user or a role, and that nothing here knows: nobody has a password.
 # There are no organizations either, and roles are made without templates.
-UNKNOWN_HERE = {"PasswordLastUsed", "RoleLastUsed", "OrganizationsDecisionDetail", "SourceRoleTemplate"}
+UNKNOWN_HERE = {"PasswordLastUsed", "OrganizationsDecisionDetail", "SourceRoleTemplate"}
 
 # Errors that IAM gives and its model forgets. (operation, error)
 UNLISTED_ERRORS = {
@@ -140,6 +140,14 @@ KMS_NEWER_MEMBERS = {
     ("GetKeyRotationStatus", "output", "OnDemandRotationStartDate"),
     ("GetKeyPolicy", "output", "PolicyName"),
     ("ListKeyRotations", "input", "IncludeKeyMaterial"),  # 2025
+    ("Decrypt", "output", "KeyMaterialId"),
+    ("GenerateDataKey", "output", "KeyMaterialId"),
+    ("GenerateDataKeyWithoutPlaintext", "output", "KeyMaterialId"),
+    ("ReEncrypt", "output", "SourceKeyMaterialId"),
+    ("ReEncrypt", "output", "DestinationKeyMaterialId"),
+    ("CreateKey", "output", "KeyMetadata.CurrentKeyMaterialId"),
+    ("DescribeKey", "output", "KeyMetadata.CurrentKeyMaterialId"),
+    ("ReplicateKey", "output", "ReplicaKeyMetadata.CurrentKeyMaterialId"),
     ("Decrypt", "input", "DryRunModifiers"),  # 2026
     ("ReEncrypt", "input", "DryRunModifiers"),
     ("ListKeys", "input", "ResourceOwners"),
@@ -171,12 +179,11 @@ KMS_NEWER_RULES = {
 KMS_NOT_HERE = {  # Replies lack these members, because asymmetric and external keys are refused.
     structure + member for structure in ("KeyMetadata.", "ReplicaKeyMetadata.") for member in
     ("ValidTo", "CustomKeyStoreId", "CloudHsmClusterId", "ExpirationModel", "SigningAlgorithms",
-     "MacAlgorithms", "XksKeyConfiguration", "KeyAgreementAlgorithms", "CurrentKeyMaterialId")
-} | {  # material has no name of its own, and no date but that of its rotation
+     "MacAlgorithms", "XksKeyConfiguration", "KeyAgreementAlgorithms")
+} | {  # material has no date but that of its rotation
     "Rotations." + member for member in
-    ("ValidTo", "KeyMaterialState", "KeyMaterialDescription", "KeyMaterialId", "ExpirationModel", "ImportState")
-} | {"KeyMaterialId", "SourceKeyMaterialId", "DestinationKeyMaterialId",
-     "CiphertextForRecipient",  # requests for it are refused
+    ("ValidTo", "KeyMaterialState", "KeyMaterialDescription", "ExpirationModel", "ImportState")
+} | {"CiphertextForRecipient",  # requests for it are refused
      "Aliases.CreationDate", "Aliases.LastUpdatedDate",  # no dates are kept of aliases
      "Grants.GranteeServicePrincipal", "Grants.RetiringServicePrincipal", "Grants.Constraints.SourceArn"}  # grants to services are refused
 

@@ -17,6 +17,7 @@ import golden_level_8
 import golden_level_9
 import golden_level_10
 import golden_level_11
+import golden_level_12
 from cluster import BINARY, Cluster, eventually, wait_in_sync
 from functions import Functions, idle
 
@@ -118,6 +119,7 @@ def make(level):
         golden_level_9.fill(folder)
         golden_level_10.fill(folder, kept)
         golden_level_11.fill(folder, kept)
+        golden_level_12.fill(folder, kept, FUNCTION)
         folder.node_command(f"{EAST}/0", "token")
         eventually(lambda: all((folder.node_data(n) / "members").exists() for n in folder.nodes_of()), what="the files of members")
         # Some of it lies in tables then, and there is more than one term.

@@ -48,6 +48,8 @@ def fill(folder: Cluster, kept: dict[str, Any]) -> None:
     fill_logins(folder, kept)
     host = Host(folder.folder / "host").enrol(invite(folder.environment(), "web1", "--secret", "golden/west", "--lifetime", "90d"))
     kept["machine"] = {path.name: path.read_text() for path in host.folder.iterdir()}
+    key_id, west = kept["person"]["AccessKeyId"], folder.client(WEST, service="iam")
+    eventually(lambda: refusal(west.get_access_key_last_used, AccessKeyId=key_id) != "NoSuchEntity", what="the key in the other region")
     eventually(lambda: "LastUsedDate" in last_use(folder, kept, WEST), 90, 0.5, "the key's use in the other region")
 
 

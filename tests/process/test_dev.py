@@ -43,7 +43,7 @@ def test_dev_from_first_start_to_second():
             eventually((folder / "env").exists, START_SECONDS, what="the env file")
             env = read_env(folder)
             assert not list(folder.rglob("reserve"))
-            urls = {"AWS_ENDPOINT_URL"} | {f"AWS_ENDPOINT_URL_{service}" for service in ("SECRETS_MANAGER", "STS", "KMS", "IAM")}
+            urls = {"AWS_ENDPOINT_URL"} | {f"AWS_ENDPOINT_URL_{service}" for service in ("SECRETS_MANAGER", "STS", "KMS", "IAM", "SIGNIN")}
             assert set(env) == urls | {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_DEFAULT_REGION", "AWS_REGION",
                                        "REDOUBT_ENDPOINT_US_EAST_1", "REDOUBT_ENDPOINT_US_WEST_2", "REDOUBT_ENDPOINT_EU_WEST_1"}
             assert {env[url] for url in urls} == {env["REDOUBT_ENDPOINT_US_EAST_1"]} and env["AWS_REGION"] == env["AWS_DEFAULT_REGION"] == "us-east-1"

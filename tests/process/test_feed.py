@@ -194,6 +194,17 @@ def test_a_reader_learns_only_what_reading_would_show(site):
     assert watcher.poll() == {"r/db": "Value"}
 
 
+def test_a_change_that_a_reader_may_not_see_does_not_wake_it(site):
+    site.create("tagged")
+    watcher = site.watcher(site.user("values-only", allow(GET, arn_pattern("tagged"))), SecretIdList=["tagged"]).begin().send(300)
+    site.waiting(1)
+    wakeups = site.metric("wakeups_total")
+    for n in range(5):
+        site.tag("tagged", str(n))
+    site.put("tagged")
+    assert watcher.receive() == {"tagged": "Value"} and site.metric("wakeups_total") == wakeups + 1
+
+
 def test_a_reader_needs_the_secrets_key(site):
     key = site.cluster.client(US, service="kms").create_key()["KeyMetadata"]["Arn"]
     site.create("keyed", KmsKeyId=key)
@@ -296,7 +307,7 @@ def test_large_watchers_crowd_out_nobody(site):
         for _ in range(50):
             watch("large", large, "x" * 196_000)
         settle()
-    assert each - 1 <= site.metric("watchers") <= 2 * each, "each of the two workers keeps 64 MiB"
+    assert each * 8 // 9 - 1 <= site.metric("watchers") <= 2 * each, "each of the two workers keeps 64 MiB, and one caller gets eight ninths"
     for _ in range(4):
         watch("small", small, "")
     settle()
@@ -344,7 +355,7 @@ def test_watchers_leave_room_and_a_shutdown_releases_them():
     with Cluster([US]) as cluster:
         site = Site(cluster.start(files=1024))
         site.create("db")
-        first, watchers = site.watcher(SecretIdList=["db"]).begin(), []
+        first, watchers, other = site.watcher(SecretIdList=["db"]).begin(), [], site.user("other", allow(GET))
         while site.metric("refused_watchers_total") == 0:
             for _ in range(10):
                 watchers.append(site.watcher(SecretIdList=["db"]))
@@ -352,6 +363,11 @@ def test_watchers_leave_room_and_a_shutdown_releases_them():
                 watchers[-1].send(300)
             eventually(lambda: site.metric("watchers") + site.metric("refused_watchers_total") == len(watchers), every=0.001)
         assert cluster.client(US).get_secret_value(SecretId="db")["SecretString"] == "hush-1"
+        refused = site.metric("refused_watchers_total")
+        for _ in range(4):  # One caller never takes the last slots.
+            watchers.append(site.watcher(other, SecretIdList=["db"]).begin().send(300))
+        eventually(lambda: site.metric("watchers") + site.metric("refused_watchers_total") == len(watchers))
+        assert site.metric("refused_watchers_total") == refused
         n_waiting = site.metric("watchers")
         with within(2, "the shutdown"):
             cluster.stop(US)

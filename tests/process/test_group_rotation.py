@@ -217,6 +217,15 @@ def test_deleting_the_group_lets_a_rotation_end(regions):
         regions.revive(EUROPE)
 
 
+def test_a_built_in_rotation_is_no_obstacle_to_a_group_or_a_new_member(regions):
+    value = {"engine": "postgres", "host": "127.0.0.1", "port": 9, "username": "app", "password": "first"}
+    regions.clients[EAST].create_secret(Name="builtin/db", SecretString=json.dumps(value))
+    regions.clients[EAST].rotate_secret(SecretId="builtin/db", RotationLambdaARN="redoubt-single-user", RotationRules=RULES, RotateImmediately=False)
+    regions.create_group("builtin", (EAST, WEST))
+    assert "has its copy" in regions.redoubt(EAST, "failover-group", "update", "builtin", "--add-region", EUROPE)
+    regions.clients[EAST].delete_secret(SecretId="builtin/db", ForceDeleteWithoutRecovery=True)
+
+
 @pytest.fixture(scope="module")
 def postgres():
     with databases.Postgres() as server:

@@ -70,7 +70,7 @@ def test_a_user_as_terraform_has_it(iam):
     iam.attach_user_policy(UserName="Alice", PolicyArn=policy["Arn"])
 
     shown = iam.get_user(UserName="Alice")["User"]
-    assert shown["PermissionsBoundary"] == {"PermissionsBoundaryType": "PermissionsBoundaryPolicy", "PermissionsBoundaryArn": policy["Arn"]}
+    assert shown["PermissionsBoundary"] == {"PermissionsBoundaryType": "Policy", "PermissionsBoundaryArn": policy["Arn"]}
     assert tags_of(shown) == sorted(TAGS, key=lambda tag: tag["Key"]) and shown["UserId"] == user["UserId"]
     assert [row["AccessKeyId"] for row in iam.list_access_keys(UserName="Alice")["AccessKeyMetadata"]] == [key["AccessKeyId"]]
     assert iam.get_user_policy(UserName="Alice", PolicyName="own")["PolicyDocument"] == READ
@@ -158,9 +158,26 @@ def test_changes_at_the_same_time(iam):
     ("attach_user_policy", {"UserName": "nobody", "PolicyArn": ARN + "policy/none"}, "NoSuchEntity", 404),
     ("get_login_profile", {"UserName": "nobody"}, "NoSuchEntity", 404),
     ("get_policy", {"PolicyArn": ARN + "user/nobody"}, "InvalidInput", 400),
+    ("get_policy", {"PolicyArn": "this-is-not-the-arn-of-anything"}, "ValidationError", 400),
 ])
 def test_refusals(iam, call, arguments, code, status):
     refused(getattr(iam, call), code, status, **arguments)
+
+
+def test_a_malformed_role_arn_is_a_validation_error(running):
+    sts = running.client(running.regions[0], service="sts")
+    refused(sts.assume_role, "ValidationError", 400, RoleArn="this-is-not-the-arn-of-anything", RoleSessionName="me")
+
+
+@pytest.mark.parametrize("change, mistake", [
+    ({"Resource": "db"}, 'A resource must be an ARN or *: "db".'), ({"Actions": "*"}, 'This element is unknown: "Actions".'),
+    ({"Condition": {"StringIs": {"aws:username": "a"}}}, 'This condition operator is unknown: "StringIs".'),
+    ({"Effect": "ä" * 99}, f'Effect must be Allow or Deny: "{"ä" * 50}".')])
+def test_a_malformed_policy_names_its_mistake(iam, change, mistake):
+    sound = {"Effect": "Allow", "Action": "*", "Resource": "*"}
+    document = json.dumps({"Version": "2012-10-17", "Statement": [sound, {**sound, **change}]})
+    message = f"Syntax errors in policy. Statement 2: {mistake}"
+    refused(iam.create_policy, "MalformedPolicyDocument", 400, message, PolicyName="a", PolicyDocument=document)
 
 
 def test_what_is_not_here(iam):

@@ -242,7 +242,8 @@ def test_a_name_forges_no_row(redoubt):
 
 def test_a_part_that_is_wrong_stops_all(redoubt):
     document = account(users={"early": {}, "late": {"policies": {"own": {"Statement": {"Effect": "Maybe"}}}}})
-    assert redoubt.apply(document, status=1) == f"redoubt: accounts.{ACCOUNT}.users.late.policies.own: Syntax errors in policy.\n"
+    assert redoubt.apply(document, status=1) == (f"redoubt: accounts.{ACCOUNT}.users.late.policies.own: Syntax errors in policy. "
+                                                 'Statement 1: Effect must be Allow or Deny: "Maybe".\n')
     assert "there is no user early" in redoubt("user", "show", "early", "--account", ACCOUNT, status=1)
 
 

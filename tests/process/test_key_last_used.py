@@ -1,5 +1,6 @@
 """GetAccessKeyLastUsed: uses at any node and in any region count, and a missing region is never hidden."""
 import datetime
+import json
 
 import botocore.exceptions
 import pytest
@@ -64,6 +65,19 @@ def test_a_use_in_another_region_arrives_and_outlives_that_region():
         eventually(lambda: last_used(iam, key).get("Region") == WEST, every=0.1, what="the use")
         instance.kill(WEST)
         assert last_used(iam, key)["Region"] == WEST
+
+
+def test_a_role_shows_its_last_use_in_any_region():
+    with Redoubt.launch(regions=[EAST, WEST]) as instance:
+        iam = instance.client(EAST, "iam")
+        key = new_key(iam, "app")
+        trust = {"Effect": "Allow", "Principal": {"AWS": iam.get_user(UserName="app")["User"]["Arn"]}, "Action": "sts:AssumeRole"}
+        role = iam.create_role(RoleName="used", AssumeRolePolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [trust]}))["Role"]
+        assert iam.get_role(RoleName="used")["Role"]["RoleLastUsed"] == {}
+        sts = instance.client(WEST, "sts", credentials=key)
+        eventually(lambda: code_of(lambda: sts.assume_role(RoleArn=role["Arn"], RoleSessionName="once")) is None, what="the copy of the role")
+        used = eventually(lambda: iam.get_role(RoleName="used")["Role"].get("RoleLastUsed"), every=0.1, what="the use")
+        assert used["Region"] == WEST and abs(used["LastUsedDate"] - role["CreateDate"]) < datetime.timedelta(minutes=5)
 
 
 @pytest.mark.slow

@@ -65,6 +65,17 @@ def test_errors_have_their_shape(running):
         "NotFoundException", f"Invalid arn {WEST}")
 
 
+def test_the_lockout_check_evaluates_conditions(running):
+    def only_for(principal):
+        return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": "*"}, "Action": "kms:*", "Resource": "*",
+                                                                   "Condition": {"ArnEquals": {"aws:PrincipalArn": principal}}}]})
+    kms, root = kms_client(running), f"arn:aws:iam::{ACCOUNT}:root"
+    key = kms.create_key(Policy=only_for(root))["KeyMetadata"]["KeyId"]
+    kms.put_key_policy(KeyId=key, PolicyName="default", Policy=only_for(root))
+    code, message = error_of(kms.put_key_policy, KeyId=key, PolicyName="default", Policy=only_for(f"arn:aws:iam::{ACCOUNT}:role/other"))
+    assert code == "MalformedPolicyDocumentException" and "in the future" in message
+
+
 def test_aws_cli(running, tmp_path):
     key = aws(running, "create-key", "--description", "by hand", "--tags", "TagKey=team,TagValue=blue")["KeyMetadata"]["KeyId"]
     aws(running, "create-alias", "--alias-name", "alias/cli", "--target-key-id", key)

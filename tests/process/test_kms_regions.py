@@ -206,6 +206,21 @@ def test_both_regions_authorize(cluster):
         assert [event["userIdentity"]["arn"] for event in events(cluster, region, "UpdatePrimaryRegion", key) if "errorCode" not in event] == [user]
 
 
+def test_the_id_of_the_key_material_follows_a_rotation(cluster):
+    key = new_key(cluster)
+
+    def current():
+        return call(cluster, A, "DescribeKey", KeyId=key)["KeyMetadata"]["CurrentKeyMaterialId"]
+    first = call(cluster, A, "GenerateDataKey", KeyId=key, KeySpec="AES_256")
+    assert first["KeyMaterialId"] == current() and len(bytes.fromhex(current())) == 32
+    call(cluster, A, "RotateKeyOnDemand", KeyId=key)
+    eventually(lambda: current() != first["KeyMaterialId"], what="the rotation")
+    assert call(cluster, A, "Decrypt", CiphertextBlob=first["CiphertextBlob"])["KeyMaterialId"] == first["KeyMaterialId"]
+    moved = call(cluster, A, "ReEncrypt", CiphertextBlob=first["CiphertextBlob"], DestinationKeyId=key)
+    assert (moved["SourceKeyMaterialId"], moved["DestinationKeyMaterialId"]) == (first["KeyMaterialId"], current())
+    assert [row["KeyMaterialId"] for row in call(cluster, A, "ListKeyRotations", KeyId=key)["Rotations"]] == [current()]
+
+
 def test_a_failover_group_needs_no_mapping(cluster):
     key = new_key(cluster, B)
     kms_client(cluster, A).create_alias(AliasName="alias/only-here", TargetKeyId=key)
@@ -239,7 +254,7 @@ def test_a_rotation_waits_for_a_region_that_is_away(cluster):
     cluster.kill(C)
     assert error_of(kms_client(cluster, A).update_primary_region, KeyId=key, PrimaryRegion=C)[1].startswith(f"The region {C} ")
     kms_client(cluster, A).enable_key_rotation(KeyId=key)
-    assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": key}
+    assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": arn(key, A)}
     eventually(lambda: "OnDemandRotationStartDate" in call(cluster, B, "GetKeyRotationStatus", KeyId=key), every=0.1, what="the new material")
     assert call(cluster, B, "GetKeyRotationStatus", KeyId=key) == call(cluster, A, "GetKeyRotationStatus", KeyId=key)
     assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == "ConflictException"
@@ -349,7 +364,7 @@ def test_a_restored_primary_and_a_new_root_key():
         store.with_name("backup").rename(store)
 
         cluster.start(A)
-        assert not decrypts(cluster, A, before) and call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": key}
+        assert not decrypts(cluster, A, before) and call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": arn(key, A)}
         root_keys = {region: cluster.data / region / "root.key" for region in (A, B)}
         for file in root_keys.values():
             subprocess.run([BINARY, "key", "next", "--file", str(file)], check=True, timeout=60)
@@ -377,7 +392,7 @@ def test_followers_and_new_leaders():
         assert kms.replicate_key(KeyId=key, ReplicaRegion=B)["ReplicaKeyMetadata"]["KeyState"] == "Enabled"
         for count, region in enumerate((A, B, A, B), 1):
             leader = cluster.wait_leader(region)
-            assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": key}
+            assert call(cluster, A, "RotateKeyOnDemand", KeyId=key) == {"KeyId": arn(key, A)}
             cluster.kill(leader)
             cluster.wait_leader(region, other_than=leader)
             cluster.start(leader)

@@ -225,6 +225,24 @@ def test_a_login_follows_its_approvers_key_policies_and_user(place):
     assert error_of(login.refresh()) == (403, "USER_CREDENTIALS_CHANGED")
 
 
+@pytest.mark.parametrize("ends", ["key", "user"])
+def test_the_roles_of_a_login_end_with_its_key_and_its_user(place, ends):
+    key = place.user()
+    first = assume(place.east, log_in(place.east, key).keys)
+    chain = [first, assume(place.east, first)]
+    assert [state_of(place.east, keys) for keys in chain] == ["ok"] * 2
+    if ends == "key":
+        place.iam.update_access_key(UserName=key["UserName"], AccessKeyId=key["AccessKeyId"], Status="Inactive")
+    else:
+        assert place.command("user", "delete", key["UserName"], "--account", ACCOUNT).returncode == 0
+    assert [state_of(place.east, keys) for keys in chain] == ["UnrecognizedClient"] * 2
+
+
+def test_no_cache_may_keep_credentials(place):
+    answer = client(place.east, "sts", place.alice).get_session_token()
+    assert answer["ResponseMetadata"]["HTTPHeaders"]["cache-control"] == "no-store"
+
+
 def test_a_login_keeps_the_limits_of_a_session(place):
     condition = {"StringEquals": {"aws:PrincipalTag/team": "blue", "aws:SourceIdentity": "alice"}}
     policy = {"Statement": [{"Effect": "Allow", "Action": ["signin:*", "secretsmanager:ListSecrets"], "Resource": "*", "Condition": condition}]}

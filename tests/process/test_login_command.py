@@ -84,7 +84,9 @@ def test_a_login_is_used_refreshed_and_ended(region, env, tmp_path, nowhere):
         with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(redirect).port)):  # an idle connection, as browsers open them
             assert visit(redirect.replace("state=", "state=x")) == 400
             assert visit(redirect) == 200
-        assert f"Logged in as {region.alice}" in process.communicate(timeout=60)[0] and process.returncode == 0
+        output = process.communicate(timeout=60)[0]
+        assert f"Logged in as {region.alice}" in output and process.returncode == 0
+        assert f"export AWS_ENDPOINT_URL_SIGNIN={endpoint}\n" in output
     # The region is only a guess, because the first endpoint has not answered.
     assert (tmp_path / ".aws/config").read_text() == f"[default]\nlogin_session = {region.alice}\nendpoint_url = {endpoint}\n"
     assert (cache.stat().st_mode & 0o777, cache.parent.stat().st_mode & 0o777) == (0o600, 0o700)

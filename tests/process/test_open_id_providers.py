@@ -179,7 +179,9 @@ def test_tokens_are_good_in_every_region(issuer):
         arn = eventually(lambda: believed_soon(iam, issuer), what="the regions know each other")
         for region in cluster.regions:
             sts = client(cluster, "sts", region=region)
-            eventually(lambda sts=sts: settled(sts, issuer.token()) == arn, what=f"a token in {region}")
+            iam_there = client(cluster, "iam", region=region)
+            eventually(lambda iam_there=iam_there: iam_there.list_roles()["Roles"], what=f"the role in {region}")
+            assert outcome(sts, issuer.token()) == arn, "the first token waits for the provider's keys, and needs no retry"
             assert outcome(sts, issuer.token(aud="other")) == "InvalidIdentityToken"
         iam.add_client_id_to_open_id_connect_provider(OpenIDConnectProviderArn=arn, ClientID="other")
         iam.remove_client_id_from_open_id_connect_provider(OpenIDConnectProviderArn=arn, ClientID="app")

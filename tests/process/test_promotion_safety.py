@@ -1,12 +1,18 @@
 """A promotion among three regions: a broken link is not taken for a lost region, the former primary reports every region that promoted, and it
-does not rotate until somebody decides."""
+does not rotate by itself after an administrator's promotion."""
+import contextlib
+import http.client
 import json
 import subprocess
 import threading
 
 import pytest
+from botocore.credentials import Credentials
 
-from cluster import Cluster, eventually, wait_in_sync
+import wire
+from administrator import ask_socket, records
+from cluster import DOOR_OFFSETS, PORT_STEP, Cluster, eventually, wait_in_sync
+from feed import signed
 from functions import Functions, Template
 from runbook import region_command, region_json
 
@@ -84,35 +90,84 @@ def test_rejoin_does_not_choose_between_regions_that_promoted(regions):
     assert "Kept 1 secret " in region_command(regions, EAST, "rejoin", "--keep", "both")
 
 
-def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functions):
-    east = create(regions, "db", EU)
+def promote_during_a_rotation(regions, functions, name, promote):
+    """Returns the version of a rotation whose first step has ended after the promotion."""
+    east = create(regions, name, EU)
     has_begun, is_promoted = threading.Event(), threading.Event()
 
     def hold_the_first_step(_name, _event):
         has_begun.set()
         is_promoted.wait(60)
     functions.trouble = hold_the_first_step
-    token = east.rotate_secret(SecretId="db", RotationLambdaARN=functions.arn("rotate"), RotationRules={"AutomaticallyAfterDays": 1})["VersionId"]
+    token = east.rotate_secret(SecretId=name, RotationLambdaARN=functions.arn("rotate"), RotationRules={"AutomaticallyAfterDays": 1})["VersionId"]
     assert has_begun.wait(60)
-    regions.client(EU).stop_replication_to_replica(SecretId="db")
-    assert list(promoted(regions, "db")) == [EU]
+    promote()
+    assert list(promoted(regions, name)) == [EU]
     is_promoted.set()
     eventually(lambda: regions.metric(EAST, "redoubt_rotations_running") == 0, what="the end of the attempt")
-    assert functions.steps(token) == STEPS[:1]
+    return token
 
-    with pytest.raises(east.exceptions.InvalidRequestException, match=f"paused because a replica of this secret was promoted in {EU}"):
-        east.rotate_secret(SecretId="db")
-    status, said = run(regions, EAST, "rotation", "run", "db")
-    assert status == 1 and f"promoted in {EU}" in said and "redoubt region rejoin" in said
-    said = run(regions, EAST, "rotation", "status", "db")[1]
+
+def wait_rotated(regions, name, token):
+    east = regions.client(EAST)
+    eventually(lambda: east.get_secret_value(SecretId=name)["VersionId"] == token, what="the rest of the rotation")
+    eventually(lambda: regions.metric(EAST, "redoubt_rotations_running") == 0, what="the end of the attempt")
+
+
+def promote_by_force(regions):
+    region_command(regions, EU, "promote", EAST, "--force")
+
+
+def test_stop_replication_to_replica_leaves_the_rotation_alone(regions, functions):
+    token = promote_during_a_rotation(regions, functions, "plain", lambda: regions.client(EU).stop_replication_to_replica(SecretId="plain"))
+    wait_rotated(regions, "plain", token)
+    assert functions.steps(token) == STEPS
+    wait_rotated(regions, "plain", regions.client(EAST).rotate_secret(SecretId="plain")["VersionId"])
+    eventually(lambda: any(event["eventName"] == "ReplicaPromoted" and ":secret:plain-" in json.dumps(event) for event in records(regions)),
+               what="the primary's audit record")
+    assert "region rejoin" in run(regions, EAST, "status")[1]
+
+
+@pytest.mark.parametrize("decision", ["keep", "rotate"])
+def test_a_former_primary_does_not_rotate_until_somebody_decides(regions, functions, decision):
+    east, name = regions.client(EAST), f"db-{decision}"
+    token = promote_during_a_rotation(regions, functions, name, lambda: promote_by_force(regions))
+    said = run(regions, EAST, "rotation", "status", name)[1]
     assert f"paused: promoted in {EU}" in said and f"version {token} may be in use" in said
     rows = json.loads(run(regions, EAST, "rotation", "status", "--failing", "--json")[1])["secrets"]
-    assert [(row["name"], row["state"], row["promoted_in"]) for row in rows] == [("db", "failing", EU)]
-    assert functions.steps(token) == STEPS[:1] and east.get_secret_value(SecretId="db")["SecretString"] == "first"
+    assert [(row["name"], row["state"], row["promoted_in"]) for row in rows] == [(name, "failing", EU)]
+    assert functions.steps(token) == STEPS[:1] and east.get_secret_value(SecretId=name)["SecretString"] == "first"
 
-    region_command(regions, EAST, "rejoin", "--keep", "db")
-    eventually(lambda: east.get_secret_value(SecretId="db")["VersionId"] == token, what="the rest of the rotation")
+    if decision == "keep":
+        region_command(regions, EAST, "rejoin", "--keep", name)
+    else:
+        assert east.rotate_secret(SecretId=name)["VersionId"] == token
+    wait_rotated(regions, name, token)
     assert functions.steps(token) == STEPS[:1] + STEPS
+    if decision == "rotate":  # A caller gets every rotation that it asks for, and the schedule stays paused.
+        wait_rotated(regions, name, east.rotate_secret(SecretId=name)["VersionId"])
+        assert f"paused: promoted in {EU}" in run(regions, EAST, "rotation", "status", name)[1]
+
+
+def source_seen_by_the_east(regions, name):
+    """Sends a request for the east through EU, from a second loopback address."""
+    members = {"Name": name, "ClientRequestToken": "0" * 32}
+    headers, body = signed(regions.endpoint(EU), EAST, Credentials(regions.access_key, regions.secret_key), members, "CreateSecret")
+    with contextlib.closing(http.client.HTTPConnection(*wire.address(regions, EU), timeout=60, source_address=("127.0.0.2", 0))) as connection:
+        connection.request("POST", "/", body, headers)
+        assert connection.getresponse().status == 200
+    return next(event["sourceIPAddress"] for event in records(regions) if event["eventName"] == "CreateSecret" and name in json.dumps(event))
+
+
+def test_an_isolated_region_neither_pauses_a_rotation_nor_vouches_for_its_client(regions, functions):
+    address = f"127.0.0.1:{regions.port + DOOR_OFFSETS[1] + 2 * PORT_STEP}"
+    assert source_seen_by_the_east(regions, "through-trusted") == "127.0.0.2"
+    assert ask_socket(regions, EAST, "POST", "/v1/regions/add", "test", region=EU, addresses=address, how="isolated")[0] == 200
+    try:
+        wait_rotated(regions, "shared", promote_during_a_rotation(regions, functions, "shared", lambda: promote_by_force(regions)))
+        assert source_seen_by_the_east(regions, "through-isolated") == "127.0.0.1"
+    finally:
+        assert ask_socket(regions, EAST, "POST", "/v1/regions/add", "test", region=EU, addresses=address, how="trusted")[0] == 200
 
 
 def advice_about_the_east(regions):

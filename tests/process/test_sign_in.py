@@ -55,7 +55,7 @@ def trusting(*clients, account=ACCOUNT):
 
 class Mock(http.server.ThreadingHTTPServer):
     """A provider whose token endpoint answers with the code that it gets, as the ID token. It holds the code "wait" until `release` is set. In a
-    browser, it signs bob in."""
+    browser, it signs bob in. Like Keycloak, it lists a scope that another application has added, and refuses it to the console."""
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def send(self, document):
@@ -70,12 +70,14 @@ class Mock(http.server.ThreadingHTTPServer):
             if self.path.startswith("/auth?"):
                 self.send_response(302)
                 back = self.server.authorize(self.path, "bob")
-                self.send_header("Location", f"{query_of(self.path)['redirect_uri']}&code={back['code']}&state={back['state']}")
+                result = "error=invalid_scope" if "groups" in query_of(self.path)["scope"].split() else f"code={back['code']}"
+                self.send_header("Location", f"{query_of(self.path)['redirect_uri']}&{result}&state={back['state']}")
                 self.end_headers()
                 return
             self.send(self.server.signer.key_set() if self.path == "/keys" else {
                 "issuer": issuer, "authorization_endpoint": f"{issuer}/auth?tenant=1", "token_endpoint": f"{issuer}/token",
-                "jwks_uri": f"{issuer}/keys", "token_endpoint_auth_methods_supported": ["client_secret_post"]})
+                "jwks_uri": f"{issuer}/keys", "token_endpoint_auth_methods_supported": ["client_secret_post"],
+                "scopes_supported": ["openid", "profile", "email", "groups"]})
 
         def do_POST(self):
             form = dict(urllib.parse.parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
@@ -207,6 +209,12 @@ def test_the_provider_allows_only_the_code_flow(site, real):
 
 
 @pytest.mark.slow
+def test_each_refusal_of_scopes_narrows_them(site):
+    starts = [site.start(issuer=site.mock.issuer, scope_refusals=n) for n in range(3)]
+    assert [(query_of(started["url"])["scope"], started["has_optional_scopes"]) for started in starts] == [
+        ("openid profile email groups", True), ("openid profile email", True), ("openid", False)]
+
+
 def test_a_confidential_client(site, real):
     assert site.arn(site.post("finish", **site.response(real, "ann", OTHER))) == f"arn:aws:sts::{OTHER}:assumed-role/operator/ann@example.org"
     site.secret_file.write_text("wrong")

@@ -4,7 +4,8 @@ import time
 import botocore.exceptions
 import pytest
 
-from cluster import Cluster
+from administrator import ask, error_of, make_user
+from cluster import ACCOUNT, Cluster
 
 EAST, WEST = "us-east-1", "eu-west-1"
 RATE = 2  # 4 percent of CreateSecret's 50 a second
@@ -52,3 +53,17 @@ def test_a_client_that_retries_gets_through(slow, mode):
         answer = client.create_secret(Name=f"{mode}-{i}", SecretString="v")
         retries += answer["ResponseMetadata"]["RetryAttempts"]
     assert mode == "adaptive" or retries > 0
+
+
+def test_a_user_without_rights_cannot_use_up_the_rates_of_administrators(slow):
+    nobody, root = make_user(str(slow.config(EAST)), ACCOUNT, "nobody", {}), (slow.access_key, slow.secret_key)
+    iam, roots_iam = slow.client(EAST, service="iam", access_key=nobody[0], secret_key=nobody[1]), slow.client(EAST, service="iam")
+    assert any(error_of(ask(slow.endpoint(EAST), "ReadReplication", nobody)) == "ThrottlingException" for _ in range(100))
+    assert ask(slow.endpoint(EAST), "ReadReplication", root)[0] == 200
+
+    def is_throttled():
+        with pytest.raises(botocore.exceptions.ClientError) as error:
+            iam.list_users()
+        return error.value.response["Error"]["Code"].startswith("Throttling")
+    assert any(is_throttled() for _ in range(100))
+    assert [user["UserName"] for user in roots_iam.list_users()["Users"]] == ["nobody"]

@@ -106,6 +106,26 @@ def test_the_life_of_a_trust_anchor(api):
     assert anchor["trustAnchorId"] in refusal(NOT_FOUND, api.get_trust_anchor, **named)
 
 
+def test_a_member_is_stored_or_refused_but_never_ignored(instance):
+    disabled = {"enabled": False, "event": "CA_CERTIFICATE_EXPIRY", "threshold": 30, "channel": "ALL"}
+    anchor = send(instance, "POST", "/trustanchors", {"name": "quiet", "source": source(), "notificationSettings": [disabled]})[2]["trustAnchor"]
+    named = {"trustAnchorId": anchor["trustAnchorId"]}
+
+    def settings():
+        return send(instance, "GET", f"/trustanchor/{anchor['trustAnchorId']}")[2]["trustAnchor"]["notificationSettings"]
+    assert anchor["notificationSettings"] == settings() == [{**disabled, "configuredBy": ACCOUNT}]
+    send(instance, "PATCH", "/put-notifications-settings", {**named, "notificationSettings": [{**disabled, "threshold": 7}]})
+    assert [setting["threshold"] for setting in settings()] == [7]
+    send(instance, "PATCH", "/reset-notifications-settings", {**named, "notificationSettingKeys": [{"event": disabled["event"]}]})
+    assert settings() == []
+    for method, path in (("POST", "/trustanchors"), ("PATCH", f"/trustanchor/{anchor['trustAnchorId']}")):
+        status, error, body = send(instance, method, path, {"name": "checked", "source": source(), "crlDpRevocationEnabled": True})
+        assert (status, error) == INVALID and "ImportCrl" in body["message"]
+    assert send(instance, "POST", "/profiles", {"name": "tip", "roleArns": [ROLE], "tipConfiguration": {}})[:2] == INVALID
+    assert send(instance, "PATCH", f"/trustanchor/{anchor['trustAnchorId']}", {"crlDpRevocationEnabled": False})[0] == 200
+    send(instance, "DELETE", f"/trustanchor/{anchor['trustAnchorId']}")
+
+
 def test_bad_sources_are_refused(instance, api):
     assert refusal(INVALID, new_anchor, api, source=source("not PEM"))
     assert refusal(INVALID, new_anchor, api, source=source(Certificate("CN=leaf", CA).pem))

@@ -41,7 +41,27 @@ static struct proposal *plain_order(struct region *region, struct sim_node *node
     return order_of(region, node, kind, &order);
 }
 
-/* Creates a group of all regions if `group` is NULL. Otherwise adds or removes the region `other`.
+/* An alias that a member gets after a secret has arrived counts only if the group maps it. */
+struct key_mapping {
+    Redoubt__GroupMapping mapping;
+    Redoubt__RegionalName names[WORLD_REGIONS], *list[WORLD_REGIONS];
+};
+
+static Redoubt__GroupMapping *map_alias(const Redoubt__GroupConfig *config, const char *alias,
+                                        struct key_mapping *room) {
+    redoubt__group_mapping__init(&room->mapping);
+    for (size_t i = 0; i < config->n_members; i++) {
+        redoubt__regional_name__init(room->list[i] = &room->names[i]);
+        room->names[i].region = config->members[i]->region;
+        room->names[i].name = (char *)(uintptr_t)alias;
+    }
+    room->mapping.names = room->list;
+    room->mapping.n_names = config->n_members;
+    return &room->mapping;
+}
+
+/* Creates a group of all regions if `group` is NULL. Otherwise adds or removes the region `other`,
+ * unless that is WORLD_REGIONS.
  */
 static struct proposal *configure(struct region *region, struct sim_node *node,
                                   const Redoubt__Group *group, unsigned other) {
@@ -69,6 +89,12 @@ static struct proposal *configure(struct region *region, struct sim_node *node,
     if (region->world->majority != NULL) {
         majority_configure(region->world, &config, group == NULL);
     }
+    struct key_mapping rooms[2];
+    Redoubt__GroupMapping *keys[] = {map_alias(&config, WORLD_OTHER_ALIAS, &rooms[0]),
+                                     map_alias(&config, WORLD_RARE_ALIAS, &rooms[1])};
+
+    config.keys = keys;
+    config.n_keys = region->world->maps_keys && config.n_members > 1 ? ARRAY_LEN(keys) : 0;
     order.config = &config;
     return order_of(region, node,
                     group != NULL ? REDOUBT__GROUP_ORDER_KIND__GROUP_UPDATE
@@ -291,6 +317,7 @@ struct sim_node *group_usable_leader(struct region *region) {
 
 /* Gives the orders that the manual leaves to an administrator. */
 static void administer(struct sim_world *world) {
+    world->maps_keys = true;
     for (unsigned i = 0; i < world->n_regions; i++) {
         struct region *region = &world->regions[i];
         const Redoubt__Group *group = group_watch_group(region);
@@ -305,6 +332,9 @@ static void administer(struct sim_world *world) {
         }
         if (group_is_led_by(group, region->group.name) && needs_absent(world, group)) {
             submit(region, node, configure(region, node, group, find_absent(world, group)));
+        } else if (group_is_led_by(group, region->group.name) && group->config->n_keys == 0 &&
+                   group->config->n_members > 1) {
+            submit(region, node, configure(region, node, group, WORLD_REGIONS));
         }
     }
 }

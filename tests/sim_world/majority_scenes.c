@@ -132,7 +132,7 @@ static void play_missing_key(struct sim_world *world, struct region *primary) {
     struct region *member = any_follower(world, primary);
     const uint64_t since_us = world->now_us;
 
-    world->other_alias = "alias/rare";
+    world->other_alias = WORLD_RARE_ALIAS;
     world->majority->avoided_name = 0;
     group_note(&primary->group, 0, "** scene: a missing key");
     if (dice_chance(&world->dice, 500) && group_usable_leader(member) != NULL) {

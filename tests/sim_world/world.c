@@ -109,7 +109,8 @@ void world_init(struct sim_world *world, uint64_t seed, enum world_kind kind) {
     memset(world, 0, sizeof(*world));
     world->seed = seed;
     world->now_us = MS;
-    world->other_alias = "alias/other";
+    world->other_alias = WORLD_OTHER_ALIAS;
+    world->maps_keys = kind != WORLD_GROUPS || seed % 4 != 0;
     world->majority = kind == WORLD_MAJORITY ? majority_new(seed) : NULL;
     if (has_groups) {
         world->groups = group_watch_new(seed, kind == WORLD_MAJORITY);

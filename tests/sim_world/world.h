@@ -90,6 +90,9 @@ struct region {
     struct ledger ledger;
 };
 
+#define WORLD_OTHER_ALIAS "alias/other"
+#define WORLD_RARE_ALIAS  "alias/rare"
+
 struct sim_world {
     uint64_t seed;
     uint64_t now_us;
@@ -104,7 +107,8 @@ struct sim_world {
     struct group_watch *groups; /* owned; NULL: there is no failover group */
     struct majority *majority;  /* owned; NULL: the group needs no majority */
     const char *other_alias;    /* some secrets use this key instead of the default key */
-    uint64_t next_id;           /* of proposals, calls and deliveries */
+    bool maps_keys;   /* a group's settings map the aliases; in some runs only after the faults */
+    uint64_t next_id; /* of proposals, calls and deliveries */
     uint64_t next_token;
     unsigned pace_ms;        /* clients rest so long at most */
     unsigned lull;           /* multiplies the time between two faults */

@@ -2,7 +2,7 @@
 // encrypted ticket.
 import { assumeRole, type Credentials, Refusal } from "../api/aws";
 import { sleep } from "../api/sleep";
-import { takeEntry, writeEntry } from "./storage";
+import { type CodeFlowStart, takeEntry, writeEntry } from "./storage";
 
 /** A provider with the code flow has `account`. A provider with the implicit flow has `url`, `client` and `role`. */
 export type Provider = { issuer: string; label?: string } & ({ account: string } | { url: string; client: string; role: string });
@@ -61,15 +61,19 @@ export async function followLink(link: string): Promise<Grant> {
 
 export const chooseRole = (offer: RoleOffer, role: string): Promise<Grant> => post("sign-in/choose", { ticket: offer.ticket, role });
 
+async function startCodeFlow(start: CodeFlowStart): Promise<void> {
+  const { url, ticket, has_optional_scopes } = await post<{ url: string; ticket: string; has_optional_scopes?: boolean }>("sign-in/start", start);
+  writeEntry("sign-in", has_optional_scopes === true ? { ticket, retry: { ...start, scope_refusals: start.scope_refusals + 1 } } : { ticket });
+  location.assign(url);
+}
+
 /** Sends the browser to the provider. The present view is shown again afterwards. */
 export async function leaveFor(provider: Provider): Promise<void> {
   const redirect_uri = location.origin + location.pathname;
   writeEntry("view", location.hash || null);
   if ("account" in provider) {
     const { issuer, account } = provider;
-    const { url, ticket } = await post<{ url: string; ticket: string }>("sign-in/start", { issuer, account, redirect_uri });
-    writeEntry("sign-in", { ticket });
-    location.assign(url);
+    await startCodeFlow({ issuer, account, redirect_uri, scope_refusals: 0 });
     return;
   }
   const nonce = crypto.randomUUID();
@@ -89,9 +93,13 @@ function throwIfRefused(response: URLSearchParams): void {
 
 /** Completes the code flow. `response` is the query with which the provider has sent the browser back. */
 export async function returnWithCode(response: URLSearchParams): Promise<Grant | RoleOffer> {
-  const ticket = takeEntry("sign-in")?.ticket;
+  const { ticket, retry } = takeEntry("sign-in") ?? {};
   if (ticket === undefined) {
     throw new Error("This tab did not begin that sign-in, or has finished it already. Sign in again from this page.");
+  }
+  if (response.get("error") === "invalid_scope" && retry !== undefined) {
+    await startCodeFlow(retry);
+    return new Promise(() => undefined); // The browser is leaving the page.
   }
   throwIfRefused(response);
   // A provider that does not send `iss` has `from` in its redirect address, if the console has other providers too.

@@ -2,6 +2,14 @@
 // never hold a credential in clear. If the browser blocks the storage, every entry is missing.
 import type { Run } from "../demo/run";
 
+/** The request of StartConsoleSignIn. */
+export interface CodeFlowStart {
+  issuer: string;
+  account: string;
+  redirect_uri: string;
+  scope_refusals: number;
+}
+
 interface Entries {
   /** The encrypted session (kept_session.ts). */
   session: string;
@@ -9,8 +17,8 @@ interface Entries {
   notice: { tone: "good" | "info" | "warn"; text: string };
   /** The fragment to return to after signing in. */
   view: string;
-  /** Binds a sign-in at an identity provider to the tab that began it. */
-  "sign-in": { ticket?: string; nonce?: string; role?: string };
+  /** Binds a sign-in at an identity provider to the tab that began it. `retry` begins it again with fewer scopes. */
+  "sign-in": { ticket?: string; nonce?: string; role?: string; retry?: CodeFlowStart };
   /** The request of a command line that waits for approval. */
   authorize: { query: string; until: number };
   /** The run of the demonstration in `redoubt dev`. */

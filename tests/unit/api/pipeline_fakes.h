@@ -189,7 +189,8 @@ uint64_t watch_hub_group_changes(const struct watch_hub *hub) {
 unsigned watch_hub_suggested_wait_s(const struct watch_hub *hub) {
     return 0;
 }
-bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, size_t n_keys) {
+bool watch_hub_has_room(struct watch_hub *hub, const struct exchange *exchange, uint64_t caller,
+                        size_t n_keys) {
     return false;
 }
 enum errc watch_hub_park(struct watch_hub *hub, struct watcher *watcher,
@@ -383,6 +384,10 @@ bool vault_account_of(const char *arn, char ret[LIMIT_ACCOUNT + 1]) {
 }
 void link_failure_message(const char *name, const Redoubt__Link *link, char out[LINK_MESSAGE + 1]) {
     (void)snprintf(out, LINK_MESSAGE + 1, "Verdict %u for %s.", (unsigned)link->failure, name);
+}
+void group_failure_message(const char *name, const Redoubt__Link *link,
+                           char out[LINK_MESSAGE + 1]) {
+    link_failure_message(name, link, out);
 }
 enum errc copy_access_note(struct op_context *context, struct op_command *command) {
     return OK;

@@ -27,7 +27,8 @@ static struct exchange exchange;
 
 #define STALE_HEADERS(age)                                                                         \
     "x-redoubt-consistency: stale\r\nx-redoubt-applied-index: 42\r\nx-redoubt-age-ms: " age "\r\n"
-#define REQUEST_ID "x-amzn-RequestId: 00000000-0000-4000-8000-000000000000\r\n"
+#define REQUEST_ID                                                                                 \
+    "x-amzn-RequestId: 00000000-0000-4000-8000-000000000000\r\nCache-Control: no-store\r\n"
 
 static inline int setup(void **state) {
     memset(&fake, 0, sizeof(fake));

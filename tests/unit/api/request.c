@@ -96,6 +96,7 @@ static void test_response_bytes(void **state) {
                      "Content-Length: 2\r\n"
                      "Connection: keep-alive\r\n"
                      "x-amzn-RequestId: c0ffee00-0000-4000-8000-000000000000\r\n"
+                     "Cache-Control: no-store\r\n"
                      "x-amzn-ErrorType: InvalidRequestException\r\n"
                      "x-redoubt-consistency: stale\r\n"
                      "x-redoubt-applied-index: 18446744073709551615\r\n"

@@ -50,6 +50,9 @@ void exchange_reply(struct exchange *to, const struct http_response *response) {
     to->replies++;
     to->status = response->status;
 }
+void exchange_reply_unavailable(struct exchange *to, int status, const char *message) {
+    exchange_reply(to, &(struct http_response){.status = status});
+}
 void worker_post(struct worker *worker, struct worker_task *task) {
     fake.posted[fake.n_posted++] = task;
 }

@@ -49,22 +49,30 @@ static void restart(struct trio *t, struct region *r) {
     txn_commit(r->m.txns[0], ++r->m.index);
 }
 
-/* Returns the code of the result. The group gets the first `n` regions. */
+/* Returns the code of the result. The group gets the first `n` regions, and maps KEY. */
 static enum errc configure(struct trio *t, size_t n, bool acks_majority, bool is_automatic) {
     AUTO(group_work_fini) struct group_work state = state_of(t->east);
-    char name[] = "g", account[] = ACCOUNT;
+    char name[] = "g", account[] = ACCOUNT, key[] = KEY;
     Redoubt__GroupMember members[MEMBERS], *ptrs[MEMBERS];
+    Redoubt__RegionalName names[MEMBERS], *name_ptrs[MEMBERS];
+    Redoubt__GroupMapping mapping = REDOUBT__GROUP_MAPPING__INIT;
     Redoubt__GroupConfig config = REDOUBT__GROUP_CONFIG__INIT;
     Redoubt__GroupOrder order = REDOUBT__GROUP_ORDER__INIT;
 
     for (size_t i = 0; i < n; i++) {
         redoubt__group_member__init(ptrs[i] = &members[i]);
-        members[i].region = t->regions[i].m.region;
+        redoubt__regional_name__init(name_ptrs[i] = &names[i]);
+        names[i].region = members[i].region = t->regions[i].m.region;
+        names[i].name = key;
     }
     config.name = config.prefix = name;
     config.account = account;
     config.members = ptrs;
     config.n_members = n;
+    config.keys = &(Redoubt__GroupMapping *){&mapping};
+    config.n_keys = 1;
+    mapping.names = name_ptrs;
+    mapping.n_names = n;
     FIELD_SET(&config, version, state.group != NULL ? state.group->config->version : 0);
     FIELD_SET(&config, acks_majority, acks_majority);
     FIELD_SET(&config, is_automatic, is_automatic);

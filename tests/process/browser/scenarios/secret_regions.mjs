@@ -117,7 +117,7 @@ slowTest("a replica that is cut off says why it is behind", { regions: {} }, asy
     .waitFor();
 });
 
-slowTest("a promotion warns, needs the region's name, and pauses the rotation", async (t) => {
+slowTest("a promotion warns and needs the region's name, and a paused rotation says why", async (t) => {
   const secret = await create(t, { AddReplicaRegions: [{ Region: WEST }] });
   await t.api.secrets("RotateSecret", {
     SecretId: secret.SecretId,
@@ -148,6 +148,15 @@ slowTest("a promotion warns, needs the region's name, and pauses the rotation", 
   assert.equal(await button(dialog, "Promote").isEnabled(), false);
   await page.keyboard.type(`${WEST}\n`);
   await page.getByText("No replicas").waitFor();
+
+  // Only the promotion of a whole region pauses a rotation, and the scenarios share their regions.
+  await page.route("**/*", async (route) => {
+    if (operationOf(route.request()) !== "redoubt.ListRotations") {
+      return route.fallback();
+    }
+    const answer = await (await route.fetch()).json();
+    return route.fulfill({ json: { ...answer, secrets: answer.secrets.map((listed) => ({ ...listed, promoted_in: WEST })) } });
+  });
   await go(page, `${routeOf(secret.name, "rotation")}?region=${EAST}`);
   await page.getByText(`A replica was promoted in ${WEST}`).waitFor();
 });

@@ -313,7 +313,8 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
          ".users.a b: 1 validation error detected: Value 'a b' at 'userName' failed to satisfy "
          "constraint: Member must satisfy regular expression pattern: [\\w+=,.@-]+"},
         {"\"users\":{\"a\":{\"policies\":{\"p\":{\"Statement\":{}}}}}",
-         ".users.a.policies.p: Syntax errors in policy."},
+         ".users.a.policies.p: Syntax errors in policy. Statement 1: Effect must be Allow or "
+         "Deny."},
         {"\"users\":{\"a\":{\"attached\":[\"arn:aws:iam::" A1 ":policy/none\"]}}",
          ".users.a.attached: Policy arn:aws:iam::" A1 ":policy/none does not exist or is not "
          "attachable."},
@@ -325,7 +326,9 @@ static void what_is_wrong_is_told_with_its_place(void **state) {
         {"\"users\":{\"a\":{},\"A\":{}}",
          ".users.A: This name appears twice. Names are not case-sensitive."},
         {"\"roles\":{\"r\":{}}", ".roles.r.trust: This must be a policy document (a JSON object)."},
-        {"\"policies\":{\"p\":{\"document\":" TRUST "}}", ".policies.p: Syntax errors in policy."},
+        {"\"policies\":{\"p\":{\"document\":" TRUST "}}",
+         ".policies.p: Syntax errors in policy. Statement 1: Exactly one of Resource and "
+         "NotResource is required."},
         {"\"policies\":{\"read\":null}",
          ".policies.read: Cannot delete a policy attached to entities."},
         {"\"policies\":{\"read\":{\"path\":\"/\"}}",

@@ -455,8 +455,9 @@ static const struct pinned_op {
     {"ImportSecrets", "POST /v1/secrets/import", "{account:s,document:s!,how:s,force:b}", NULL},
     {"CreateConsoleLink", "POST /v1/console/link", "{}", "{link:s,expires_ms:n}"},
     {"ConsoleLogin", "POST /console/session", "{token:s}", NULL},
-    {"StartConsoleSignIn", "POST /console/sign-in/start", "{issuer:s,account:s,redirect_uri:s}",
-     "{url:s,ticket:s}"},
+    {"StartConsoleSignIn", "POST /console/sign-in/start",
+     "{issuer:s,account:s,redirect_uri:s,scope_refusals:n}",
+     "{url:s,ticket:s,has_optional_scopes:b}"},
     {"FinishConsoleSignIn", "POST /console/sign-in/finish", "{ticket:s,code:s,state:s,issuer:s}",
      "{credentials:{AccessKeyId:s,SecretAccessKey:?,SessionToken:s,Expiration:?},region:s,"
      "ticket:s,name:s,roles:[s]}"},
@@ -518,9 +519,10 @@ static const struct pinned_op {
      "{group:s,primary:s,is_deleted:b}"},
     {"ListFailoverGroups", "POST /v1/groups/list", "{region:s}",
      "{region:s,groups:[{" GROUP_SUMMARY "}]}"},
-    {"DescribeFailoverGroup", "POST /v1/groups/describe", "{group:s!}",
+    {"DescribeFailoverGroup", "POST /v1/groups/describe", "{group:s!,lists_key_matches:b}",
      "{" GROUP_SUMMARY ",is_settled:b,has_majority:b,spare_members:n,can_fail_over:b,"
      "takeover_cause:s,former_primary:s,moving_to:s,handover_failure:s,keys:s,functions:s,"
+     "key_matches:s,are_key_matches_partial:b,"
      "members:[{region:s,state:s,epoch:n,behind:n,lag_ms:n,pending:n,failed:n,refusal:s,"
      "names:[{name:s,failure:s}]}]}"},
     {"TestFailoverGroup", "POST /v1/groups/test", "{group:s!}",
@@ -542,10 +544,12 @@ static const struct pinned_op {
     {"RestoreGroupValue", "POST /v1/groups/value",
      "{group:s!,account:s,name:s!,document:s!,value:s,caller:s,principal:s}", NULL},
     {"ExchangeKeys", "POST /v1/keys/exchange", "{document:s!,principal:s}", NULL},
+    {"CheckKeyAccess", "POST /v1/keys/check", "{document:s!}", "{answers:s}"},
     {"ReadGroupState", "POST /v1/groups/state", "{group:s!}",
-     "{group:s,log:s,own:s,now_ms:n,level:n}"},
+     "{group:s,log:s,own:s,now_ms:n,level:n,paused:s}"},
     {"OrderGroup", "POST /v1/groups/order",
      "{group:s!,how:s,document:s!,ordered_in:s,caller:s,principal:s}", NULL},
+    {"ListKeyMatches", "POST /v1/groups/matches", "{group:s!}", "{matches:s,is_partial:b}"},
     {"CheckGroupMember", "POST /v1/groups/check", "{id:s,region:s!,document:s!,needs:s}",
      "{obstacles:[{region:s,reason:s}],count:n,secrets:n,needs:s,is_partial:b,id:s,level:n}"},
     {"ReadPromotionNotices", "POST /v1/stale/heard", "{region:s}", "{state:s,region:s,reason:s}"},
@@ -588,7 +592,7 @@ static const struct pinned_op {
      "{home:s,former_home:s,epoch:n,is_moved:b,can_move:b,obstacle:s,source:s,may_lose_changes:b,"
      "missing:s,unreachable:s,left_behind:s}"},
     {"FollowIdentityHome", "POST /v1/identities/follow",
-     "{home:s!,source:s!,principal:s,epoch:n,only_at_home:b}", "{is_followed:b}"},
+     "{home:s!,source:s!,principal:s,caller:s,epoch:n,only_at_home:b}", "{is_followed:b}"},
     {"CreateInvitation", "POST /v1/invitations/create", "{document:s!}", NULL},
     {"ListInvitations", "POST /v1/invitations/list", "{id:s}", NULL},
     {"RevokeInvitation", "POST /v1/invitations/revoke", "{id:s,how:s!}", NULL},

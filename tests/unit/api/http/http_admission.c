@@ -89,6 +89,20 @@ static void close_many(const int fds[MANY]) {
 
 /* --- requests --- */
 
+#define SLOW(header) "POST /slow HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n" header "\r\n\r\n"
+#define OVERLOADED   "This node is overloaded. Try again."
+
+/* An SDK retries only a refusal that it can parse. */
+static const struct {
+    const char *request, *refusal;
+} protocols[] = {
+    {SLOW("X-Amz-Target: secretsmanager.ListSecrets"),
+     "{\"__type\":\"ServiceUnavailable\",\"message\":\"" OVERLOADED "\"}"},
+    {SLOW("Content-Type: application/x-www-form-urlencoded; charset=utf-8"),
+     "<ErrorResponse><Error><Type>Receiver</Type><Code>ServiceUnavailable</"
+     "Code><Message>" OVERLOADED "</Message></Error></ErrorResponse>"},
+};
+
 /* Sends many slow requests at once, and returns how many were refused. */
 static unsigned refusals(bool sheds_load, unsigned queue_ms) {
     static const char series[] = "redoubt_http_shed_requests_total{door=\"api\"}";
@@ -101,7 +115,7 @@ static unsigned refusals(bool sheds_load, unsigned queue_ms) {
     send_text(fds[0], STOP);
     wait_for_stop();
     for (size_t i = 0; i < MANY; i++) {
-        send_get(fds[i], "/slow");
+        send_text(fds[i], protocols[i % ARRAY_LEN(protocols)].request);
     }
     release();
     expect_answer(fds[0], 200, "go");
@@ -110,7 +124,7 @@ static unsigned refusals(bool sheds_load, unsigned queue_ms) {
         refused += answer.status == 503 ? 1 : 0;
         assert_string_equal(answer.body, answer.status == 200
                                              ? "done"
-                                             : "<html>this node is overloaded; try again</html>\n");
+                                             : protocols[i % ARRAY_LEN(protocols)].refusal);
         free(answer.body);
     }
     assert_int_equal(atomic_load(&n_handled), MANY - refused);

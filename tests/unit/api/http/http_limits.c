@@ -231,7 +231,7 @@ static void test_connection_cap(void **state) {
     }
     for (int i = 0; i < 3; i++) {
         int fd = dial(port);
-        expect_answer(fd, 503, "<html>this node has too many open connections</html>\n");
+        expect_answer(fd, 503, "");
         expect_end(fd, false);
     }
     (void)close(fds[0]);
@@ -278,7 +278,7 @@ static void test_bodies_are_bounded(void **state) {
 
     sleep_ms(300); /* it is there */
     second = begin_upload(port, "/echo");
-    expect_answer(second, 503, "<html>too many requests are being read</html>\n");
+    expect_answer(second, 503, "");
     expect_end(second, true);
     send_text(first, "x");
     {

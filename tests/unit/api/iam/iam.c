@@ -252,12 +252,15 @@ static void inline_policies(void **state) {
     bench_refused(bench, "PutUserPolicy",
                   USER_("alice", "\"PolicyName\":\"b\",\"PolicyDocument\":\"{\""),
                   ERR_IAM_MALFORMED_POLICY, "This policy contains invalid Json");
-    bench_refused(bench, "PutUserPolicy",
-                  USER_("alice", "\"PolicyName\":\"b\",\"PolicyDocument\":\"{}\""),
-                  ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy.");
+    bench_refused(
+        bench, "PutUserPolicy", USER_("alice", "\"PolicyName\":\"b\",\"PolicyDocument\":\"{}\""),
+        ERR_IAM_MALFORMED_POLICY,
+        "Syntax errors in policy. Statement must be an object, or a list that is not empty.");
     bench_refused(bench, "PutUserPolicy", /* a user's policy has no principal */
                   USER_("alice", "\"PolicyName\":\"b\",\"PolicyDocument\":\"" TRUST "\""),
-                  ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy.");
+                  ERR_IAM_MALFORMED_POLICY,
+                  "Syntax errors in policy. Statement 1: Exactly one of Resource and NotResource "
+                  "is required.");
     bench_refused(bench, "DeleteUser", USER("alice"), ERR_DELETE_CONFLICT,
                   "Cannot delete entity, must delete policies first.");
     bench_do(bench, "DeleteUserPolicy", USER_("alice", "\"PolicyName\":\"a\""));
@@ -395,9 +398,11 @@ static void roles_have_trust_policies(void **state) {
     struct bench *bench = *state;
     json_t *reply;
 
-    bench_refused(bench, "CreateRole",
-                  ROLE_("deploy", "\"AssumeRolePolicyDocument\":\"" ALLOW "\""),
-                  ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy.");
+    bench_refused(
+        bench, "CreateRole", ROLE_("deploy", "\"AssumeRolePolicyDocument\":\"" ALLOW "\""),
+        ERR_IAM_MALFORMED_POLICY,
+        "Syntax errors in policy. Statement 1: This action is not of the form SERVICE:NAME, or its "
+        "service does not fit the kind of policy: \"secretsmanager:GetSecretValue\".");
     bench_do(bench, "CreateRole",
              ROLE_("deploy", "\"AssumeRolePolicyDocument\":\"" TRUST "\",\"Description\":\"d\""));
     bench_do(bench, "UpdateRole", ROLE_("deploy", "\"MaxSessionDuration\":7200"));
@@ -409,9 +414,11 @@ static void roles_have_trust_policies(void **state) {
     reply = bench_ok(bench, "UpdateRoleDescription", ROLE_("deploy", "\"Description\":\"e\""));
     assert_string_equal(text_of(entity(reply, "Role"), "Description"), "e");
     json_decref(reply);
-    bench_refused(bench, "UpdateAssumeRolePolicy",
-                  ROLE_("deploy", "\"PolicyDocument\":\"" ALLOW "\""), ERR_IAM_MALFORMED_POLICY,
-                  "Syntax errors in policy.");
+    bench_refused(
+        bench, "UpdateAssumeRolePolicy", ROLE_("deploy", "\"PolicyDocument\":\"" ALLOW "\""),
+        ERR_IAM_MALFORMED_POLICY,
+        "Syntax errors in policy. Statement 1: This action is not of the form SERVICE:NAME, or its "
+        "service does not fit the kind of policy: \"secretsmanager:GetSecretValue\".");
     bench_do(bench, "DeleteRole", "{\"RoleName\":\"deploy\"}");
     bench_refused(bench, "GetRole", "{\"RoleName\":\"deploy\"}", ERR_NO_SUCH_ENTITY,
                   "The role with name deploy cannot be found.");

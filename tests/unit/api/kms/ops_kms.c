@@ -80,7 +80,7 @@ static void a_key_is_described(void **state) {
 
     assert_members(key, "AWSAccountId KeyId Arn CreationDate Enabled Description KeyUsage KeyState "
                         "Origin KeyManager CustomerMasterKeySpec KeySpec EncryptionAlgorithms "
-                        "MultiRegion");
+                        "MultiRegion CurrentKeyMaterialId");
     assert_string_equal(text_of(key, "Arn"), fill(ARN "key/%s", text_of(key, "KeyId")));
     assert_member(key, "CreationDate", "1700000000.123");
     assert_member(key, "Description", "\"mine\"");
@@ -388,7 +388,7 @@ static void data_keys(void **state) {
     json_decref(made);
     made =
         bench_ok(bench, "GenerateDataKeyWithoutPlaintext", fill(KEY(",\"NumberOfBytes\":64"), key));
-    assert_members(made, "CiphertextBlob KeyId");
+    assert_members(made, "CiphertextBlob KeyId KeyMaterialId");
     json_decref(made);
     bench_refused(bench, "GenerateDataKey", fill(KEY(""), key), ERR_VALIDATION,
                   "Please specify either number of bytes or key spec.");
@@ -519,7 +519,8 @@ static void policies(void **state) {
     json_decref(policy);
 #define PUT_POLICY(policy, rest) fill(KEY(",\"Policy\":\"" policy "\"" rest), key)
     bench_refused(bench, "PutKeyPolicy", PUT_POLICY("no json", ""), ERR_KMS_MALFORMED_POLICY,
-                  "The policy is not valid JSON, or does not follow the grammar of key policies.");
+                  "The policy is not valid JSON, or does not follow the grammar of key policies. "
+                  "The JSON is malformed in line 1, column 2.");
     bench_refused(bench, "PutKeyPolicy", PUT_POLICY(POLICY("Allow", "nobody", "kms:*"), ""),
                   ERR_KMS_MALFORMED_POLICY,
                   "Policy contains a statement with one or more invalid principals.");

@@ -171,6 +171,7 @@ static const struct expected {
     {"POST", "/v1/groups/list", true, false, false},
     {"POST", "/v1/groups/state", true, false, false},
     {"POST", "/v1/groups/check", true, false, false},
+    {"POST", "/v1/groups/matches", true, false, false},
     {"POST", "/v1/groups/drill", true, false, false},
     {"POST", "/v1/groups/order", true, false, false},
     {"POST", "/v1/groups/conflicts", true, false, false},
@@ -178,6 +179,7 @@ static const struct expected {
     {"POST", "/v1/groups/value", true, false, false},
     /* A region gets the material of the multi-Region keys that it proves to have. */
     {"POST", "/v1/keys/exchange", true, false, false},
+    {"POST", "/v1/keys/check", true, false, false},
     /* A member learns this region's opinion about the primaries of their automatic groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */

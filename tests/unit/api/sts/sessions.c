@@ -615,8 +615,9 @@ static void test_session_policies(void **state) {
     put_policy(bench, "999999999999", ONLY_READS);
     put_role(bench, "Deployer", "AROADEPLOYER", TRUSTS(ALICE, ""));
     become(bench, KEY, NULL, &alice);
-    bench_refused(bench, "AssumeRole", ASSUME(DEPLOYER, ",\"Policy\":\"{}\""),
-                  ERR_IAM_MALFORMED_POLICY, "Syntax errors in policy.");
+    bench_refused(
+        bench, "AssumeRole", ASSUME(DEPLOYER, ",\"Policy\":\"{}\""), ERR_IAM_MALFORMED_POLICY,
+        "Syntax errors in policy. Statement must be an object, or a list that is not empty.");
     bench_refused(bench, "AssumeRole",
                   ASSUME(DEPLOYER, ",\"PolicyArns\":[{\"arn\":\"arn:aws:iam::" BENCH_ACCOUNT
                                    ":policy/None\"}]"),

@@ -2,6 +2,7 @@
  * What becomes of the two is decided by somebody, once. */
 #include "tests/unit/state/commands/regions.h"
 
+#include "base/bytes.h"
 #include "storage/successors.h"
 
 static void expect_verdicts(Redoubt__Result *result, const int *verdicts, size_t n) {
@@ -87,7 +88,19 @@ static void test_a_page_of_replicas(void **state) {
     assert_true(machine_hash(&r->west) == hash);
 }
 
-/* One by one or by the page: the same state. */
+static uint64_t hash_of_secret(struct machine *machine) {
+    Redoubt__Secret *secret = NULL;
+    uint8_t bytes[4096];
+
+    assert_int_equal(view_secret(machine_view(machine), ACCOUNT, only_name.name, &secret), OK);
+    assert_in_range(redoubt__secret__get_packed_size(secret), 1, sizeof(bytes));
+    const uint64_t hash = fnv1a(FNV1A_START, bytes, redoubt__secret__pack(secret, bytes));
+
+    redoubt__secret__free_unpacked(secret, NULL);
+    return hash;
+}
+
+/* Both commands give the same secret. Only their notices to the primary differ. */
 static void test_both_commands_make_the_same(void **state) {
     struct regions *r = *state;
     struct shipment shipment;
@@ -102,7 +115,7 @@ static void test_both_commands_make_the_same(void **state) {
     assert_int_equal(redeliver(&other, &shipment), V(APPLIED));
     promote_a(&r->west, EAST);
     expect_ok(do_promote(&other, &only_name));
-    assert_true(machine_hash(&r->west) == machine_hash(&other));
+    assert_true(hash_of_secret(&r->west) == hash_of_secret(&other));
     shipment_free(&shipment);
     machine_fini(&other);
 }

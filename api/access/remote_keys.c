@@ -1,0 +1,194 @@
+#include "api/access/remote_keys.h"
+
+#include "api/access/authorize.h"
+#include "api/access/key_access.h"
+#include "api/access/key_questions.h"
+#include "model/secret_id.h"
+#include "storage/group_keys.h"
+#include "storage/group_role.h"
+
+#include <string.h>
+
+/* The test that the caller's own policies have to pass if the key's region cannot tell. */
+enum fallback { NEEDS_ALLOW, NEEDS_NO_DENY };
+
+static Redoubt__KeyQuestion question_about(const Redoubt__SecretRef *ref,
+                                           Redoubt__KeyPurpose purpose, const char *key) {
+    return (Redoubt__KeyQuestion){.purpose = purpose,
+                                  .account = ref->account,
+                                  .name = ref->name,
+                                  .suffix = ref->suffix,
+                                  .key = op_lend(key)};
+}
+
+static enum errc refuse(struct op_context *context, const char *region, enum key_answer answer) {
+    if (answer == KEY_SILENT) {
+        return err_set(context->err, ERR_REGION_UNREACHABLE,
+                       "Region %s does not answer, and only that region can tell whether you may "
+                       "use its KMS key for this secret. Try again.",
+                       region);
+    }
+    return err_set(context->err, ERR_ACCESS_DENIED, KEY_NOT_ALLOWED);
+}
+
+static enum errc check_own_policies(struct op_context *context, const char *region,
+                                    const Redoubt__KeyQuestion *question, enum fallback fallback) {
+    const struct vault_place place = {.region = region,
+                                      .account = question->account,
+                                      .name = question->name,
+                                      .suffix = question->suffix,
+                                      .version_id = question->version_id};
+    enum errc code = OK;
+
+    for (const char *const *action = key_purpose_actions(question->purpose);
+         code == OK && *action != NULL; action++) {
+        code = key_access_guess(context, *action, &place, question->key, fallback == NEEDS_ALLOW);
+    }
+    return code;
+}
+
+static enum errc check(struct op_context *context, const char *region,
+                       const Redoubt__KeyQuestion *question, enum fallback fallback,
+                       enum key_answer *ret) {
+    enum errc code = key_questions_ask(context, region, question, ret);
+
+    if (code != OK || *ret == KEY_ALLOWED) {
+        return code;
+    }
+    code = *ret == KEY_REFUSED ? ERR_ACCESS_DENIED
+                               : check_own_policies(context, region, question, fallback);
+    return code == ERR_ACCESS_DENIED ? refuse(context, region, *ret) : code;
+}
+
+enum errc remote_keys_of_replicas(struct op_context *context, const Redoubt__SecretRef *ref,
+                                  Redoubt__ReplicaTarget *const *targets, size_t n) {
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < n; i++) {
+        const Redoubt__KeyQuestion question =
+            question_about(ref, REDOUBT__KEY_PURPOSE__KEY_TO_REPLICATE, targets[i]->kms_key_id);
+        enum key_answer answer = KEY_UNKNOWN;
+
+        if (question.key == NULL) {
+            continue;
+        }
+        if (strcmp(targets[i]->region, context->region) != 0) {
+            code = check(context, targets[i]->region, &question, NEEDS_ALLOW, &answer);
+            continue;
+        }
+        /* The caller has signed for another member. The operation refuses a missing key. */
+        code = key_access_answer(context, &question, &answer);
+        code =
+            code == OK && answer == KEY_REFUSED ? refuse(context, context->region, answer) : code;
+    }
+    return code;
+}
+
+enum errc remote_keys_of_members(struct op_context *context, const Redoubt__SecretRef *ref,
+                                 const Redoubt__GroupConfig *config,
+                                 const Redoubt__Grouped *grouped) {
+    enum errc code = OK;
+
+    for (size_t i = 0; code == OK && i < config->n_members; i++) {
+        const char *region = config->members[i]->region;
+        const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
+        const char *key = NULL;
+        enum key_answer answer;
+
+        if (strcmp(region, context->region) != 0 &&
+            (replica == NULL || replica->kms_key_id == NULL) &&
+            group_key_in(config, grouped, region, &key) && key != NULL) {
+            const Redoubt__KeyQuestion question =
+                question_about(ref, REDOUBT__KEY_PURPOSE__KEY_TO_SEAL, key);
+
+            code = check(context, region, &question, NEEDS_NO_DENY, &answer);
+        }
+    }
+    return code;
+}
+
+/* --- the key of the signing region --- */
+
+/* Returns OK if this region would give the caller the version on a request that is signed for this
+ * region. The signing region's key then has nothing to protect. */
+static enum errc check_signed_here(const struct op_context *context, const Redoubt__Secret *secret,
+                                   const Redoubt__Version *version) {
+    struct op_context here = *context;
+    char arn[ARN_MAX + 1];
+
+    here.signed_region = here.region;
+    secret_arn(arn, sizeof(arn), here.region, here.account, secret->name, secret->suffix);
+    const enum errc code =
+        authorize_secret(&here, "secretsmanager:GetSecretValue", arn, version->id);
+
+    return code == OK ? key_access_to_version(&here, secret, version) : code;
+}
+
+/* While the signing region is silent, this region's key stands in for that region's key. The
+ * caller's policies must then permit the use of a key in this region. */
+static enum errc check_stand_in(const struct op_context *context, const Redoubt__Secret *secret,
+                                const Redoubt__Version *version) {
+    struct op_context here = *context;
+
+    here.signed_region = here.region;
+    return version != NULL ? key_access_to_version(&here, secret, version)
+                           : key_access_to_copy(&here, secret, false);
+}
+
+/* Sets *ret_has_key to false if the secret has the default key in both regions. *ret_key is NULL if
+ * this region does not know the name of the other key. */
+static enum errc find_signed_key(struct op_context *context, const Redoubt__Secret *secret,
+                                 bool *ret_has_key, const char **ret_key) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const Redoubt__GroupReplica *replica = grouped_replica(secret->group, context->signed_region);
+    const char *key = NULL;
+
+    *ret_has_key = secret->kms_key_id != NULL || (replica != NULL && replica->kms_key_id != NULL) ||
+                   (secret->group != NULL && secret->group->key != NULL);
+    if (!*ret_has_key || secret->group == NULL) {
+        return OK;
+    }
+    const enum errc code = view_groups(context->view, &groups);
+    const Redoubt__Group *group = groups_find_secret(groups, context->account, secret->name);
+
+    if (group != NULL && group_key_in(group->config, secret->group, context->signed_region, &key)) {
+        *ret_key = arena_strdup(context->arena, key != NULL ? key : VAULT_DEFAULT_ALIAS);
+    }
+    return code != OK ? err_default(context->err, code) : op_done(context);
+}
+
+enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt__Secret *secret,
+                                      const Redoubt__Version *version) {
+    const char *region = context->signed_region;
+    const char *key = NULL;
+    bool has_key = false;
+
+    if (region == context->region || strcmp(region, context->region) == 0) {
+        return OK;
+    }
+    enum errc code = find_signed_key(context, secret, &has_key, &key);
+    if (code != OK || !has_key) {
+        return code;
+    }
+    code = version != NULL ? check_signed_here(context, secret, version) : ERR_ACCESS_DENIED;
+    if (code != ERR_ACCESS_DENIED) {
+        return code;
+    }
+    const Redoubt__KeyQuestion question = {.purpose = REDOUBT__KEY_PURPOSE__KEY_TO_OPEN,
+                                           .account = op_lend(context->account),
+                                           .name = secret->name,
+                                           .suffix = secret->suffix,
+                                           .version_id = version != NULL ? version->id : NULL,
+                                           .key = op_lend(key)};
+    enum key_answer answer;
+
+    context->err->code = OK;
+    /* The default key refuses nobody, so it cannot stand in for a customer key. */
+    code = check(context, region, &question,
+                 secret->kms_key_id != NULL ? NEEDS_NO_DENY : NEEDS_ALLOW, &answer);
+    if (code != OK || answer == KEY_ALLOWED) {
+        return code;
+    }
+    code = check_stand_in(context, secret, version);
+    return code == ERR_ACCESS_DENIED ? refuse(context, region, answer) : code;
+}
