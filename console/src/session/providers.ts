@@ -98,6 +98,7 @@ export async function returnWithCode(response: URLSearchParams): Promise<Grant |
     throw new Error("This tab did not begin that sign-in, or has finished it already. Sign in again from this page.");
   }
   if (response.get("error") === "invalid_scope" && retry !== undefined) {
+    writeEntry("view", location.hash || null);
     await startCodeFlow(retry);
     return new Promise(() => undefined); // The browser is leaving the page.
   }
