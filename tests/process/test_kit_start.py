@@ -68,8 +68,8 @@ def files(folder):
 
 
 def node_ports(folder):
-    # The patterns leave out the trash folder, which the instance may be deleting.
-    configs = [config for pattern in ("*-[0-9]/redoubt.conf", "*-[0-9]/[0-9]/redoubt.conf") for config in pathlib.Path(folder).glob(pattern)]
+    # The instance may be deleting its trash folder.
+    configs = [pathlib.Path(path, "redoubt.conf") for path, _, names in os.walk(folder) if "redoubt.conf" in names and ".trash" not in path]
     lines = (line for config in configs for line in config.read_text().splitlines())
     addresses = [line.split()[-1].rsplit(":", 1) for line in lines if line.startswith("listen = ")]
     assert {host for host, _ in addresses} == {"127.0.0.1"}
