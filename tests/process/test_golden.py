@@ -62,12 +62,13 @@ def look_at_west(west):
     assert sorted_tags(west.describe_secret(SecretId="golden/promoted")["Tags"]) == sorted_tags(TAGS)
 
 
-def look_at_links(folder, east):
+def look_at_links(folder, east, level):
     taken = east.describe_secret(SecretId="golden/taken")["ReplicationStatus"]
     assert [(link["Region"], link["Status"]) for link in taken] == [(WEST, "Failed")], taken
     assert "already exists in region" in taken[0]["StatusMessage"], taken
-    stale = [secret for secret in region_json(folder, EAST, "rejoin")["secrets"] if secret["name"] != golden_level_12.ROTATING]
-    assert [(secret["name"], secret["region"]) for secret in stale] == [("golden/promoted", WEST)], stale
+    stale = region_json(folder, EAST, "rejoin")["secrets"]
+    promoted = ["golden/promoted", *([golden_level_12.ROTATING] if level >= 12 else [])]
+    assert [(secret["name"], secret["region"]) for secret in stale] == [(name, WEST) for name in promoted], stale
 
 
 def audit(folder, node, verb, *arguments):
@@ -96,7 +97,7 @@ def test_two_regions_of_a_former_release(level):
         assert [m["voter"] for m in members(folder, first).values()] == [True] * 3
         look_at_east(east)
         look_at_west(west)
-        look_at_links(folder, east)
+        look_at_links(folder, east, level)
         assert value(west, "golden/replicated") == "second" and value(east, "golden/west") == "west"
         for client in (east, west):
             with pytest.raises(botocore.exceptions.ClientError) as error:

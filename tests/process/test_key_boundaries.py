@@ -294,7 +294,7 @@ def test_random_calls_never_give_a_refused_caller_the_value(site):
     assert seen["obtained"] and seen["refused"] and seen["UpdateSecret", "ok"] and seen["ReplicateSecretToRegions", DENIED], seen
 
 
-def test_the_loss_of_a_region_neither_opens_its_key_nor_locks_out_its_clients(site):
+def test_the_loss_of_a_region_keeps_a_users_own_deny_and_locks_out_no_other_client(site):
     """This test ends the first region."""
     alias, keys = keys_with_alias(site)
     site.secret("app/outliving", KmsKeyId=alias)

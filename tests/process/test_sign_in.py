@@ -208,13 +208,13 @@ def test_the_provider_allows_only_the_code_flow(site, real):
     assert site.provider.authorize(url.replace("response_type=code", "response_type=id_token"), "ann")["error"] == "unsupported_response_type"
 
 
-@pytest.mark.slow
 def test_each_refusal_of_scopes_narrows_them(site):
     starts = [site.start(issuer=site.mock.issuer, scope_refusals=n) for n in range(3)]
     assert [(query_of(started["url"])["scope"], started["has_optional_scopes"]) for started in starts] == [
         ("openid profile email groups", True), ("openid profile email", True), ("openid", False)]
 
 
+@pytest.mark.slow
 def test_a_confidential_client(site, real):
     assert site.arn(site.post("finish", **site.response(real, "ann", OTHER))) == f"arn:aws:sts::{OTHER}:assumed-role/operator/ann@example.org"
     site.secret_file.write_text("wrong")
