@@ -94,9 +94,9 @@ static bool is_shared(const struct request *request, const Redoubt__Group *group
             group_find_member(group->config, request->signed_region) != NULL);
 }
 
-/* The route of another account's request must not show whether a secret exists that its caller may
- * not read. The check lacks the request's parameters, so it may send a legitimate read the long
- * way. */
+/* If only requests for missing secrets were forwarded to the signing region, another account could
+ * tell which secrets exist. Its requests are therefore also forwarded unless it may read the
+ * secret. This check lacks the request's parameters, so it may forward a legitimate read too. */
 static bool may_know_of(struct request *request, const struct view *view, const char *secret_id) {
     request_context_fill(request, view);
     struct op_context context = request->context;

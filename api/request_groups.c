@@ -178,9 +178,10 @@ enum step_result request_stand_in(struct request *request) {
     return request_next(request, AT_AUTHENTICATE);
 }
 
-/* After a failover, a member does not serve the secrets that changed last until the new primary has
- * sent them again. That usually takes one round trip. Other arrivals take a second, but SDKs use up
- * their retries in half of that. A stale read never waits. */
+/* Holds a read whose data will arrive soon. After a failover, a member does not serve the secrets
+ * that changed last until the new primary has sent them again. That usually takes one round trip.
+ * An identity provider's keys or a CRL can take a second, and SDKs use up their retries in half
+ * that time. A stale read never waits. */
 bool request_awaits_state(struct request *request, enum errc code) {
     if ((code != ERR_UNAVAILABLE && code != ERR_IDP_COMMUNICATION) ||
         !request->context.awaits_arrival || request->context.stale) {

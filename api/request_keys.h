@@ -5,8 +5,9 @@
 
 #include "api/request_state.h"
 
-/* Discards the handler's result, and asks all regions in parallel. The request continues in
- * AWAIT_KEYS, which runs the handler again. */
+/* Sends the request's unanswered questions about KMS keys to the keys' regions, in parallel. The
+ * operation's result is discarded, because it assumed that every key allows the call. The step
+ * AWAIT_KEYS runs the operation again with the answers. */
 enum step_result request_ask_about_keys(struct request *request);
 
 #endif

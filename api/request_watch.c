@@ -13,8 +13,9 @@ enum {
     /* Timers follow a coarse clock. One that fired before the time is up would cost a second pass.
      */
     TIMER_SLACK_MS = 20,
-    /* A refusal stays hidden until the time is up. After so many, no change wakes the request any
-     * more, so that its caller cannot make the node repeat the authorization without end. */
+    /* If a waiting watch loses its permission, the error is withheld until the wait ends. Each
+       change of a watched secret repeats the permission check meanwhile. After this many failed
+       checks, changes no longer wake the watch, which bounds the processor time that it can use. */
     HIDDEN_REFUSALS_MAX = 3,
     /* Every pass decodes the body again. The longest list of the longest ARNs has 160 KiB. */
     BODY_MAX = 192 * 1024,

@@ -48,7 +48,8 @@ void throttle_payer(const char *address, char out[LIMIT_ACCOUNT + 1]);
  * deployment and its identities. A shared rate would let any user of an account block a failover,
  * or the withdrawal of that user's own rights. */
 bool throttle_is_by_caller(enum throttle_group group);
-/* Writes the payer for a caller_hash(), as a name that no account or network has. */
+/* Turns the result of caller_hash() into the name under which throttle_admits() counts that
+ * caller's requests. The name cannot equal an account id or a result of throttle_payer(). */
 void throttle_caller(uint64_t hash, char out[LIMIT_ACCOUNT + 1]);
 /* Charge one request of the account, or of throttle_payer's, at this moment of the monotonic clock.
  * False: the rate is exceeded, and nothing was charged. */

@@ -169,8 +169,9 @@ static enum errc compare(const Redoubt__Backup *backup, const char *before,
                                                 before);
 }
 
-/* The log ends before the backup. If the server has verified the backup, the log was there once,
- * and its end has been lost since. */
+/* Handles a log that ends before the backup. That is harmless if the region stopped before it had
+ * sent the rest, and sets `log_end_ms`. If the server has verified the backup, the log was once
+ * complete, so the missing part counts as damage. */
 static enum errc excuse_short_log(struct verify *verify, const struct rebuilt *rebuilt,
                                   struct err *err) {
     Redoubt__Proven *proven = NULL;

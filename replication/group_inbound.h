@@ -16,7 +16,8 @@ MUSTCHECK enum errc group_inbound_key(const struct view *view, const Redoubt__Wi
                                       const Redoubt__WireItem *item, char **ret_name, char **ret_id,
                                       struct err *err);
 
-/* Sets *ret to whether the item's name has been refused for the lack of a mapping. */
+/* Sets *ret to true if this member has already refused the item's secret because it had no matching
+ * KMS key. An administrator must then map a key with --map-key. */
 MUSTCHECK enum errc group_inbound_awaits_mapping(const struct view *view,
                                                  const Redoubt__WireBatch *batch,
                                                  const Redoubt__WireItem *item, bool *ret);

@@ -186,13 +186,7 @@ static bool denies_some_key(const struct policy *policy, const void *arg) {
 }
 
 static bool denies_request(const struct policy *policy, const void *request) {
-    for (size_t i = 0; i < policy->n_statements; i++) {
-        if (policy->statements[i].effect == POLICY_DENY &&
-            policy_statement_speaks(policy, &policy->statements[i], request)) {
-            return true;
-        }
-    }
-    return false;
+    return policy_evaluate(policy, request).denies;
 }
 
 static bool is_write(const char *action) {

@@ -6,6 +6,7 @@
 #include "api/access/kms_key.h"
 #include "model/partition.h"
 #include "model/secret_id.h"
+#include "state/commands/secret_ops.h"
 #include "state/commands/state.h"
 #include "storage/group_keys.h"
 
@@ -49,8 +50,9 @@ static enum errc decide(struct op_context *there, const struct access_question *
                : rc;
 }
 
-/* The key is in place->region. target.key is NULL if that is another region, and `alias` is then
- * the alias by which the key is known, or NULL. */
+/* Checks one KMS action on a key in place->region. If that is another region, this node does not
+ * have the key's record, and target.key is NULL. `alias` may then give the key's alias, for
+ * conditions on kms:ResourceAliases. */
 static enum errc ask(struct op_context *there, const char *action, const struct vault_place *place,
                      struct op_target target, const char *alias, enum strictness strictness) {
     static const char *const names[] = {"SecretARN", "SecretVersionId"};
@@ -161,8 +163,8 @@ static enum errc check_action(struct op_context *there, const struct vault_place
     return ask(&here, action, place, kms_target_of(&here, key), NULL, NEEDS_NO_DENY);
 }
 
-/* Checks all of `actions`, which ends with NULL. Unless *is_noted is set already, the use of an
- * enabled key is noted under the name of the first action, and *is_noted is set. */
+/* Checks all of `actions`, which ends with NULL. If *is_noted is false and the key is enabled, this
+ * also records the first action as a KMS event for the audit trail, and sets *is_noted. */
 static enum errc check(struct op_context *context, const struct vault_place *place,
                        const char *key_name, const char *const *actions, bool *is_noted) {
     char account[LIMIT_ACCOUNT + 1];
@@ -309,12 +311,10 @@ enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *
 
 static enum errc check_stored(struct op_context *context, const Redoubt__Secret *secret,
                               const char *version_id) {
-    for (size_t i = 0; version_id != NULL && i < secret->n_versions; i++) {
-        if (secret->versions[i]->has_kind && strcmp(secret->versions[i]->id, version_id) == 0) {
-            return key_access_to_version(context, secret, secret->versions[i]);
-        }
-    }
-    return key_access_to_copy(context, secret, false);
+    const Redoubt__Version *version = version_id != NULL ? version_find(secret, version_id) : NULL;
+
+    return version != NULL && version->has_kind ? key_access_to_version(context, secret, version)
+                                                : key_access_to_copy(context, secret, false);
 }
 
 enum errc key_access_answer(struct op_context *context, const Redoubt__KeyQuestion *question,

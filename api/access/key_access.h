@@ -27,7 +27,8 @@ MUSTCHECK enum errc key_access_ask(struct op_context *there, const char *action,
                                    const struct vault_place *place, const Redoubt__Key *key,
                                    bool explains);
 
-/* --- These checks use no key, so they note nothing. A refusal is ERR_ACCESS_DENIED. --- */
+/* --- These checks do not use the key, so they add no KMS event to the audit trail. A refusal is
+ * ERR_ACCESS_DENIED. --- */
 
 /* Requires kms:GenerateDataKey and kms:Encrypt, which a key needs to receive existing values. */
 MUSTCHECK enum errc key_access_to_encrypt(struct op_context *context,
@@ -42,7 +43,8 @@ MUSTCHECK enum errc key_access_to_version(struct op_context *context, const Redo
 MUSTCHECK enum errc key_access_to_copy(struct op_context *context, const Redoubt__Secret *secret,
                                        bool keeps_default_key);
 
-/* Returns the actions of a purpose, ending with NULL. Returns NULL for an unknown purpose. */
+/* Returns the KMS actions, such as "kms:Decrypt", that a caller needs for `purpose`. The list ends
+ * with NULL. Returns NULL for an unknown purpose. */
 const char *const *key_purpose_actions(Redoubt__KeyPurpose purpose);
 /* Answers a valid question about a key of this region. A refusal is an answer, not an error. */
 MUSTCHECK enum errc key_access_answer(struct op_context *context,

@@ -163,7 +163,7 @@ enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt_
     const char *key = NULL;
     bool has_key = false;
 
-    if (region == context->region || strcmp(region, context->region) == 0) {
+    if (strcmp(region, context->region) == 0) {
         return OK;
     }
     enum errc code = find_signed_key(context, secret, &has_key, &key);

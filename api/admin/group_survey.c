@@ -18,7 +18,8 @@ DECLARE_SHAPE_STRUCT(in, ORDER_IN)
 OP_IN_SUBSET(state, STATE_IN)
 OP_IN_SUBSET(order, ORDER_IN)
 
-/* The texts are the messages of struct member_state, as op_pack encodes them. */
+/* `group`, `log` and `own` are the protobuf messages of struct member_state, in hexadecimal
+ * (op_pack). */
 #define OUT(X)                                                                                     \
     OUT_MEMBER(X, STR, group)                                                                      \
     OUT_MEMBER(X, STR, log)                                                                        \

@@ -25,8 +25,9 @@ struct member_state {
     Redoubt__GroupPeer *own; /* `cursor` is its highest stamp, and `names` has some pending names */
     int64_t now_ms;          /* by that region's clock */
     unsigned level;          /* 0 if its release is older than LEVEL_OF_MAJORITIES */
-    const char
-        *paused; /* the members to which it sends nothing, separated by commas; may be NULL */
+    /* Lists the members to which this member has paused replication, separated by commas. It may be
+     * NULL. */
+    const char *paused;
 };
 
 /* This struct must be the first member of task->work. */

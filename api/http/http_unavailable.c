@@ -1,5 +1,5 @@
-/* Tells a client in the protocol of its request that this node cannot answer, so that its SDK
- * retries. */
+/* Sends the error ServiceUnavailable as JSON or XML, whichever the request's protocol uses. An SDK
+ * retries only an error that it can parse. */
 #include "api/http/http_server.h"
 
 #include <stdio.h>

@@ -23,8 +23,9 @@ static enum errc refuse_document(struct op_context *context, const char *text,
         mistake);
 }
 
-/* Evaluates a later PutKeyPolicy by the same caller, with the condition keys of this request. An
- * Allow for the account is enough, because the caller's own policies can then admit the caller. */
+/* Returns true if the new policy would still let the caller change it with PutKeyPolicy. Conditions
+ * are evaluated against the present request. An Allow for the account is enough, because the
+ * caller's own policies can then admit the caller. */
 static bool can_put_policy(struct op_context *context, const struct policy *policy,
                            const struct op_target *key) {
     const struct access_question question = {.action = "kms:PutKeyPolicy", .target = *key};

@@ -113,9 +113,11 @@ struct op_context {
     const struct web_identity *vouched; /* the verified identity of an unsigned caller, or NULL */
     /* The principal that an unsigned caller has proved to be, for the audit trail, or NULL. */
     const struct caller *proven;
-    struct credentials *credentials;     /* the keys of [api] credentials */
-    const struct op_key_use *key_uses;   /* the most recent use, or NULL */
-    struct key_questions *key_questions; /* NULL if the handler cannot ask other regions */
+    struct credentials *credentials;   /* the keys of [api] credentials */
+    const struct op_key_use *key_uses; /* the most recent use, or NULL */
+    /* Collects the permission checks on KMS keys that other regions must answer. It is NULL in
+     * administrative operations, which make no such checks. */
+    struct key_questions *key_questions;
     /* A WRITE for another member sets this to a copy of the request that names this region's key in
      * place of that member's key. */
     const void *local_in;

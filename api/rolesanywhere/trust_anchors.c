@@ -1,6 +1,6 @@
-/* Trust anchors: the certificate authorities whose certificates an account accepts. This server
- * sends no notifications and records no subjects, so it stores only settings that disable a
- * notification. */
+/* A trust anchor lists certificate authorities whose certificates an account accepts. This server
+ * sends no notifications about expiring certificates, so it stores only settings that disable them.
+ * It does not record subjects, and refuses the operations on them. */
 #include "api/rolesanywhere/anywhere_resource.h"
 #include "crypto/pki/pki_trust.h"
 

@@ -66,8 +66,8 @@ static enum errc change_own_key(struct op_context *context, const Redoubt__Repli
                : rc;
 }
 
-/* Replication decrypts and encrypts in the service's name, so the caller's permissions on the keys
- * are checked now. */
+/* Replication runs later, in the background, and checks no permissions. This call must therefore
+ * check that the caller may use the KMS keys on both sides. */
 static enum errc check_keys(struct op_context *context, const Redoubt__LinksAdd *message) {
     const Redoubt__Secret *secret = context->secret;
     bool keeps_default_key = true;
