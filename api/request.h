@@ -60,6 +60,7 @@ struct event_hook;
 struct first_reads;
 struct functions;
 struct key_syncer;
+struct ticker;
 struct group_monitor;
 struct backup_manager;
 struct console_links;
@@ -89,6 +90,7 @@ struct service {
     struct peer_client *peers;
     struct shipper *shipper;               /* answers the probes of failover groups */
     struct key_syncer *_Atomic key_syncer; /* NULL until the node serves */
+    struct ticker *_Atomic key_copies;     /* the sender to wake after a change of a key, or NULL */
     _Atomic uint64_t *calls;               /* counts requests for the shipper; may be NULL */
     struct ship_board *board;              /* the replication status of each peer region */
     struct link_faults *faults;            /* NULL: fault injection is off */

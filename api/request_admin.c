@@ -122,8 +122,10 @@ static enum errc identify_passed_on(struct task *task) {
  * operation has a member that needs more room. */
 static size_t peer_body_max(const struct op *op) {
     for (size_t i = 0; op->in != NULL && i < op->in->n_fields; i++) {
-        if (op->in->fields[i].kind == FIELD_STR && op->in->fields[i].max >= LIMIT_ADMIN_BODY) {
-            return LIMIT_HTTP_BODY;
+        const size_t max = op->in->fields[i].kind == FIELD_STR ? (size_t)op->in->fields[i].max : 0;
+
+        if (max >= LIMIT_ADMIN_BODY) {
+            return max < LIMIT_HTTP_BODY ? LIMIT_HTTP_BODY : max + LIMIT_ADMIN_BODY;
         }
     }
     return LIMIT_ADMIN_BODY;

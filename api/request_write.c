@@ -7,6 +7,7 @@
 #include "api/request_majority.h"
 #include "api/request_state.h"
 #include "base/log.h"
+#include "base/ticker.h"
 
 /* A second probe means that the rotation function has changed. LIMIT_OUTDATED bounds the probes. */
 static enum errc name_probe(struct request *request, const char *function) {
@@ -261,6 +262,11 @@ enum step_result step_await_commit(struct request *request) {
     }
     if (proposal->result->code != OK) {
         return refuse(request, request_refusal(request, proposal->result));
+    }
+    struct ticker *key_copies = request->service->key_copies;
+
+    if (request->op->service == AWS_KMS && key_copies != NULL) {
+        ticker_wake(key_copies);
     }
     if (proposal->result->group_ticket == NULL) {
         request->dependencies = NULL;

@@ -551,6 +551,7 @@ static void stop_node(struct parts *parts) {
     copier_join(parts->copier);
     key_syncer_free(parts->key_syncer);
     key_use_recorder_free(parts->key_use_recorder);
+    ticker_join(&parts->key_copy_sender.ticker);
     runner_join(parts->runner);
     backup_manager_join(parts->service.backups);
     root_key_manager_join(parts->service.manager);
@@ -589,6 +590,8 @@ static enum errc serve(struct parts *parts, struct err *err) {
         backlog_start(parts->backlog);
         cloud_regions_start(parts->others.clouds);
         backup_manager_start(parts->service.backups);
+        key_copy_sender_start(&parts->key_copy_sender, &parts->service);
+        parts->service.key_copies = &parts->key_copy_sender.ticker;
         parts->key_syncer = key_syncer_start(&parts->service);
         parts->service.key_syncer = parts->key_syncer;
         code = made(parts->key_syncer, err);
@@ -607,6 +610,7 @@ static enum errc serve(struct parts *parts, struct err *err) {
 static void drain(struct parts *parts) {
     /* A request can outlast the grace period, and must then not wake a syncer that was freed. */
     parts->service.key_syncer = NULL;
+    parts->service.key_copies = NULL;
     key_use_recorder_flush(&parts->service);
     http_server_drain(parts->http, SERVER_GRACE_MS);
 }

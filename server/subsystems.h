@@ -2,6 +2,7 @@
 #ifndef SERVER_SUBSYSTEMS_H
 #define SERVER_SUBSYSTEMS_H
 
+#include "api/peer/key_copy_sender.h"
 #include "api/request.h"
 #include "api/request_regions.h"
 #include "api/status/telemetry.h"
@@ -36,6 +37,7 @@ struct parts {
     struct copier *copier;
     struct key_syncer *key_syncer;
     struct key_use_recorder *key_use_recorder;
+    struct key_copy_sender key_copy_sender;
     struct backlog *backlog;
     struct runner *runner;
     struct world test_world;   /* the service's world in a node of `redoubt dev --test` */

@@ -23,6 +23,8 @@ static const ProtobufCMessageDescriptor *record_descriptor(enum record_kind kind
         return &redoubt__tombstone__descriptor;
     case RECORD_KEY:
         return &redoubt__key__descriptor;
+    case RECORD_KEY_COPIES:
+        return &redoubt__key_copies__descriptor;
     case RECORD_REGION:
         return &redoubt__region__descriptor;
     case RECORD_PEER:

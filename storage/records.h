@@ -57,6 +57,7 @@ enum record_kind {
     RECORD_SIGN_OUTS = 68,
     RECORD_ACCESS_KEY_USE = 70,
     RECORD_ACCESS_KEY_USE_HEAD = 71,
+    RECORD_KEY_COPIES = 72,
 };
 
 /* Head and message, appended to `out` (look at out->failed). The message's type must be the

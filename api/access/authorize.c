@@ -189,7 +189,7 @@ static enum errc decide(struct op_context *context, const struct access_question
     if (rc != OK) {
         return rc;
     }
-    if (target->use == POLICY_OF_KEY && ask_for_aliases(&policies)) {
+    if (target->use == POLICY_OF_KEY && !target->is_elsewhere && ask_for_aliases(&policies)) {
         rc = add_aliases(context, &whole);
         if (rc != OK) {
             return rc;

@@ -50,11 +50,11 @@ static enum errc decide(struct op_context *there, const struct access_question *
                : rc;
 }
 
-/* Checks one KMS action on a key in place->region. If that is another region, this node does not
- * have the key's record, and target.key is NULL. `alias` may then give the key's alias, for
- * conditions on kms:ResourceAliases. */
+/* Checks one KMS action on a key in place->region. If that is another region, `copy` has the
+ * aliases and grants that this region knows of. For a key of this region, `copy` is NULL. */
 static enum errc ask(struct op_context *there, const char *action, const struct vault_place *place,
-                     struct op_target target, const char *alias, enum strictness strictness) {
+                     struct op_target target, const Redoubt__KeyCopy *copy,
+                     enum strictness strictness) {
     static const char *const names[] = {"SecretARN", "SecretVersionId"};
     static const char *const yes = "true";
     static const char *const called = "secretsmanager.amazonaws.com";
@@ -63,8 +63,11 @@ static enum errc ask(struct op_context *there, const char *action, const struct 
     char arn[ARN_MAX + 1];
     const char *const secret = arn;
     const size_t n_names = place->version_id != NULL ? 2 : 1;
+    const size_t n_aliases = copy != NULL ? copy->n_aliases : 0;
     const struct policy_key keys[] = {
-        {.name = "kms:ResourceAliases", .values = &alias, .n = 1},
+        {.name = "kms:ResourceAliases",
+         .values = n_aliases > 0 ? (const char *const *)copy->aliases : NULL,
+         .n = n_aliases},
         {.name = "kms:ViaService", .values = &service, .n = 1},
         {.name = "kms:EncryptionContext:SecretARN", .values = &secret, .n = 1},
         {.name = "kms:EncryptionContextKeys", .values = names, .n = n_names},
@@ -77,7 +80,7 @@ static enum errc ask(struct op_context *there, const char *action, const struct 
     };
     struct text_map_row pairs[] = {{names[0], arn}, {names[1], place->version_id}};
     const struct text_map encryption = {.present = true, .rows = pairs, .n = n_names};
-    const size_t first = alias != NULL ? 0 : 1;
+    const size_t first = n_aliases > 0 ? 0 : 1;
     struct access_question question = {
         .action = action,
         .target = target,
@@ -89,9 +92,9 @@ static enum errc ask(struct op_context *there, const char *action, const struct 
         return op_no_memory(there);
     }
     secret_arn(arn, sizeof(arn), place->region, place->account, place->name, place->suffix);
-    const enum errc rc = target.key != NULL ? key_grants_add(there, target.key, &question,
-                                                             &encryption, &question.target)
-                                            : OK;
+    const enum errc rc =
+        copy != NULL ? key_grants_add_copied(there, copy, &question, &encryption, &question.target)
+                     : key_grants_add(there, target.key, &question, &encryption, &question.target);
 
     return rc == OK ? decide(there, &question, strictness) : rc;
 }
@@ -110,11 +113,33 @@ enum errc key_access_guess(struct op_context *context, const char *action,
     const char *arn = arena_printf(
         context->arena, "arn:%s:kms:%s:%s:key/%s", partition_of_region(place->region),
         place->region, place->account, name == NULL || is_alias ? GROUP_UNKNOWN_KEY : name);
+    char *alias = op_lend(name);
+    const Redoubt__KeyCopy known = {.aliases = &alias, .n_aliases = is_alias ? 1 : 0};
     struct op_context there = *context;
 
     there.signed_region = place->region;
-    return ask(&there, action, place, (struct op_target){.arn = arn}, is_alias ? name : NULL,
+    return ask(&there, action, place, (struct op_target){.arn = arn}, &known,
                needs_allow ? NEEDS_ALLOW : NEEDS_NO_DENY);
+}
+
+enum errc key_access_to_open_elsewhere(struct op_context *context, const struct vault_place *place,
+                                       const Redoubt__KeyCopies *copies,
+                                       const Redoubt__KeyCopy *copy) {
+    Redoubt__MultiRegion regions = {.primary = copy->primary};
+    const Redoubt__Key key = {.id = copy->id,
+                              .is_customers = true,
+                              .policy = copy->has_policy ? copies->policies[copy->policy] : NULL,
+                              .tags = copy->tags,
+                              .n_tags = copy->n_tags,
+                              .multi_region = copy->primary != NULL ? &regions : NULL};
+    struct op_context there = *context;
+
+    there.region = there.signed_region = place->region;
+    there.account = copy->account;
+    struct op_target target = kms_target_of(&there, &key);
+
+    target.is_elsewhere = true;
+    return ask(&there, to_open[0], place, target, copy, NEEDS_ALLOW);
 }
 
 /* The root of an account may use its keys by way of the service, unless somebody has given them

@@ -54,6 +54,11 @@ MUSTCHECK enum errc key_access_answer(struct op_context *context,
 MUSTCHECK enum errc key_access_guess(struct op_context *context, const char *action,
                                      const struct vault_place *place, const char *key_name,
                                      bool needs_allow);
+/* Requires kms:Decrypt on a key of place->region. `copy` is one of that region's `copies`. */
+MUSTCHECK enum errc key_access_to_open_elsewhere(struct op_context *context,
+                                                 const struct vault_place *place,
+                                                 const Redoubt__KeyCopies *copies,
+                                                 const Redoubt__KeyCopy *copy);
 
 /* ERR_INVALID_REQUEST: a value of another account's secret that is under the service's own key,
  * which nobody else can use. */

@@ -105,6 +105,30 @@ static bool look_at(void *arg, const Redoubt__Grant *grant) {
     return true;
 }
 
+static enum errc add_found(struct op_context *there, const struct search *search,
+                           struct op_target *target) {
+    if (search->principal != NULL) {
+        const char *more =
+            key_grant_policy(there->arena, search->principal, search->question->action);
+        target->policy = more != NULL ? policy_join(there->arena, target->policy, more) : NULL;
+    }
+    return search->principal != NULL && target->policy == NULL ? op_no_memory(there)
+                                                               : op_done(there);
+}
+
+enum errc key_grants_add_copied(struct op_context *there, const Redoubt__KeyCopy *copy,
+                                const struct access_question *question,
+                                const struct text_map *encryption, struct op_target *target) {
+    struct search search = {.caller = there->caller,
+                            .question = question,
+                            .encryption = encryption,
+                            .arena = there->arena};
+
+    for (size_t i = 0; i < copy->n_grants && look_at(&search, copy->grants[i]); i++) {
+    }
+    return add_found(there, &search, target);
+}
+
 enum errc key_grants_add(struct op_context *there, const Redoubt__Key *key,
                          const struct access_question *question, const struct text_map *encryption,
                          struct op_target *target) {
@@ -128,10 +152,5 @@ enum errc key_grants_add(struct op_context *there, const Redoubt__Key *key,
             return err_default(there->err, code);
         }
     }
-    if (search.principal != NULL) {
-        const char *more = key_grant_policy(there->arena, search.principal, question->action);
-        target->policy = more != NULL ? policy_join(there->arena, target->policy, more) : NULL;
-    }
-    return search.principal != NULL && target->policy == NULL ? op_no_memory(there)
-                                                              : op_done(there);
+    return add_found(there, &search, target);
 }

@@ -14,6 +14,11 @@
 MUSTCHECK enum errc key_grants_add(struct op_context *there, const Redoubt__Key *key,
                                    const struct access_question *question,
                                    const struct text_map *encryption, struct op_target *target);
+/* Works like key_grants_add, for the copy of another region's key. */
+MUSTCHECK enum errc key_grants_add_copied(struct op_context *there, const Redoubt__KeyCopy *copy,
+                                          const struct access_question *question,
+                                          const struct text_map *encryption,
+                                          struct op_target *target);
 
 /* Returns whether a grant's principal is the caller, the caller's role or account, or the user who
  * created the caller's session. `id` is the principal's unique id in the grant, or NULL. */

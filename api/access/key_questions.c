@@ -1,6 +1,7 @@
 #include "api/access/key_questions.h"
 
 #include "api/access/writer.h"
+#include "state/commands/state.h"
 
 #include <string.h>
 
@@ -9,14 +10,10 @@ static const struct field answers_fields[] = {KEY_ANSWERS(ANSWERS_FIELD)};
 const struct shape key_answers_shape = {sizeof(struct key_answers), answers_fields,
                                         ARRAY_LEN(answers_fields)};
 
-static bool is_same_text(const char *a, const char *b) {
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static bool is_same_question(const Redoubt__KeyQuestion *a, const Redoubt__KeyQuestion *b) {
-    return a->purpose == b->purpose && is_same_text(a->account, b->account) &&
-           is_same_text(a->name, b->name) && is_same_text(a->suffix, b->suffix) &&
-           is_same_text(a->version_id, b->version_id) && is_same_text(a->key, b->key);
+    return a->purpose == b->purpose && texts_are_equal(a->account, b->account) &&
+           texts_are_equal(a->name, b->name) && texts_are_equal(a->suffix, b->suffix) &&
+           texts_are_equal(a->version_id, b->version_id) && texts_are_equal(a->key, b->key);
 }
 
 static char *copy_of(struct arena *arena, const char *text) {

@@ -4,13 +4,12 @@
 #include "api/access/key_access.h"
 #include "api/access/key_questions.h"
 #include "model/secret_id.h"
+#include "state/commands/secret_ops.h"
 #include "storage/group_keys.h"
 #include "storage/group_role.h"
+#include "storage/key_copies.h"
 
 #include <string.h>
-
-/* The test that the caller's own policies have to pass if the key's region cannot tell. */
-enum fallback { NEEDS_ALLOW, NEEDS_NO_DENY };
 
 static Redoubt__KeyQuestion question_about(const Redoubt__SecretRef *ref,
                                            Redoubt__KeyPurpose purpose, const char *key) {
@@ -31,33 +30,38 @@ static enum errc refuse(struct op_context *context, const char *region, enum key
     return err_set(context->err, ERR_ACCESS_DENIED, KEY_NOT_ALLOWED);
 }
 
-static enum errc check_own_policies(struct op_context *context, const char *region,
-                                    const Redoubt__KeyQuestion *question, enum fallback fallback) {
-    const struct vault_place place = {.region = region,
-                                      .account = question->account,
-                                      .name = question->name,
-                                      .suffix = question->suffix,
-                                      .version_id = question->version_id};
-    enum errc code = OK;
+static struct vault_place place_in(const char *region, const Redoubt__KeyQuestion *question) {
+    return (struct vault_place){.region = region,
+                                .account = question->account,
+                                .name = question->name,
+                                .suffix = question->suffix,
+                                .version_id = question->version_id};
+}
+
+/* If the key's region cannot tell, the caller's own policies decide. Without `needs_allow`, only an
+ * explicit Deny refuses. */
+static enum errc check_without_answer(struct op_context *context, const char *region,
+                                      const Redoubt__KeyQuestion *question, enum key_answer answer,
+                                      bool needs_allow) {
+    const struct vault_place place = place_in(region, question);
+    enum errc code = answer == KEY_REFUSED ? ERR_ACCESS_DENIED : OK;
 
     for (const char *const *action = key_purpose_actions(question->purpose);
          code == OK && *action != NULL; action++) {
-        code = key_access_guess(context, *action, &place, question->key, fallback == NEEDS_ALLOW);
+        code = key_access_guess(context, *action, &place, question->key, needs_allow);
     }
     return code;
 }
 
 static enum errc check(struct op_context *context, const char *region,
-                       const Redoubt__KeyQuestion *question, enum fallback fallback,
-                       enum key_answer *ret) {
-    enum errc code = key_questions_ask(context, region, question, ret);
+                       const Redoubt__KeyQuestion *question, bool needs_allow) {
+    enum key_answer answer = KEY_UNKNOWN;
+    enum errc code = key_questions_ask(context, region, question, &answer);
 
-    if (code != OK || *ret == KEY_ALLOWED) {
-        return code;
+    if (code == OK && answer != KEY_ALLOWED) {
+        code = check_without_answer(context, region, question, answer, needs_allow);
     }
-    code = *ret == KEY_REFUSED ? ERR_ACCESS_DENIED
-                               : check_own_policies(context, region, question, fallback);
-    return code == ERR_ACCESS_DENIED ? refuse(context, region, *ret) : code;
+    return code == ERR_ACCESS_DENIED ? refuse(context, region, answer) : code;
 }
 
 enum errc remote_keys_of_replicas(struct op_context *context, const Redoubt__SecretRef *ref,
@@ -73,7 +77,7 @@ enum errc remote_keys_of_replicas(struct op_context *context, const Redoubt__Sec
             continue;
         }
         if (strcmp(targets[i]->region, context->region) != 0) {
-            code = check(context, targets[i]->region, &question, NEEDS_ALLOW, &answer);
+            code = check(context, targets[i]->region, &question, true);
             continue;
         }
         /* The caller has signed for another member. The operation refuses a missing key. */
@@ -93,7 +97,6 @@ enum errc remote_keys_of_members(struct op_context *context, const Redoubt__Secr
         const char *region = config->members[i]->region;
         const Redoubt__GroupReplica *replica = grouped_replica(grouped, region);
         const char *key = NULL;
-        enum key_answer answer;
 
         if (strcmp(region, context->region) != 0 &&
             (replica == NULL || replica->kms_key_id == NULL) &&
@@ -101,7 +104,7 @@ enum errc remote_keys_of_members(struct op_context *context, const Redoubt__Secr
             const Redoubt__KeyQuestion question =
                 question_about(ref, REDOUBT__KEY_PURPOSE__KEY_TO_SEAL, key);
 
-            code = check(context, region, &question, NEEDS_NO_DENY, &answer);
+            code = check(context, region, &question, false);
         }
     }
     return code;
@@ -124,8 +127,33 @@ static enum errc check_signed_here(const struct op_context *context, const Redou
     return code == OK ? key_access_to_version(&here, secret, version) : code;
 }
 
-/* While the signing region is silent, this region's key stands in for that region's key. The
- * caller's policies must then permit the use of a key in this region. */
+/* Evaluates this region's copy of the key that `question` names. Leaves *ret as it is if there is
+ * no such copy. */
+static enum errc check_copy(struct op_context *context, const Redoubt__KeyQuestion *question,
+                            enum key_answer *ret) {
+    AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+    const struct vault_place place = place_in(context->signed_region, question);
+    char owner[LIMIT_ACCOUNT + 1];
+    enum errc code = view_key_copies(context->view, place.region, &copies);
+
+    if (code != OK || copies == NULL || question->key == NULL ||
+        kms_key_or_default(question->key) == NULL) {
+        return code != OK ? err_default(context->err, code) : OK;
+    }
+    const Redoubt__KeyCopy *copy =
+        key_copies_find(copies, vault_account_of(question->key, owner) ? owner : place.account,
+                        group_key_short(question->key));
+
+    if (copy == NULL) {
+        return copies->is_too_large ? ERR_ACCESS_DENIED : OK;
+    }
+    code = key_access_to_open_elsewhere(context, &place, copies, copy);
+    *ret = code == OK ? KEY_ALLOWED : *ret;
+    return code;
+}
+
+/* Without a copy of the signing region's key, this region's key stands in for it. The caller's
+ * policies must then permit the use of a key in this region. */
 static enum errc check_stand_in(const struct op_context *context, const Redoubt__Secret *secret,
                                 const Redoubt__Version *version) {
     struct op_context here = *context;
@@ -153,8 +181,34 @@ static enum errc find_signed_key(struct op_context *context, const Redoubt__Secr
 
     if (group != NULL && group_key_in(group->config, secret->group, context->signed_region, &key)) {
         *ret_key = arena_strdup(context->arena, key != NULL ? key : VAULT_DEFAULT_ALIAS);
+    } else if (group != NULL && secret->kms_key_id != NULL) {
+        /* This region has found its own key by a hint, and the same way leads to the other key. */
+        key = group_key_mapped(group->config, context->region, secret->kms_key_id,
+                               context->signed_region);
+        key = key == NULL && group_key_is_unconfirmed(group->config, secret, context->region)
+                  ? secret->kms_key_id
+                  : key;
+        *ret_key = key != NULL ? arena_strdup(context->arena, key) : NULL;
     }
     return code != OK ? err_default(context->err, code) : op_done(context);
+}
+
+static enum errc check_signed_key(struct op_context *context, const Redoubt__Secret *secret,
+                                  const Redoubt__Version *version,
+                                  const Redoubt__KeyQuestion *question) {
+    const char *region = context->signed_region;
+    enum key_answer answer = KEY_UNKNOWN;
+    enum errc code = key_questions_ask(context, region, question, &answer);
+
+    if (code == OK && answer == KEY_SILENT) {
+        code = check_copy(context, question, &answer);
+    }
+    if (code == OK && answer != KEY_ALLOWED) {
+        /* The default key refuses nobody, so it cannot stand in for a customer key. */
+        code = check_without_answer(context, region, question, answer, secret->kms_key_id == NULL);
+        code = code == OK ? check_stand_in(context, secret, version) : code;
+    }
+    return code == ERR_ACCESS_DENIED ? refuse(context, region, answer) : code;
 }
 
 enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt__Secret *secret,
@@ -180,15 +234,6 @@ enum errc remote_key_of_signed_region(struct op_context *context, const Redoubt_
                                            .suffix = secret->suffix,
                                            .version_id = version != NULL ? version->id : NULL,
                                            .key = op_lend(key)};
-    enum key_answer answer;
-
     context->err->code = OK;
-    /* The default key refuses nobody, so it cannot stand in for a customer key. */
-    code = check(context, region, &question,
-                 secret->kms_key_id != NULL ? NEEDS_NO_DENY : NEEDS_ALLOW, &answer);
-    if (code != OK || answer == KEY_ALLOWED) {
-        return code;
-    }
-    code = check_stand_in(context, secret, version);
-    return code == ERR_ACCESS_DENIED ? refuse(context, region, answer) : code;
+    return check_signed_key(context, secret, version, &question);
 }

@@ -24,7 +24,8 @@ MUSTCHECK enum errc remote_keys_of_members(struct op_context *context,
 
 /* Keeps a caller from getting past the signing region's key by sending the request to another
  * member. `version` is the version that the caller reads, or NULL for all versions. The caller has
- * passed the checks of this region's key. */
+ * passed the checks of this region's key. While the signing region is silent, this region's copy of
+ * its key decides (storage/key_copies.h). */
 MUSTCHECK enum errc remote_key_of_signed_region(struct op_context *context,
                                                 const Redoubt__Secret *secret,
                                                 const Redoubt__Version *version);

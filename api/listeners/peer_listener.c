@@ -6,6 +6,7 @@
 #include "api/listeners/admin_listener.h"
 #include "api/peer/compare_endpoint.h"
 #include "api/peer/directory_endpoint.h"
+#include "api/peer/key_copy_sender.h"
 #include "api/peer/key_use_endpoint.h"
 #include "api/peer/primaries_endpoint.h"
 #include "api/peer/probe_endpoint.h"
@@ -133,6 +134,7 @@ const struct peer_path peer_paths[] = {
     {"POST", GROUP_PROBE_FOR_PATH, PEER_NODES, .handle = probe_for_handle},
     {"POST", KEY_EXCHANGE_PATH, PEER_TRUSTED, .op = &op_admin_exchange_keys},
     {"POST", KEY_QUESTIONS_PATH, PEER_TRUSTED, .op = &op_admin_check_key_access},
+    {"POST", KEY_COPIES_PATH, PEER_TRUSTED, .op = &op_admin_store_key_copies},
     {"POST", KEY_USES_PATH, PEER_REGIONS, .handle = key_uses_page_handle},
     {"POST", KEY_USES_STORE_PATH, PEER_NODES, .handle = key_uses_store_handle},
     {"POST", "/v1/touch", PEER_NODES, .handle = touch_handle},

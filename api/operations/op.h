@@ -198,6 +198,7 @@ struct op_target {
     const char *boundary;          /* the ARN of a user's or role's boundary policy, or NULL */
     const Redoubt__Secret *secret; /* NULL unless the resource is an existing secret */
     const Redoubt__Key *key;       /* NULL unless the resource is an existing KMS key */
+    bool is_elsewhere;             /* `key` is another region's, so local aliases do not apply */
 };
 
 /* An additional action that the caller needs if the request has a certain member. */

@@ -6,8 +6,8 @@
 #include "base/metrics.h"
 #include "base/ticker.h"
 #include "cluster/raft/decide.h"
+#include "net/peer_calls.h"
 
-#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -233,14 +233,9 @@ struct exchange_round {
     size_t n;
 };
 
-static void call_done(struct peer_call *call) {
-    CHECK(sem_post(call->arg) == 0);
-}
-
 static enum errc send_round(struct key_syncer *syncer, struct exchange_round *round,
                             Redoubt__KeyExchange **ret) {
     Redoubt__KeyExchange message = REDOUBT__KEY_EXCHANGE__INIT;
-    sem_t done;
 
     message.keys = round->keys;
     message.n_keys = round->n;
@@ -250,21 +245,14 @@ static enum errc send_round(struct key_syncer *syncer, struct exchange_round *ro
     if (call == NULL) {
         return err_default(&syncer->err, ERR_NO_MEMORY);
     }
-    CHECK(sem_init(&done, 0, 0) == 0);
     buf_append_str(&call->body, body);
     call->region = round->partner->name;
     call->path = KEY_EXCHANGE_PATH;
     call->content_type = "application/octet-stream";
     call->timeout_ms = LIMIT_KEY_CALL_MS;
-    call->done_cb = call_done;
-    call->arg = &done;
-    enum errc code = peer_client_call(syncer->service->peers, call);
+    peer_client_call_all(syncer->service->peers, &call, 1);
+    const enum errc code = key_exchange_response(&syncer->arena, call, round->n, ret, &syncer->err);
 
-    while (code == OK && sem_wait(&done) != 0) { /* interrupted by a signal */
-    }
-    code = code == OK ? key_exchange_response(&syncer->arena, call, round->n, ret, &syncer->err)
-                      : err_default(&syncer->err, code);
-    CHECK(sem_destroy(&done) == 0);
     peer_call_free(call);
     return code;
 }

@@ -6,10 +6,11 @@
 #include "base/shifted_world.h"
 #include "base/ticker.h"
 #include "cluster/raft/decide.h"
+#include "net/peer_calls.h"
 #include "replication/wire.h"
+#include "state/commands/state.h"
 #include "storage/directory.h"
 
-#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -58,33 +59,6 @@ static struct peer_call *call_new(const char *region, const char *path, unsigned
     return call;
 }
 
-static void call_done(struct peer_call *call) {
-    CHECK(sem_post(call->arg) == 0);
-}
-
-/* Makes the calls concurrently, and waits for all of them. An element may be NULL. */
-static void call_all(const struct service *service, struct peer_call *const *calls, size_t n) {
-    size_t running = 0;
-    sem_t done;
-
-    CHECK(sem_init(&done, 0, 0) == 0);
-    for (size_t i = 0; i < n; i++) {
-        if (calls[i] != NULL) {
-            calls[i]->done_cb = call_done;
-            calls[i]->arg = &done;
-            running += peer_client_call(service->peers, calls[i]) == OK ? 1 : 0;
-        }
-    }
-    while (running > 0) {
-        running -= sem_wait(&done) == 0 ? 1 : 0; /* a signal can interrupt the wait */
-    }
-    CHECK(sem_destroy(&done) == 0);
-}
-
-static bool has_succeeded(const struct peer_call *call) {
-    return call != NULL && call->code == OK && call->status == 200;
-}
-
 /* Returns true if the command has been applied. A follower sends it to the leader. */
 static bool store(const struct service *service, Redoubt__AccessKeyUses *command) {
     const uint64_t leader = node_leader(service->node);
@@ -104,9 +78,9 @@ static bool store(const struct service *service, Redoubt__AccessKeyUses *command
 
         if (call != NULL) {
             call->node = leader;
-            call_all(service, &call, 1);
+            peer_client_call_all(service->peers, &call, 1);
         }
-        is_stored = has_succeeded(call);
+        is_stored = peer_call_has_succeeded(call);
         peer_call_free(call);
     }
     return is_stored;
@@ -236,10 +210,6 @@ static char *unheard_beyond(const struct service *service, const Redoubt__Access
     return NULL;
 }
 
-static bool is_same_text(const char *a, const char *b) {
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 /* Returns false if the page could not be stored. */
 static bool take_page(const struct service *service, struct partner *partner,
                       const Redoubt__AccessKeyUseSource *known,
@@ -261,7 +231,7 @@ static bool take_page(const struct service *service, struct partner *partner,
         source.lacks = unheard_beyond(service, page);
     }
     if (page->n_uses == 0 && source.revision == known->revision &&
-        is_same_text(source.lacks, known->lacks) &&
+        texts_are_equal(source.lacks, known->lacks) &&
         llabs(real_ms - known->heard_ms) < KEY_USES_HEARD_MS) {
         return true;
     }
@@ -286,15 +256,15 @@ static void take_answer(const struct service *service, struct partner *partner,
     known = stored != NULL ? *stored : known;
     known.region = partner->name;
     wire_memory_init(&memory, PAGE_DECODE_MAX);
-    if (has_succeeded(partner->call)) {
+    if (peer_call_has_succeeded(partner->call)) {
         page = redoubt__access_key_use_page__unpack(&memory.allocator, partner->call->response.len,
                                                     partner->call->response.data);
     }
-    if (page != NULL && is_same_text(page->region, partner->name) &&
+    if (page != NULL && texts_are_equal(page->region, partner->name) &&
         take_page(service, partner, &known, page, ret_has_more)) {
         partner->failing_since_ms = 0;
     } else if (has_lasted(service, &partner->failing_since_ms, SILENT_MS) &&
-               !is_same_text(known.lacks, partner->name)) {
+               !texts_are_equal(known.lacks, partner->name)) {
         known.lacks = partner->name;
         command.source = &known;
         (void)store(service, &command); /* the next turn tries again */
@@ -344,7 +314,7 @@ static bool copy_from_peers(struct key_use_recorder *recorder) {
         calls[i] = partner->call =
             call_new(partner->name, KEY_USES_PATH, REGION_CALL_MS, &ask.base);
     }
-    call_all(service, calls, n);
+    peer_client_call_all(service->peers, calls, n);
     for (size_t i = 0; i < n; i++) {
         take_answer(service, &recorder->partners[i], head, &has_more);
         peer_call_free(calls[i]);

@@ -116,8 +116,8 @@ static void print_matches(const json_t *group) {
         print(stdout, "Whoever may use such a key can read its secrets. To confirm a match, add it "
                       "to the mappings: redoubt failover-group update --map-key\n");
     }
-    if (matches[0] != '\0' && member_bool(group, "are_key_matches_partial")) {
-        print(stdout, "There may be more matches: a member has not read all of its secrets.\n");
+    if (member_bool(group, "are_key_matches_partial")) {
+        print(stdout, "Not every member was checked completely for unconfirmed key matches.\n");
     }
 }
 

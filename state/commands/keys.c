@@ -5,6 +5,7 @@
 #include "state/commands/refuse.h"
 #include "state/commands/state.h"
 #include "state/commands/valid.h"
+#include "storage/key_copies.h"
 #include "storage/kms.h"
 #include "storage/kms_regions.h"
 
@@ -252,4 +253,13 @@ void alias_delete_apply(struct txn *txn, const struct apply_context *context,
         return;
     }
     txn_delete_alias(txn, alias->account, alias->alias);
+}
+
+void key_copies_apply(struct txn *txn, const struct apply_context *context,
+                      const Redoubt__KeyCopies *command, Redoubt__Result *result) {
+    if (key_copies_are_valid(command)) {
+        txn_put_key_copies(txn, command);
+    } else {
+        refuse_malformed(result);
+    }
 }

@@ -9,6 +9,7 @@
  * zero byte. FORMAT.md has the details. A new layout gets a new letter, and a letter is never
  * reused. */
 enum key_space {
+    KEY_SPACE_KEY_COPIES = 'K',  /* region */
     KEY_SPACE_SIGN_OUTS = 'S',   /* identity-id */
     KEY_SPACE_KEY_USE = 'U',     /* see storage/access_key_uses.c */
     KEY_SPACE_ALIAS = 'a',       /* account alias */

@@ -59,9 +59,9 @@ class User:
 
 
 class Site:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, regions: Sequence[str] = REGIONS) -> None:
         self.cluster, self.iam = cluster, cluster.client(REGIONS[0], service="iam", retries=5)
-        self.kms = {region: cluster.client(region, service="kms", retries=5) for region in REGIONS}
+        self.kms = {region: cluster.client(region, service="kms", retries=5) for region in regions}
         self.root = User(self, ROOT, (cluster.access_key, cluster.secret_key))
 
     def user(self, *statements: Statement) -> User:
@@ -74,7 +74,7 @@ class Site:
         marker = f"marker-{next(NUMBERS)}"
         document = policy(*statements, deny("secretsmanager:DescribeSecret", f"arn:aws:secretsmanager:*:*:secret:{marker}*"))
         self.iam.put_user_policy(UserName=user.arn.rpartition("/")[2], PolicyName="p", PolicyDocument=document)
-        for region in REGIONS:
+        for region in self.kms:
             eventually(lambda: "explicit deny" in user.call("DescribeSecret", region, SecretId=marker).text, what=f"the policy in {region}")
         return user
 

@@ -38,7 +38,7 @@ def site(functions):
 
 def keys_with_alias(site, **more):
     alias = f"alias/key-{next(NUMBERS)}"
-    return alias, {region: site.key(region, alias, **more) for region in REGIONS}
+    return alias, {region: site.key(region, alias, **more) for region in site.kms}
 
 
 def statuses(site, name):
@@ -294,15 +294,56 @@ def test_random_calls_never_give_a_refused_caller_the_value(site):
     assert seen["obtained"] and seen["refused"] and seen["UpdateSecret", "ok"] and seen["ReplicateSecretToRegions", DENIED], seen
 
 
-def test_the_loss_of_a_region_keeps_a_users_own_deny_and_locks_out_no_other_client(site):
+def test_the_loss_of_a_region_changes_no_decision_of_its_keys(site):
     """This test ends the first region."""
+    confined, everywhere = allow("secretsmanager:*", f"arn:aws:secretsmanager:{EAST}:*"), allow("kms:*")
     alias, keys = keys_with_alias(site)
+    elsewhere = allow("kms:*", [keys[WEST], keys[EUROPE]])
     site.secret("app/outliving", KmsKeyId=alias)
-    confined = allow("secretsmanager:*", f"arn:aws:secretsmanager:{EAST}:*")
-    welcome, refused = site.user(confined, allow("kms:*")), site.user(confined, allow("kms:*"), deny("kms:*", keys[EAST]))
+    site.kms[EAST].create_alias(AliasName="alias/second", TargetKeyId=keys[EAST])
+    site.kms[EAST].tag_resource(KeyId=keys[EAST], Tags=[{"TagKey": "team", "TagValue": "red"}])
+    welcome = {"by its policy": site.user(confined, everywhere), "by a grant": site.user(confined, elsewhere),
+               "only for that region": site.user(allow(["secretsmanager:*", "kms:*"], Condition=only_in(EAST)))}
+    refused = {"by the key's policy": site.user(confined, everywhere), "by a Deny": site.user(confined, everywhere, deny("kms:*", keys[EAST])),
+               "for lack of an Allow": site.user(confined, elsewhere),
+               "by a tag": site.user(confined, everywhere, deny("kms:*", Condition={"StringEquals": {"aws:ResourceTag/team": "red"}})),
+               "by an alias": site.user(confined, everywhere, deny("kms:*", Condition={"ForAnyValue:StringEquals": {"kms:ResourceAliases": "alias/second"}}))}
+    site.kms[EAST].create_grant(KeyId=keys[EAST], GranteePrincipal=welcome["by a grant"].arn, Operations=["Decrypt"])
+    site.kms[EAST].put_key_policy(KeyId=keys[EAST], PolicyName="default", Policy=site.key_policy([refused["by the key's policy"]]))
+
+    def outcomes(via):
+        return {why: user.outcome("GetSecretValue", EAST, via, SecretId="app/outliving") for why, user in {**welcome, **refused}.items()}
+    assert outcomes(WEST) == {**dict.fromkeys(welcome, "ok"), **dict.fromkeys(refused, DENIED)}
+    expected = {**dict.fromkeys(welcome, "ok"), **dict.fromkeys(refused, "ServiceUnavailable")}
+    site.cluster.wait_idle()
     site.cluster.kill(EAST)
-    assert welcome.outcome("GetSecretValue", EAST, WEST, SecretId="app/outliving") == "ok"
-    assert refused.outcome("GetSecretValue", EAST, WEST, SecretId="app/outliving") == "ServiceUnavailable"
+    assert outcomes(WEST) == expected
+    site.cluster.kill(EUROPE)
+    site.cluster.start(EUROPE)
+    assert outcomes(EUROPE) == expected
+
+
+@pytest.mark.slow
+def test_keys_that_are_too_large_to_copy_open_nothing():
+    with groups.deployment((EAST, WEST), nodes=3) as cluster:
+        kms = cluster.client(EAST, service="kms", retries=5)
+        site = Site(cluster, (EAST, WEST))
+        alias, _ = keys_with_alias(site)
+        site.secret("app/db", KmsKeyId=alias)
+        user = site.user(allow("secretsmanager:*", f"arn:aws:secretsmanager:{EAST}:*"), allow("kms:*"))
+
+        def add_large_keys(count):
+            for _ in range(count):
+                kms.create_key(Policy=policy(allow("kms:*", Principal={"AWS": site.root.arn}, Sid=f"{next(NUMBERS):030000}")))
+
+        def outcome_without_east():
+            cluster.kill(EAST)
+            outcome = user.outcome("GetSecretValue", EAST, WEST, SecretId="app/db")
+            cluster.start(EAST)
+            return outcome
+        add_large_keys(145)
+        eventually(lambda: "keys.copies_too_large" in cluster.tail(cluster.wait_leader(EAST), 100_000), what="the warning")
+        eventually(lambda: outcome_without_east() == "ServiceUnavailable", what="the refusal")
 
 
 @pytest.mark.slow

@@ -180,6 +180,7 @@ static const struct expected {
     /* A region gets the material of the multi-Region keys that it proves to have. */
     {"POST", "/v1/keys/exchange", true, false, false},
     {"POST", "/v1/keys/check", true, false, false},
+    {"POST", "/v1/keys/copies", true, false, false},
     /* A member learns this region's opinion about the primaries of their automatic groups. */
     {"POST", "/v1/groups/probe", true, false, false},
     /* Whether accounts that it names have secrets here; not how many, nor which. */

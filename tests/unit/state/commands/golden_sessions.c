@@ -1,8 +1,9 @@
-/* The stored commands of level 11 keep their meaning in later releases (see golden.c). */
+/* The stored commands of levels 11 and 12 keep their meaning in later releases (see golden.c). */
 #include "tests/unit/state/commands/golden_commands.h"
 
 #include "storage/access_key_uses.h"
 #include "storage/directory.h"
+#include "storage/key_copies.h"
 #include "storage/sign_outs.h"
 
 static void test_a_sign_out_means_what_it_meant(void **state) {
@@ -52,10 +53,30 @@ static void test_the_use_of_a_key_means_what_it_meant(void **state) {
     machine_fini(&m);
 }
 
+static void test_copies_of_keys_mean_what_they_meant(void **state) {
+    AUTO(key_copies_release) Redoubt__KeyCopies *copies = NULL;
+    struct machine m;
+
+    machine_init(&m, EAST);
+    expect_ok(apply_golden(&m, "KEY_COPIES_SET"));
+    assert_int_equal(view_key_copies(machine_view(&m), "us-west-2", &copies), OK);
+    const Redoubt__KeyCopy *copy = key_copies_find(copies, "123456789012", "alias/app");
+
+    assert_string_equal(copies->policies[copy->policy], "{}");
+    assert_string_equal(copy->grants[0]->operations[0], "Decrypt");
+    assert_ptr_equal(key_copies_find(copies, "123456789012", "k1"), copy);
+    assert_null(key_copies_find(copies, "999999999999", "k1"));
+    copies->n_policies = 0;
+    expect_refusal(machine_apply(&m, COMMAND_KEY_COPIES_SET, &copies->base), ERR_MALFORMED, NULL);
+    copies->n_policies = 1;
+    machine_fini(&m);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_sign_out_means_what_it_meant),
         cmocka_unit_test(test_the_use_of_a_key_means_what_it_meant),
+        cmocka_unit_test(test_copies_of_keys_mean_what_they_meant),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

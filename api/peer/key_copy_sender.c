@@ -1,0 +1,148 @@
+#include "api/peer/key_copy_sender.h"
+
+#include "api/operations/op.h"
+#include "api/peer/key_changes.h"
+#include "base/log.h"
+#include "net/peer_calls.h"
+#include "storage/engine/key.h"
+#include "storage/groups.h"
+#include "storage/key_copies.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    REST_MS = 1000,
+    /* These rates limit the traffic of a region with very many keys. */
+    CHANGED_BYTES_PER_MS = 1024,
+    REPEATED_BYTES_PER_MS = 32,
+    ARENA_MAX = 32 * KEY_COPIES_BYTES_MAX,
+};
+
+static void add_receiver(struct key_copy_sender *sender, const char *region, size_t *n) {
+    const struct service *service = sender->service;
+
+    for (size_t i = 0; i < *n; i++) {
+        if (strcmp(sender->receivers[i].region, region) == 0) {
+            return;
+        }
+    }
+    if (*n == ARRAY_LEN(sender->receivers) || !key_change_trusts(service, region) ||
+        peer_regions_is_paused(service->regions, region)) {
+        return;
+    }
+    struct key_copy_receiver *receiver = &sender->receivers[*n];
+
+    /* A member whose position changes starts afresh. */
+    if (*n >= sender->n_receivers || strcmp(receiver->region, region) != 0) {
+        *receiver = (struct key_copy_receiver){.digest = 0};
+        (void)snprintf(receiver->region, sizeof(receiver->region), "%s", region);
+    }
+    (*n)++;
+}
+
+static enum errc find_receivers(struct key_copy_sender *sender, const struct view *view) {
+    AUTO(groups_release) Redoubt__Groups *groups = NULL;
+    const enum errc code = view_groups(view, &groups);
+    size_t n = 0;
+
+    for (size_t i = 0; groups != NULL && i < groups->n_items; i++) {
+        const Redoubt__GroupConfig *config = groups->items[i]->config;
+
+        for (size_t k = 0; k < config->n_members; k++) {
+            add_receiver(sender, config->members[k]->region, &n);
+        }
+    }
+    sender->n_receivers = n;
+    return code;
+}
+
+static struct peer_call *new_call(const char *region, const char *document) {
+    struct peer_call *call = peer_call_new();
+
+    if (call != NULL) {
+        buf_append_str(&call->body, "{\"document\":\"");
+        buf_append_str(&call->body, document);
+        buf_append_str(&call->body, "\"}");
+        call->region = region;
+        call->path = KEY_COPIES_PATH;
+        call->content_type = "application/json";
+        call->timeout_ms = LIMIT_KEY_CALL_MS + (unsigned)(call->body.len / CHANGED_BYTES_PER_MS);
+    }
+    return call;
+}
+
+static void send_where_due(struct key_copy_sender *sender, const char *document, uint64_t now_ms) {
+    const size_t len = strlen(document);
+    const uint64_t digest = key_hash(0, document, len);
+    struct peer_call *calls[LIMIT_PEERS] = {NULL};
+
+    for (size_t i = 0; i < sender->n_receivers; i++) {
+        const struct key_copy_receiver *receiver = &sender->receivers[i];
+
+        if (receiver->digest != digest || receiver->repeat_ms <= now_ms) {
+            calls[i] = new_call(receiver->region, document);
+        }
+    }
+    peer_client_call_all(sender->service->peers, calls, sender->n_receivers);
+    for (size_t i = 0; i < sender->n_receivers; i++) {
+        if (calls[i] != NULL) {
+            sender->receivers[i].digest = digest;
+            sender->receivers[i].repeat_ms =
+                now_ms + len / REPEATED_BYTES_PER_MS +
+                (peer_call_has_succeeded(calls[i]) ? LIMIT_KEY_COMPARE_MS : REST_MS);
+        }
+        peer_call_free(calls[i]);
+    }
+    sender->pause_until_ms = now_ms + len / CHANGED_BYTES_PER_MS;
+}
+
+/* Returns NULL if there is nobody to send to, or if the store cannot be read. */
+static const char *describe_keys(struct key_copy_sender *sender, struct arena *arena) {
+    struct view *view = view_new(sender->service->engine);
+    Redoubt__KeyCopies copies;
+    const bool is_read =
+        view != NULL && find_receivers(sender, view) == OK && sender->n_receivers > 0 &&
+        key_copies_of_own_keys(view, sender->service->region, arena, &copies) == OK;
+
+    view_free(view);
+    if (!is_read) {
+        return NULL;
+    }
+    if (copies.is_too_large && !sender->is_too_large) {
+        LOG_WARN("keys.copies_too_large",
+                 F_STR("detail", "the policies and grants of this region's KMS keys are too large "
+                                 "to be copied to the members of its failover groups. While this "
+                                 "region is down, callers who may read only through it get a 503 "
+                                 "for secrets under customer keys. Delete unused keys and grants"));
+    }
+    sender->is_too_large = copies.is_too_large;
+    return op_pack(arena, &copies.base);
+}
+
+static uint64_t turn(void *arg) {
+    struct key_copy_sender *sender = arg;
+    const uint64_t now_ms = world_mono_ms(sender->service->world);
+    struct arena arena;
+
+    if (!node_is_current_leader(sender->service->node)) {
+        sender->n_receivers = 0;
+        return REST_MS;
+    }
+    if (now_ms < sender->pause_until_ms) {
+        return sender->pause_until_ms - now_ms;
+    }
+    arena_init(&arena, ARENA_MAX);
+    const char *document = describe_keys(sender, &arena);
+
+    if (document != NULL) {
+        send_where_due(sender, document, now_ms);
+    }
+    arena_fini(&arena);
+    return REST_MS;
+}
+
+void key_copy_sender_start(struct key_copy_sender *sender, const struct service *service) {
+    *sender = (struct key_copy_sender){.service = service};
+    ticker_start(&sender->ticker, "key-copies", 0, turn, sender);
+}

@@ -1,0 +1,32 @@
+/* Stores this region's copy of what another member of its failover groups knows about its customer
+ * keys: their policies, tags, aliases and grants. A copy has no key material. Reads follow the
+ * conventions of view.h, and writes those of txn.h. */
+#ifndef STORAGE_KEY_COPIES_H
+#define STORAGE_KEY_COPIES_H
+
+#include "base/arena.h"
+#include "storage/txn.h"
+#include "storage/view.h"
+
+enum {
+    LEVEL_OF_KEY_COPIES = 12,
+    /* The packed size of one region's copies, such as 10,000 keys with 2,000 different policies. */
+    KEY_COPIES_BYTES_MAX = 4 * 1024 * 1024,
+};
+
+bool key_copies_are_valid(const Redoubt__KeyCopies *copies);
+/* `name` is a key's id or an alias. Returns NULL if `copies` has no such key. */
+const Redoubt__KeyCopy *key_copies_find(const Redoubt__KeyCopies *copies, const char *account,
+                                        const char *name);
+/* Describes the customer keys of the view's own region in *ret, which lives in `arena`. */
+MUSTCHECK enum errc key_copies_of_own_keys(const struct view *view, const char *region,
+                                           struct arena *arena, Redoubt__KeyCopies *ret);
+
+/* *ret is NULL if `region` has sent no key. */
+MUSTCHECK enum errc view_key_copies(const struct view *view, const char *region,
+                                    Redoubt__KeyCopies **ret);
+void key_copies_release(Redoubt__KeyCopies **copies);
+/* Replaces the copies of copies->region. `copies` must be valid. */
+void txn_put_key_copies(struct txn *txn, const Redoubt__KeyCopies *copies);
+
+#endif
